@@ -15,6 +15,9 @@
 #define ROWS_PER_REQUEST 128000.0
 /* With more rows for one key, an outer row could exceed the work budget of a step. */
 #define BUCKET_ROWS_MAX 256
+/* The limit if the table lacks some keys of its hash join. The shards then test candidates that the
+ * SQL daemon would never meet. */
+#define COARSE_BUCKET_ROWS_MAX 16
 
 /* Returns the most bytes that all tables may have together. */
 static size_t bytes_affordable(const struct plan_shard_join *plan,
@@ -90,8 +93,10 @@ static enum status build_table(struct table_build *build, struct execution *exec
         if (!build_add(build, rows->rows[i])) return STATUS_OK;
         status = exec_yield(execution);
     }
+    const bool is_coarse = build->step->join.key_count < build->step->node->join->key_count;
     if (status == STATUS_OK && broadcast_bytes(&build->builder) <= build->bytes_max)
-        *table_out = broadcast_finish(&build->builder, BUCKET_ROWS_MAX);
+        *table_out =
+            broadcast_finish(&build->builder, is_coarse ? COARSE_BUCKET_ROWS_MAX : BUCKET_ROWS_MAX);
     return status;
 }
 

@@ -23,6 +23,10 @@
 #define OPERATOR_COUNT_MAX 4096
 /* With more rows for each key, many outer rows would exceed the work budget of a step. */
 #define ROWS_PER_KEY_MAX 128.0
+/* A shard tests about this many candidates in the time that it takes to fetch one row from it. */
+#define CANDIDATES_PER_FETCHED_ROW 4.0
+/* Testing this many candidates takes about a millisecond. */
+#define CANDIDATES_NEGLIGIBLE 16000.0
 /* A shard waits for each cold inner row by itself, whereas a batched lookup overlaps the reads. */
 #define COLD_SHARE_MAX 0.1
 /* No more rows than this fit into the hash table of a request, even if the estimate is too high. */
@@ -190,16 +194,59 @@ static bool index_keys_find(const struct join_chain *chain, uint32_t place,
     return found_parts == (1u << shard_key->part_count) - 1;
 }
 
+static double rows_in(const struct table_statistics *statistics) {
+    return statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
+}
+
 static double rows_per_key(const struct table *table, const struct table_statistics *statistics,
                            const struct index_keys *keys) {
     const struct key_layout *index = table->index_keys[keys->index];
-    const double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
+    const double rows = rows_in(statistics);
     if (keys->index == 0 && keys->count == index->part_count) return 0;
     double values = 1;
     for (uint32_t i = 0; i < keys->count; i++)
         values =
             MAX(values, distinct_values(table, statistics, index->parts[i].column, MAX(rows, 1.0)));
     return rows / values;
+}
+
+/* Returns a cautious estimate of the rows for one key. The sample of a table may show no repeated
+ * value although each has hundreds of rows. Such a column is assumed to have the values of the
+ * unique column that it is equated with, or else only DISTINCT_UNKNOWN_MIN values. */
+static double rows_per_key_max(struct planner *planner, const struct table *table,
+                               const struct index_keys *keys) {
+    const struct table_statistics *statistics = plan_statistics(planner, table);
+    double values = 1;
+    for (uint32_t i = 0; i < keys->count; i++) {
+        const struct expr *other = keys->columns[i];
+        const struct table *parent = other->table == NULL ? NULL : other->table->base;
+        const uint32_t column = table->index_keys[keys->index]->parts[i].column;
+        double own = distinct_values(table, statistics, column, MAX(rows_in(statistics), 1.0));
+        if (distinct_is_unknown(table, statistics, column))
+            own = parent != NULL && column_is_unique(parent, other->column)
+                      ? MIN(own, rows_in(plan_statistics(planner, parent)))
+                      : DISTINCT_UNKNOWN_MIN;
+        values = MAX(values, own);
+    }
+    return rows_in(statistics) / values;
+}
+
+/* Returns whether the searches cost at most about twice as much as the operator that they replace.
+ * They may read far more rows, because a lookup can use further key parts or another index, and a
+ * hash join filters its inner rows only once and hashes all of its equalities. */
+static bool search_is_affordable(struct planner *planner, const struct plan_node *node,
+                                 const struct index_keys *keys) {
+    const struct access_path *path = node->inner->scan->path;
+    if (keys->rows == 0) return true; /* The keys are the whole primary key. */
+    const double rows = rows_per_key_max(planner, path->table, keys);
+    if (node->kind == PLAN_LOOKUP)
+        return (keys->index == path->index && keys->count >= path->part_count) ||
+               rows <= 2 * CANDIDATES_PER_FETCHED_ROW * (1 + path->rows);
+    const double outer = node->input->rows, inner = node->inner->rows, candidates = outer * rows;
+    const double selectivity = inner / MAX(rows_in(plan_statistics(planner, path->table)), 1.0);
+    const double pairs = keys->count >= node->join->key_count ? candidates * selectivity : 0;
+    const double hash_cost = path->rows + CANDIDATES_PER_FETCHED_ROW * (outer + inner) + pairs;
+    return candidates <= CANDIDATES_NEGLIGIBLE + 2 * hash_cost;
 }
 
 /* Chooses the index that finds the fewest candidates. Returns false if none finds few enough. */
@@ -221,7 +268,7 @@ static bool index_choose(const struct join_chain *chain, uint32_t place, struct 
         if (keys.rows < out->rows || (keys.rows == out->rows && keys.count > out->count))
             *out = keys;
     }
-    return out->count > 0;
+    return out->count > 0 && search_is_affordable(chain->planner, node, out);
 }
 
 static bool has_bloom_filter(const struct plan_join *join) {

@@ -115,6 +115,23 @@ def test_a_hash_table_is_not_sent_if_it_is_large_or_has_a_frequent_key(connectio
     assert "never executed" not in value(connection, "EXPLAIN ANALYZE " + query)
 
 
+def test_a_hash_table_is_not_sent_if_it_lacks_the_selective_key(connection):
+    query = ("SELECT COUNT(d.id) FROM orders o LEFT JOIN (SELECT DISTINCT id % 2 AS shop, id FROM orders WHERE id < 100) d "
+             "ON d.shop = o.shop AND d.id = o.total + 1")
+    pushed_outcome(connection, query)
+    assert "never executed" not in value(connection, "EXPLAIN ANALYZE " + query)
+
+
+def test_a_join_is_not_colocated_if_its_searches_would_reject_most_rows(connection):
+    run(connection, "CREATE TABLE visits (shop INT, id INT, total INT, PRIMARY KEY (shop, id)) STORAGE MEMORY PARTITION BY KEY (shop)")
+    run(connection, "INSERT INTO visits SELECT id % 300, id, total FROM orders")
+    run(connection, "ANALYZE TABLE visits")
+    query = "SELECT COUNT(b.total) FROM visits a LEFT JOIN visits b ON b.shop = a.shop"
+    assert "co-located" in plan_of(connection, query)
+    for condition in ("b.total = a.total + 1", "b.total = 7", "b.id = 7 WHERE a.shop = 7"):
+        assert "co-located" not in plan_of(connection, f"{query} AND {condition}")
+
+
 def test_long_rows_are_joined_even_if_they_spill(connection):
     run(connection, "CREATE TABLE texts (id INT PRIMARY KEY, body LONGTEXT)")
     run(connection, "INSERT INTO texts SELECT id, CONCAT(REPEAT('x', IF(id % 4, 1, 2000000)), id % 8) FROM orders WHERE id <= 16")
