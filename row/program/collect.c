@@ -217,7 +217,7 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
     case AGGREGATE_MAX: {
         struct value fitting;
         enum status status = program_value_as(run, type, value, &fitting);
-        if (status == STATUS_UNSUPPORTED) return status;
+        if (program_conversion_fails(status, type)) return status;
         if (a->count++ > 0) {
             work_budget_add(&run->work_budget, program_value_work(&a->value));
             int order = value_compare_yielding(&fitting, &a->value, type->collation,
@@ -232,7 +232,7 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
         if (a->count++ == 0) {
             struct value fitting;
             enum status status = program_value_as(run, type, value, &fitting);
-            if (status == STATUS_UNSUPPORTED) return status;
+            if (program_conversion_fails(status, type)) return status;
             accumulator_keep(a, &fitting, run);
         }
         return STATUS_OK;
@@ -249,9 +249,9 @@ enum status collect_convert_keys(struct program_run *run) {
     struct value *keys = run->output_values;
     for (uint32_t i = 0; i < program->group_count; i++) {
         const struct value key = keys[i];
-        enum status status =
-            program_value_as(run, program_type(program, program->outputs[i].type), &key, &keys[i]);
-        if (status == STATUS_UNSUPPORTED) return status;
+        const struct column_type *type = program_type(program, program->outputs[i].type);
+        enum status status = program_value_as(run, type, &key, &keys[i]);
+        if (program_conversion_fails(status, type)) return status;
         program_warn(run, status);
     }
     return STATUS_OK;

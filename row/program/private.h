@@ -113,6 +113,12 @@ program_operand_value(struct program_run *run, program_operand operand, struct v
 /* Converts a value to `type` unless it already fits. NULL stays NULL. */
 MUST_USE enum status program_value_as(struct program_run *run, const struct column_type *type,
                                       const struct value *value, struct value *out);
+/* Returns whether a status of program_value_as must fail the request. A computed decimal may have
+ * more digits than its type, and its clamped value would be a wrong answer. */
+static inline bool program_conversion_fails(enum status status, const struct column_type *type) {
+    return status == STATUS_UNSUPPORTED ||
+           (status == STATUS_OUT_OF_RANGE && type->kind == COLUMN_DECIMAL);
+}
 /* Returns the work of reading a whole value: its size for a string or JSON document, and otherwise
  * 0. */
 static inline uint64_t program_value_work(const struct value *value) {

@@ -548,9 +548,9 @@ static enum status output_values(struct program_run *run) {
     for (uint32_t i = 0; i < program->output_count; i++) {
         struct value place;
         const struct value *value = program_operand_value(run, program->outputs[i].operand, &place);
-        enum status status = program_value_as(run, program_type(program, program->outputs[i].type),
-                                              value, &run->output_values[i]);
-        if (status == STATUS_UNSUPPORTED) return status;
+        const struct column_type *type = program_type(program, program->outputs[i].type);
+        enum status status = program_value_as(run, type, value, &run->output_values[i]);
+        if (program_conversion_fails(status, type)) return status;
         program_warn(run, status);
     }
     return STATUS_OK;

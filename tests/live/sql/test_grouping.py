@@ -129,6 +129,12 @@ def test_an_overflow_in_a_key_names_its_expression(connection):
         run(connection, "SELECT COUNT(*) FROM line GROUP BY u + n")
 
 
+@pytest.mark.parametrize("query", ("SELECT MAX({}) FROM line", "SELECT o FROM line ORDER BY {} DESC LIMIT 1"))
+def test_a_decimal_that_exceeds_its_type_is_not_clamped(connection, query):
+    with pytest.raises(Exception, match="1690"):
+        run(connection, query.format("price * price * 1.00000000000000000000000001"))
+
+
 def test_pages_of_tied_groups_neither_skip_nor_repeat_one(connection):
     query = "SELECT o FROM parted GROUP BY o ORDER BY COUNT(*) DESC LIMIT {}, {}"
     assert [row for at in range(0, 60, 6) for row in run(connection, query.format(at, 6))] == list(run(connection, query.format(0, 60)))
