@@ -192,10 +192,13 @@ static bool settle(struct unequal *unequal) {
     struct sim *sim = unequal->hosts->model.sim;
     const uint64_t end_us = sim_now(sim) + SETTLE_US;
     const char *flaw;
+    /* A branch that stayed prepared between the bursts would keep its buckets from moving (E5). */
+    history_of(unequal)->drains_branches = true;
     do {
         clients_burst(unequal);
         run_for(unequal, BURST_US);
     } while ((flaw = cluster_flaw(unequal)) != NULL && sim_now(sim) < end_us);
+    history_of(unequal)->drains_branches = false;
     if (flaw != NULL) history_violation(history_of(unequal), FOUND_MEMBERS, "%s", flaw);
     return flaw == NULL;
 }

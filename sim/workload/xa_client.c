@@ -114,11 +114,13 @@ static bool recover(struct xa_client *client) {
 }
 
 /* Commits or rolls back the prepared branches that are due. Sometimes it runs XA RECOVER first,
- * which also finds branches whose XA PREPARE reply was lost. Two managers may decide the same
- * branch at the same time, and in opposite ways. */
+ * which also finds branches whose XA PREPARE reply was lost. It always does so while the branches
+ * must drain. Two managers may decide the same branch at the same time, and in opposite ways. */
 static void manage(struct xa_client *client) {
     const struct xa_history *history = client->history;
-    bool has_list = random_chance(&client->sql_client.random, 0.05) && recover(client);
+    bool wants_list =
+        random_chance(&client->sql_client.random, 0.05) || history_of(client)->drains_branches;
+    bool has_list = wants_list && recover(client);
     for (uint32_t number = 0; number < history->branch_count; number++) {
         const struct xa_branch *branch = &history->branches[number];
         bool is_open = has_list ? client->is_listed[number] : branch_is_pending(branch);
