@@ -44,10 +44,12 @@ struct lsm_manifest;
 #define ITEM_SHARD_END_FIELDS(F)                                                                   \
     F(u16, shard) F(u64, position) F(u64, decided) F(u64, history) F(u64, space_end)
 /* TABLE holds a table definition in the encoding of row/table/table.h, the result of fragment_save,
- * and the progress of backfills (struct shard_table). */
+ * the versions that requests may use, and the progress of backfills (struct shard_table). */
 #define ITEM_TABLE_FIELDS(F)                                                                       \
     F(u32, table_id)                                                                               \
     F(u32, version)                                                                                \
+    F(u32, previous)                                                                               \
+    F(u32, columns_version)                                                                        \
     F(bytes, definition)                                                                           \
     F(bytes, fragment) F(u64, backfills_begun) F(u32, backfill_index_id) F(bytes, backfill_resume)
 /* FILE is one sorted file of the shard's manifest (storage/lsm/manifest.h). After the last shard,

@@ -612,9 +612,12 @@ static enum status schema_reclaim(struct shard_schema *schema, struct shard_tabl
 
 enum status schema_restore(struct shard_schema *schema, const struct item_table *item) {
     if (map_find(&schema->tables, item->table_id) != NULL) return STATUS_CORRUPT;
+    if (MAX(item->previous, item->columns_version) > item->version) return STATUS_CORRUPT;
     enum status status = table_create(schema, item->table_id, item->version, item->definition);
     if (status != STATUS_OK) return status;
     struct shard_table *table = schema_peek(schema, item->table_id);
+    table->previous = item->previous; /* ROWS-SCHEMA-1 */
+    table->columns_version = item->columns_version;
     table->backfills_begun = item->backfills_begun;
     if (item->backfill_index_id != 0) {
         table_backfill_begin(schema, table, item->backfill_index_id);

@@ -21,6 +21,8 @@ static void append_table(struct schema_snapshot *snapshot, const struct shard_ta
     struct item item = {.kind = ITEM_TABLE,
                         .table = {.table_id = table->table_id,
                                   .version = table->version,
+                                  .previous = table->previous,
+                                  .columns_version = table->columns_version,
                                   .definition = schema_definition_of(snapshot->schema, table),
                                   .fragment = buffer_slice(&snapshot->scratch),
                                   .backfills_begun = table->backfills_begun,

@@ -272,6 +272,41 @@ Test(schema, a_snapshot_keeps_a_table_as_it_was) {
     catalog_close(&catalog);
 }
 
+/* Restores a checkpoint of the table in another catalog, and returns the oldest version that
+ * requests may use there. */
+static uint32_t oldest_version_after_restore(struct catalog *catalog) {
+    struct schema_snapshot *snapshot = schema_snapshot_open(&catalog->schema, &catalog->arena);
+    struct buffer items = buffer_of(&catalog->arena);
+    while (schema_snapshot_next(snapshot, &items)) {}
+    schema_snapshot_close(snapshot);
+    struct slice rest = buffer_slice(&items);
+    struct item item;
+    cr_assert_eq(item_next(&rest, &item), STATUS_OK);
+    struct catalog restored;
+    catalog_open(&restored, (size_t)4 << 20, 64);
+    cr_assert_eq(schema_restore(&restored.schema, &item.table), STATUS_OK);
+    struct shard_table *table;
+    uint32_t version = 1;
+    while (schema_use(&restored.schema, TABLE_ID, version, &table) != STATUS_OK) version++;
+    catalog_close(&restored);
+    return version;
+}
+
+/* ROWS-SCHEMA-1 and ROWS-SCHEMA-6 */
+Test(schema, a_restored_table_accepts_the_same_versions) {
+    struct catalog catalog;
+    catalog_open(&catalog, (size_t)4 << 20, 64);
+    const struct slice with_note = catalog_encode(&catalog, table_with_note(&catalog, 1));
+    apply_and_work(&catalog, SCHEMA_CREATE, 2, with_note);
+    apply_and_work(&catalog, SCHEMA_ALTER, 4, with_note);
+    cr_assert_eq(oldest_version_after_restore(&catalog), 2);
+    apply_and_work(&catalog, SCHEMA_ALTER, 6, without_note(&catalog, 1, 1));
+    cr_assert_eq(oldest_version_after_restore(&catalog), 6);
+    apply_and_work(&catalog, SCHEMA_REVERT, 8, with_note);
+    cr_assert_eq(oldest_version_after_restore(&catalog), 4);
+    catalog_close(&catalog);
+}
+
 Test(schema, a_replica_that_lags_with_a_backfill_fills_the_index_in_bounded_steps) {
     enum { ROWS = 5 * STEP_ROWS_MAX };
     struct catalog catalog;
