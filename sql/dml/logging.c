@@ -34,10 +34,11 @@ struct dml_logging {
     bool is_partly_recorded;
     bool checks_rows; /* LOGGING-3 depends on the rows, and the statement has not warned yet. */
     /* The table's expressions, which a DELETE or a cascade does not have in its plan. They are
-     * bound for the first old row. */
+     * bound for the first old row. That may happen in the middle of a write, which afterwards frees
+     * all that was allocated in the statement's arena, so they have an arena of their own. */
     struct bound_row bound;
     struct value *slots;
-    struct arena *row_arena;
+    struct arena *bound_arena, *row_arena;
 };
 
 /* ---- the settings that expressions read ---- */
@@ -129,11 +130,11 @@ struct evaluation {
 };
 
 static enum status expressions_open(struct dml_logging *logging) {
-    struct execution *execution = logging->execution;
-    const struct bind_input input = dml_bind_input(execution);
+    struct bind_input input = dml_bind_input(logging->execution);
+    input.arena = logging->bound_arena;
     const enum status status = bind_row_of_table(&input, logging->table, NULL, &logging->bound);
     if (status != STATUS_OK) return status;
-    logging->slots = arena_array(execution->arena, struct value, logging->bound.slot_count + 1);
+    logging->slots = arena_array(input.arena, struct value, logging->bound.slot_count + 1);
     return STATUS_OK;
 }
 
@@ -238,7 +239,9 @@ struct dml_logging *dml_logging_open(struct execution *execution, const struct t
                              .table = table,
                              .is_partly_recorded = table_is_partly_recorded(table->definition)};
     note_state(logging);
-    if (dml_logging_needs_rows(logging)) logging->row_arena = exec_arena_open(execution);
+    if (!dml_logging_needs_rows(logging)) return logging;
+    logging->bound_arena = exec_arena_open(execution);
+    logging->row_arena = exec_arena_open(execution);
     return logging;
 }
 

@@ -63,6 +63,16 @@ def test_a_replica_without_expiry_gets_every_deletion(sessions):
     assert run(replica, "SELECT id, code FROM d.e ORDER BY id") == ((3, 4), (5, 7), (8, 9))
 
 
+def test_an_insert_deletes_expired_rows_that_are_older_than_a_virtual_column(sessions):
+    """The first deletion binds the column's expression, and the second one uses it again."""
+    source, replica = sessions
+    run(source, "ALTER TABLE e ADD label VARCHAR(40) AS (CONCAT('n', id * code))")
+    run(source, f"INSERT INTO e (id, code, up, t) VALUES (1, 2, 1, {FUTURE})")
+    catch_up(source, replica)
+    assert value(replica, "SELECT COUNT(label) FROM d.e") == 1
+    expect_same_stored_rows(source, replica)
+
+
 def test_a_copy_with_a_binlog_position_has_the_expired_rows(clusters, sessions):
     source, _ = sessions
     begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT"
