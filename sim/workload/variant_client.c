@@ -22,24 +22,24 @@ static const struct variant {
 static const struct varied_table {
     enum feature workload;
     const char *name, *column;
-    /* The workload relies on this part of the definition, so no variant that names it applies. */
-    const char *kept;
+    /* The workload relies on these parts of the definition, so no variant that names one applies. */
+    const char *kept[2];
 } tables[] = {
-    {FEATURE_OLTP, "market.bank", "money", NULL},
-    {FEATURE_DDL, "locks.tally", "n", NULL},
-    {FEATURE_XA, "xa.purse", "money", NULL},
-    {FEATURE_NAMED_LOCKS, "locks.guarded", "value", NULL},
-    {FEATURE_COLUMNS, "instant.shapes", "twin", NULL},
-    {FEATURE_REBUILD, "rebuilt.items", "n", "PRIMARY KEY"},
-    {FEATURE_LOOKUPS, "lookups.badges", "n", NULL},
-    {FEATURE_JOINS, "joins.carts", "total", "PRIMARY KEY"},
+    {FEATURE_OLTP, "market.bank", "money", {NULL}},
+    {FEATURE_DDL, "locks.tally", "n", {NULL}},
+    {FEATURE_XA, "xa.purse", "money", {NULL}},
+    {FEATURE_NAMED_LOCKS, "locks.guarded", "value", {NULL}},
+    {FEATURE_COLUMNS, "instant.shapes", "twin", {NULL}},
+    {FEATURE_REBUILD, "rebuilt.items", "n", {"PRIMARY KEY"}},
+    {FEATURE_LOOKUPS, "lookups.badges", "n", {NULL}},
+    {FEATURE_JOINS, "joins.carts", "total", {"PRIMARY KEY"}},
     /* As in InnoDB, a snapshot shows a row twice if its owner has replaced it under a new key. */
-    {FEATURE_CACHED, "cached.accounts", "n", "PRIMARY KEY"},
-    {FEATURE_REPLICATED, "replicated.rates", "n", "COMMENT"},
-    {FEATURE_EXPIRY, "expiry.leases", "code", "COMMENT"},
-    {FEATURE_KEYS, "batches.evens", "version", "PRIMARY KEY"},
-    {FEATURE_BACKUPS, "kept.accounts", "balance", NULL},
-    {FEATURE_BUCKET_CLIENTS, "moves.strip", "amount", "PRIMARY KEY"},
+    {FEATURE_CACHED, "cached.accounts", "n", {"PRIMARY KEY"}},
+    {FEATURE_REPLICATED, "replicated.rates", "n", {"PRIMARY KEY", "COMMENT"}},
+    {FEATURE_EXPIRY, "expiry.leases", "code", {"COMMENT"}},
+    {FEATURE_KEYS, "batches.evens", "version", {"PRIMARY KEY"}},
+    {FEATURE_BACKUPS, "kept.accounts", "balance", {NULL}},
+    {FEATURE_BUCKET_CLIENTS, "moves.strip", "amount", {"PRIMARY KEY"}},
 };
 static_assert(ARRAY_COUNT(tables) <= VARIANT_TABLES_MAX, "each table has its progress");
 
@@ -56,7 +56,9 @@ bool variant_column_is_virtual(struct slice name) {
 static bool is_drawn(struct variant_client *client, const struct varied_table *table,
                      const struct variant *variant) {
     if (variant->effect != NEUTRAL) return false;
-    if (table->kept != NULL && strstr(variant->changes, table->kept) != NULL) return false;
+    for (uint32_t i = 0; i < ARRAY_COUNT(table->kept); i++)
+        if (table->kept[i] != NULL && strstr(variant->changes, table->kept[i]) != NULL)
+            return false;
     const char *choice =
         arena_printf(&client->sql_client.arena, "%s %s", table->name, variant->name);
     return seed_chance(client->seed, choice, VARIANT_CHANCE);
