@@ -70,11 +70,15 @@ Test(directory_check, an_old_copy_waits_however_often_it_starts_and_is_then_rebu
     for (int starts = 0; starts < 3; starts++, copy.nonce++) {
         meta_world_restart(&world);
         cr_assert_eq(present(copy), NODE_ACTION_WAIT);
+        meta_world_live(&world, 1000000, A, 0); /* The former process does not object. */
+        cr_assert_eq(present(copy), NODE_ACTION_WAIT);
         meta_world_live(&world, 6000000, A, 0);
         cr_assert_not(leads(A));
     }
     meta_world_register(&world, B, 202, 9);
     cr_assert(leads(B));
+    cr_assert_eq(present(copy), NODE_ACTION_WAIT);
+    meta_world_live(&world, 1000000, A, B);
     cr_assert_eq(present(copy), NODE_ACTION_REBUILD);
     cr_assert_eq(present(empty_directory(A, 401)), NODE_ACTION_SERVE);
 }
@@ -163,6 +167,16 @@ Test(directory_check, a_clone_is_refused_while_the_original_runs) {
     meta_world_register(&world, A, 101, 5);
     cr_assert_eq(present(clone), NODE_ACTION_REFUSE);
     cr_assert(leads(A));
+}
+
+Test(directory_check, an_old_copy_at_the_same_address_is_refused_while_the_node_runs) {
+    open_pair(DURABILITY_SYNC);
+    const struct register_node copy = outlive_copy_of_a();
+    const uint32_t incarnation = meta_world_incarnation(&world, A);
+    cr_assert_eq(present(copy), NODE_ACTION_WAIT);
+    meta_world_register(&world, A, 201, 5);
+    cr_assert_eq(present(copy), NODE_ACTION_REFUSE);
+    cr_assert_eq(meta_world_incarnation(&world, A), incarnation);
 }
 
 Test(directory_check, a_node_can_move_and_its_old_process_is_then_refused) {
