@@ -29,6 +29,9 @@ struct txn_options {
     bool is_of_client; /* It is a session's transaction, and not one that a statement opens. */
     /* Its requests do not count as those of clients, and its owner obeys background_resume_us. */
     bool is_background;
+    /* txn_commit returns only when the commit is durable, also with `replicated` durability. A
+     * schema change needs that for the rows that it will publish (D5). */
+    bool awaits_sync;
     uint32_t lock_wait_ms;
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
@@ -44,7 +47,7 @@ struct txn_options {
     struct txn_work *work; /* If not NULL, the work is added here. It has the same lifetime. */
 };
 /* Opens a transaction, and begins a statement in it, for some writes of the running statement of
- * `from`. It commits separately, but appears in the binlog with the same settings. */
+ * `from`. It commits separately and durably, but appears in the binlog with the same settings. */
 struct txn *txn_open_writer(const struct txn *from);
 
 #endif

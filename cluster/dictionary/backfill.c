@@ -73,6 +73,7 @@ static enum status step_try(struct backfill *backfill, backfill_work *work, void
     if (status == STATUS_OK) {
         const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                             .is_background = true,
+                                            .awaits_sync = true,
                                             .lock_wait_ms = LOCK_WAIT_MS,
                                             .session_floor = backfill->floor};
         backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);

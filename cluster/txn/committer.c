@@ -418,6 +418,10 @@ static void on_commit_answer(struct committer *committer, struct committer_shard
             committer_aborted(committer);
         return;
     }
+    if (committer->awaits_sync) { /* A shard reports an outcome only from a durable record. */
+        committer_move(committer, COMMITTER_RESOLVING);
+        return;
+    }
     shard->is_acknowledged = true;
     shard->timestamp = shard->rpc.answer.done.timestamp;
     if (!COMMITTER_ALL(committer, is_acknowledged)) return;
@@ -443,10 +447,19 @@ static void committer_all_prepared(struct committer *committer) {
         committer_held(committer);
     } else if (COMMITTER_ALL(committer, is_durable)) {
         committer_committed(committer, committer_maximum(committer));
+    } else if (committer->awaits_sync) {
+        committer_doubt(committer);
+        committer_move(committer, COMMITTER_SYNCING);
     } else { /* The client does not wait for the disks, but the shards must (COMMITTER-2). */
         committer_report(committer, committer_maximum(committer));
         committer_move(committer, COMMITTER_SYNCING);
     }
+}
+
+/* Completes a commit whose prepare records have become durable. */
+static void committer_synced(struct committer *committer, uint64_t timestamp) {
+    if (committer->awaits_sync) committer_report(committer, timestamp);
+    committer_complete(committer, timestamp);
 }
 
 static void on_prepared(struct committer *committer, struct committer_shard *shard) {
@@ -484,7 +497,7 @@ static void on_prepared_again(struct committer *committer, struct committer_shar
     }
     if (committer->machine.state != COMMITTER_SYNCING) return;
     if (COMMITTER_ALL(committer, is_durable))
-        committer_complete(committer, committer_maximum(committer));
+        committer_synced(committer, committer_maximum(committer));
     else
         shard_send(shard);
 }
@@ -536,12 +549,12 @@ static void on_synced(struct committer *committer, struct committer_shard *shard
         committer_aborted(committer);
     } else if (is_outcome && outcome->state == OUTCOME_COMMITTED) {
         shard->is_acknowledged = true;
-        committer_complete(committer, MAX(outcome->timestamp, (uint64_t)1));
+        committer_synced(committer, MAX(outcome->timestamp, (uint64_t)1));
     } else if (is_outcome && outcome->state == OUTCOME_PREPARED) {
         shard->is_durable = true;
         shard->timestamp = outcome->timestamp;
         if (COMMITTER_ALL(committer, is_durable))
-            committer_complete(committer, committer_maximum(committer));
+            committer_synced(committer, committer_maximum(committer));
     } else {
         committer_retry_later(committer);
     }
@@ -668,6 +681,11 @@ void committers_forget(struct cluster *cluster) {
 
 /* ---- entry points ---- */
 
+static bool cluster_defers_syncs(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    return configuration == NULL || configuration->durability == DURABILITY_REPLICATED;
+}
+
 /* Counts a two-phase commit, and returns whether it is lazy (COMMITTER-3). */
 static bool cluster_next_is_lazy(struct cluster *cluster) {
     const uint32_t count = cluster->options.prompt_commit_count;
@@ -684,7 +702,10 @@ void committer_commit_with_writes(struct txn *txn, const struct message *writes,
     bool is_one = txn->shard_count == 1 || !has_written;
     struct committer *committer =
         committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
-    committer->is_lazy = !is_one && cluster_next_is_lazy(committer->cluster);
+    committer->awaits_sync =
+        has_written && txn->options.awaits_sync && cluster_defers_syncs(committer->cluster);
+    committer->is_lazy =
+        !is_one && !committer->awaits_sync && cluster_next_is_lazy(committer->cluster);
     committer->carries_writes = writes != NULL;
     committer->writes = writes;
     committer_send_all(committer);

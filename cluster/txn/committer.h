@@ -24,7 +24,8 @@
  *       stop waiting earlier. A commit that is merely slow has no timeout. Only the time for which
  *       the outcome has been in doubt is limited.
  *   (COMMITTER-2) COMPLETE with a commit timestamp is sent only when every prepare record is
- *       durable. With `replicated` durability, the fiber is told of the commit before that (D5).
+ *       durable. With `replicated` durability, the fiber is told of the commit before that (D5),
+ *       unless the transaction has the option awaits_sync.
  *   (COMMITTER-3) A commit is lazy, so that its second phase shares the work of others, unless a
  *       request has lately had to wait for a lazy commit of this daemon (X22).
  */
@@ -85,7 +86,8 @@ struct committer {
     uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;
-    bool is_lazy; /* COMMITTER-3 */
+    bool is_lazy;     /* COMMITTER-3 */
+    bool awaits_sync; /* The fiber learns of the commit only when it is durable (COMMITTER-2). */
     /* The XID of an XA branch, in committer_arena. It is empty for other transactions. */
     struct slice branch;
     struct slice branch_owner; /* The account that prepared the XA branch, in committer_arena. */

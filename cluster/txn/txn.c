@@ -267,6 +267,7 @@ struct txn *txn_open_reader(struct txn *from) {
     options.kind = TXN_AUTOCOMMIT;
     options.access = TXN_READ_ONLY;
     options.is_of_client = false;
+    options.awaits_sync = true;
     struct txn *txn = txn_open(from->cluster, from->waiter, &options);
     txn->incarnation = from->incarnation;
     txn_begin_statement(txn);
@@ -280,6 +281,7 @@ struct txn *txn_open_writer(const struct txn *from) {
     struct txn_options options = from->options;
     options.kind = TXN_EXPLICIT;
     options.is_of_client = false;
+    options.awaits_sync = true;
     struct txn *txn = txn_open(from->cluster, from->waiter, &options);
     txn->incarnation = from->incarnation;
     txn->predates_binlog = from->predates_binlog;

@@ -34,6 +34,7 @@ static enum status piece_try(struct dml_batch *batch, struct exec_copy *copy) {
     const struct exec_context *context = batch->execution->context;
     struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                   .kind = TXN_EXPLICIT,
+                                  .awaits_sync = true,
                                   .lock_wait_ms = copy->lock_wait_ms,
                                   .session_floor = copy->floor};
     copy->txn = txn_open(context->cluster, context->waiter, &options);

@@ -18,7 +18,7 @@ struct scene {
     int64_t next_id;
     bool loses_expedites;
     uint32_t sent[256]; /* by the kind of message */
-    uint32_t lazy_prepare_count;
+    uint32_t lazy_prepare_count, synced_commit_count;
 };
 
 static bool watch(struct test_cluster *test_cluster, const struct message *message) {
@@ -101,6 +101,32 @@ Test(lazy_commit, outcomes_share_the_sync_of_the_next_commit) {
     scene_open(&scene, DURABILITY_SYNC);
     /* A node syncs once for its primaries and once for its backups. */
     cr_assert_leq(commit_many(&scene), 2 * COMMIT_COUNT + 4);
+    test_cluster_close(scene.cluster);
+}
+
+static void commit_awaiting_sync(struct test_cluster_fiber *fiber) {
+    struct scene *scene = fiber->argument;
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    const uint32_t row_counts[] = {1, ROW_COUNT}; /* in one shard, and in all */
+    for (uint32_t i = 0; i < ARRAY_COUNT(row_counts); i++) {
+        const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                            .awaits_sync = true};
+        struct txn *txn = txn_open(fiber->cluster, &fiber->waiter, &options);
+        txn_begin_statement(txn);
+        for (uint32_t row = 0; row < row_counts[i]; row++)
+            CHECK(test_cluster_insert(fiber, txn, table, scene->next_id++, 7) == STATUS_OK);
+        const uint64_t before = sync_count(scene);
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
+        scene->synced_commit_count += sync_count(scene) > before;
+    }
+}
+
+Test(lazy_commit, the_batch_of_a_schema_change_is_synced_before_its_commit_returns) {
+    struct scene scene;
+    scene_open(&scene, DURABILITY_REPLICATED);
+    call(&scene, commit_awaiting_sync);
+    cr_assert_eq(scene.synced_commit_count, 2);
+    cr_assert_eq(scene.lazy_prepare_count, 0);
     test_cluster_close(scene.cluster);
 }
 
