@@ -43,14 +43,16 @@ static void move_permanent(struct sql_client *client) {
             sql_run(&answer, "UPDATE badges SET id = %u, n = n + 1 WHERE code = %u", id, key);
     else if (is_whole)
         is_whole = sql_run(&answer, "UPDATE badges SET n = n + 1 WHERE code = %u", key);
-    if (is_whole && answer.affected != 1)
-        history_violation(sql_history(client), FOUND_INDEX, "an UPDATE of key %u changed %lu rows",
-                          key, (unsigned long)answer.affected);
     if (!is_whole) {
         sql_roll_back(&answer);
         return;
     }
-    (void)sql_run(&answer, "COMMIT");
+    /* A failover may release the row's lock while the UPDATE waits for another shard, to which the
+     * key then moves. Only the commit proves that no lock was lost (X1). */
+    const uint64_t changed = answer.affected;
+    if (sql_run(&answer, "COMMIT") && changed != 1)
+        history_violation(sql_history(client), FOUND_INDEX, "an UPDATE of key %u changed %lu rows",
+                          key, (unsigned long)changed);
     count_outcome(client, sql_outcome_of(&answer));
 }
 

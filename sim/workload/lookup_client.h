@@ -6,7 +6,8 @@
  * GLOBAL index meanwhile.
  *
  *   (LOOKUP-CLIENT-1) A permanent key belongs to exactly one row after every commit, so every
- *       lookup finds it, with or without a snapshot or a lock.
+ *       lookup finds it, with or without a snapshot or a lock. A locking lookup is checked once its
+ *       transaction has committed, because a failover may have released its locks (X1).
  *   (LOOKUP-CLIENT-2) Within a transaction, a lookup returns the same rows as a table scan. That
  *       holds after the transaction's own writes, and at a snapshot that is older than the index.
  *       Of two rows with one unique key, the lookup returns only one (SCAN-14).
