@@ -22,7 +22,7 @@ static const struct variant {
 static const struct varied_table {
     enum feature workload;
     const char *name, *column;
-    /* The workload relies on these parts of the definition, so no variant that names one applies. */
+    /* The workload relies on these parts of the definition, so variants must not name them. */
     const char *kept[2];
 } tables[] = {
     {FEATURE_OLTP, "market.bank", "money", {NULL}},
