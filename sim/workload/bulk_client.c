@@ -10,6 +10,7 @@
 #define HEAP_BYTES_MAX   (2 * MIB) /* It is not doubled again, as eviction would set no limit. */
 #define HEAP_PIECE_ROWS  200u
 #define HEAP_PIECE_BYTES (128u << 10)
+#define HEAP_TURN_US     5000000
 #define DDL_BURST        12
 /* Simulated steps take no time, so a client rests in proportion to the work that it has caused. */
 #define REST_ROW_US       60u
@@ -301,14 +302,24 @@ static void prize_try(struct bulk_client *client) {
 
 /* ---- Filling and emptying tables (BULK-CLIENT-4) ---- */
 
-/* Doubles the rows of the client's table until an INSERT fails or the table is large. Returns the
- * number of rows. */
-static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *answer) {
+/* Returns whether the turn that began at `start_us` should end early, because it is slow and the
+ * audit waits for it. Each part of a long value costs a round trip, so on a slow network a whole
+ * turn can take longer than the audit may (RUN-1). */
+static bool heap_is_overdue(const struct bulk_client *client, uint64_t start_us) {
+    return *client->sql_client.options.common.phase != WORKLOAD_BUSY &&
+           client->sql_client.waiter.now_us > start_us + HEAP_TURN_US;
+}
+
+/* Doubles the rows of the client's table until an INSERT fails, the table is large or the turn is
+ * overdue. Returns the number of rows. */
+static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *answer,
+                          uint64_t start_us) {
     const uint32_t row_bytes = body_bytes(client->heap, client->value_bytes_max);
     uint64_t rows = 1;
     if (!sql_run(answer, "INSERT INTO heap%u VALUES (0, REPEAT('h', %u))", client->heap, row_bytes))
         return 0;
     for (uint32_t i = 0; i < HEAP_ROWS_MAX && rows * row_bytes < HEAP_BYTES_MAX; i++, rows *= 2) {
+        if (heap_is_overdue(client, start_us)) break;
         if (!sql_run(answer, "INSERT INTO heap%u SELECT id + %lu, body FROM heap%u", client->heap,
                      (unsigned long)rows, client->heap))
             break;
@@ -318,11 +329,13 @@ static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *
 
 /* Deletes all rows in small transactions, because the rows of each must fit into memory (L2).
  * While other transactions hold the memory, only small ones are admitted (ROWS-MEMORY-6). The
- * client then splits its DELETE as the error advises, and that of a single row must succeed. */
-static bool heap_delete(struct bulk_client *client, struct sql_client_answer *answer) {
+ * client then splits its DELETE as the error advises, and that of a single row must succeed. An
+ * overdue turn truncates the rest. */
+static bool heap_delete(struct bulk_client *client, struct sql_client_answer *answer,
+                        uint64_t start_us) {
     const uint32_t row_bytes = body_bytes(client->heap, client->value_bytes_max);
     uint32_t limit = MIN(HEAP_PIECE_ROWS, HEAP_PIECE_BYTES / row_bytes);
-    for (;;) {
+    while (!heap_is_overdue(client, start_us)) {
         answer->judged_error = limit > 1 ? ER_RECORD_FILE_FULL : 0;
         bool is_done = sql_run(answer, "DELETE FROM heap%u LIMIT %u", client->heap, limit);
         answer->judged_error = 0;
@@ -331,14 +344,16 @@ static bool heap_delete(struct bulk_client *client, struct sql_client_answer *an
         else if (!is_done || answer->affected == 0)
             return is_done;
     }
+    return sql_run(answer, "TRUNCATE TABLE heap%u", client->heap);
 }
 
 /* Empties the client's table with TRUNCATE or DELETE, and checks that no row is left
  * (BULK-CLIENT-4). */
-static void heap_empty(struct bulk_client *client, struct sql_client_answer *answer) {
+static void heap_empty(struct bulk_client *client, struct sql_client_answer *answer,
+                       uint64_t start_us) {
     bool is_emptied = random_chance(&client->sql_client.random, 0.5)
                           ? sql_run(answer, "TRUNCATE TABLE heap%u", client->heap)
-                          : heap_delete(client, answer);
+                          : heap_delete(client, answer, start_us);
     client->history->emptied += is_emptied;
     if (!is_emptied || !sql_run(answer, "SELECT COUNT(*) FROM heap%u", client->heap)) return;
     if (answer->numbers[0] != 0)
@@ -364,10 +379,11 @@ static void heap_use(struct bulk_client *client) {
         heap_make(client, &answer);
         return;
     }
-    const uint64_t rows = heap_fill(client, &answer);
+    const uint64_t start_us = client->sql_client.waiter.now_us;
+    const uint64_t rows = heap_fill(client, &answer, start_us);
     const uint64_t bytes = rows * body_bytes(client->heap, client->value_bytes_max);
     sql_client_sleep(&client->sql_client, MAX(rows * REST_ROW_US, bytes / REST_BYTES_PER_US));
-    heap_empty(client, &answer);
+    heap_empty(client, &answer, start_us);
     if (!random_chance(&client->sql_client.random, 0.3)) return;
     if (sql_run(&answer, "DROP TABLE heap%u", client->heap)) client->heap = 0;
 }
