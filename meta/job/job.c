@@ -37,6 +37,8 @@
 #include "meta/job/sql_daemon.h"
 #include "meta/state/physical_table.h"
 
+#define OVERDUE_AGAIN_US 100000
+
 static struct slice job_encode(const struct schema_job *job, struct arena *arena) {
     size_t size =
         104 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
@@ -438,7 +440,11 @@ void job_work(struct controller *controller, struct running_job *running) {
     /* A shard that is added during a backfill begins with a wait, which gets the full timeout. */
     if (run_only_backfills(&running->run)) running->since_us = controller->now_us;
     job_answer_early(controller, running);
-    if (controller->now_us >= job_timeout_at(running)) controller->is_decision_wanted = true;
+    /* A job may be unable to end at its timeout. Asking in every step would be a busy loop. */
+    if (controller->now_us >= MAX(job_timeout_at(running), running->overdue_again_us)) {
+        running->overdue_again_us = controller->now_us + OVERDUE_AGAIN_US;
+        controller->is_decision_wanted = true;
+    }
     run_work(controller, &running->run);
     /* Rows are copied into the new table only when all statements know of it. It may have foreign
      * keys, which deletes of parent rows must check (JOB-3). */

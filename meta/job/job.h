@@ -94,7 +94,8 @@ struct running_job {
     /* The table's qualified name, and the dictionary quota for its final definition (OWNER-4). */
     struct slice reserved_key;
     uint64_t reserved_bytes;
-    struct schema_run run; /* The messages to the shards in the current phase. */
+    struct schema_run run;     /* The messages to the shards in the current phase. */
+    uint64_t overdue_again_us; /* When a job that has timed out may next ask for a decision. */
 };
 
 /* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
