@@ -46,8 +46,8 @@ bool report_review_roles(struct status_report *report, bool *is_due_out) {
         if (json_get_flag(shard, "is_empty")) continue;
         if (replica_state_of(report, shard, json_get_number(shard, "primary")) == REPLICA_ABSENT)
             return false; /* STATUS-ROLES-2 */
-        if (report->was_settled[shard_index_of(shard)] |= !shard_is_changing(report, shard))
-            continue;
+        report->was_settled[shard_index_of(shard)] |= !shard_is_changing(report, shard);
+        if (report->was_settled[shard_index_of(shard)]) continue;
         for (uint32_t k = 0; k < json_array_length(in_sync); k++) {
             const struct node_state *node = report_find(report, json_as_number(&in_sync->items[k]));
             if (node != NULL && node->reply != NULL)
