@@ -205,6 +205,7 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
         bytes_keep(arena, &rpc->answer.rows.rows);
         bytes_keep(arena, &rpc->answer.rows.resume);
         bytes_keep(arena, &rpc->answer.rows.locked_rows);
+        bytes_keep(arena, &rpc->answer.rows.join_examined);
         rpc->answer.rows.owners = SLICE_EMPTY;
         return;
     case MESSAGE_WRITTEN:
