@@ -26,6 +26,7 @@ enum cluster_fault_kind {
     CLUSTER_FAULT_SHARD, /* `shard` had the term `term`, and has failed over or did not answer. */
     CLUSTER_FAULT_DECLARED_DEAD, /* The controller has declared this daemon dead. */
     CLUSTER_FAULT_ROW_EXPIRED,   /* A row has expired that the transaction needed alive (X17). */
+    CLUSTER_FAULT_COMMITS_ABORT, /* The shards keep aborting an autocommit statement (T4). */
 };
 /* The fault that has made a transaction's call return ABORTED, UNAVAILABLE or FULL. */
 struct cluster_fault {
@@ -35,7 +36,8 @@ struct cluster_fault {
     uint32_t txn_limit_mib; /* If not 0, FULL means that the transaction exceeds this (L11). */
 };
 /* Returns whether the shard that has ended a transaction has been unavailable for as long as a
- * request waits. A transaction that blames no shard still needs the system shard. */
+ * request waits, or has aborted its commits for that long. A transaction that blames no shard still
+ * needs the system shard. */
 bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault);
 /* Puts the cause of `status`, which is ABORTED or UNAVAILABLE, into words. Returns false if neither
  * `fault` nor the present state of the cluster explains it. For FULL, the words are the name of the

@@ -123,7 +123,8 @@ bool reach_has_timed_out(const struct cluster *cluster, uint16_t shard) {
 }
 
 bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault) {
-    return reach_has_timed_out(cluster, fault_shard(fault));
+    return fault->kind == CLUSTER_FAULT_COMMITS_ABORT ||
+           reach_has_timed_out(cluster, fault_shard(fault));
 }
 
 /* Names the primary that has refused a request for lack of memory. */
@@ -152,6 +153,11 @@ bool cluster_explain(const struct cluster *cluster, enum status status,
     if (status == STATUS_UNAVAILABLE && !cluster_reaches_all_data(cluster, reason_out)) return true;
     if (fault->kind == CLUSTER_FAULT_ROW_EXPIRED) {
         reason_add(reason_out, "a row that it had read or renewed has expired");
+        return true;
+    }
+    if (fault->kind == CLUSTER_FAULT_COMMITS_ABORT) {
+        reason_add(reason_out, "its commit keeps failing, as when a storage daemon cannot reach "
+                               "the system shard");
         return true;
     }
     if (fault->kind == CLUSTER_FAULT_DECLARED_DEAD) {

@@ -28,6 +28,8 @@
 #define REPEAT_US 20000
 /* The client's connection is closed when a commit has been in doubt for this long (X7). */
 #define DOUBT_TIMEOUT_US 10000000
+/* A slow statement may lose one commit to a conflict (X24) and one to a failover, and go on. */
+#define ABORTED_COMMITS_MAX 3
 /* How long a transaction waits for the daemon to register again, which normally takes milliseconds.
  */
 #define INCARNATION_WAIT_US 1000000
@@ -757,11 +759,19 @@ enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
 }
 
 enum status txn_begin_again(struct txn *txn) {
+    struct cluster *cluster = txn->cluster;
     CHECK(txn->phase == TXN_PHASE_OPEN && txn->shard_count == 0);
     txn->watermark_entry.number = 0;
+    /* This daemon may well reach a system shard that the participant cannot reach. */
+    const bool keeps_aborting =
+        ++txn->aborted_commit_count >= ABORTED_COMMITS_MAX &&
+        cluster->now_us >= txn->opened_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     /* Each further attempt would wait for a floor, and abort again (T4). */
-    if (!cluster_fault_has_lasted(txn->cluster, &(struct cluster_fault){0})) return STATUS_OK;
+    if (!keeps_aborting && !cluster_fault_has_lasted(cluster, &(struct cluster_fault){0}))
+        return STATUS_OK;
     txn_abandon(txn);
+    if (keeps_aborting && txn->options.fault_out != NULL)
+        txn->options.fault_out->kind = CLUSTER_FAULT_COMMITS_ABORT;
     return STATUS_ABORTED;
 }
 

@@ -127,3 +127,22 @@ Test(floor, an_autocommit_write_is_not_repeated_while_the_system_shard_stays_dow
     cr_assert_gt(scene.abort_count, 0);
     test_cluster_close(scene.cluster);
 }
+
+static void insert_autocommit(struct test_cluster_fiber *fiber) {
+    struct scene *scene = fiber->argument;
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    const enum status status = test_cluster_insert_now(fiber, table, scene->next_id++, 0);
+    CHECK(status == STATUS_OK || status == STATUS_ABORTED);
+    scene->abort_count += status == STATUS_ABORTED;
+}
+
+Test(floor, an_autocommit_write_ends_if_only_its_shard_cannot_reach_the_system_shard) {
+    struct scene scene;
+    scene_open(&scene);
+    scene.lost_kind = MESSAGE_FETCH;
+    for (uint32_t i = 0; i < CLIENT_COUNT; i++)
+        test_cluster_spawn(scene.cluster, NODE_SQL_FIRST, insert_autocommit, &scene);
+    test_cluster_run_fibers(scene.cluster, 31000000);
+    cr_assert_gt(scene.abort_count, 0);
+    test_cluster_close(scene.cluster);
+}
