@@ -136,6 +136,7 @@ struct history {
     struct history_probes probes;
     uint64_t term_sum;     /* Of all shards in the newest configuration. Each failover raises it. */
     uint64_t closed_links; /* How often a SQL daemon has lost its link to a storage node. */
+    uint32_t binlog_generation; /* The stream that runs according to the controller, or 0. */
     bool expects_power_failures, expects_bucket_moves;
     bool drains_branches;    /* The XA clients decide their branches, and begin no new ones. */
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */

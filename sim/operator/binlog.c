@@ -105,7 +105,7 @@ static void stream_switch(struct binlogs *binlogs, uint32_t generation) {
     struct buffer uuid = buffer_of(&binlogs->stream_arena);
     gtid_uuid_print(state_of(binlogs)->uuid, &uuid);
     binlogs->uuid = arena_text(uuid.arena, buffer_slice(&uuid));
-    binlogs->generation = generation;
+    binlogs->generation = history_of(binlogs)->binlog_generation = generation;
     binlogs->counts.streams += generation != 0;
     binlogs->files = arena_array(&binlogs->stream_arena, struct buffer, BINLOG_FILES_MAX);
     binlogs->places = arena_array(&binlogs->stream_arena, uint64_t, BINLOG_SAMPLES_MAX);

@@ -110,11 +110,13 @@ static uint32_t running_stream(const struct sql_client *reader) {
     return state != NULL && state->stage == BINLOG_RUNNING ? state->generation : 0;
 }
 
-/* With a binlog, gtid_executed needs a stream node, and a stream that began before the snapshot. */
+/* With a binlog, gtid_executed needs a stream node, and a stream that began before the snapshot.
+ * The stream may have ended although this daemon has not heard of that from the controller. */
 static void check_refusal(struct sql_client *reader, const char *refusal, uint32_t stream_before) {
-    const bool is_covered = stream_before != 0 && stream_before == running_stream(reader);
+    struct history *history = reader->options.common.history;
+    const bool is_covered = stream_before != 0 && stream_before == history->binlog_generation;
     if (refusal != NULL && strstr(refusal, is_covered ? "no stream node" : "binary log") == NULL)
-        history_violation(reader->options.common.history, FOUND_REFUSAL, "applier: %s", refusal);
+        history_violation(history, FOUND_REFUSAL, "applier: %s", refusal);
 }
 
 static void check_snapshot(struct sql_client *reader) {
