@@ -54,10 +54,12 @@ bool directory_level_check(const char *directory, uint8_t *level_out) {
     struct slice text;
     *level_out = 0;
     level_path(directory, path);
-    /* This comes first, because a starting daemon writes the level before its other files. */
-    const bool is_used = directory_is_used(directory);
-    if (!file_exists(path)) return !is_used || directory_level_accept(directory, 0);
     enum status status = file_read_owned(path, FILE_BYTES_MAX, &text);
+    /* The directory of a stream node may appear or vanish at any moment. It has no level only if
+     * the file is missing both before and after the directory is seen to be used. */
+    if (status == STATUS_NOT_FOUND && !directory_is_used(directory)) return true;
+    if (status == STATUS_NOT_FOUND) status = file_read_owned(path, FILE_BYTES_MAX, &text);
+    if (status == STATUS_NOT_FOUND) return directory_level_accept(directory, 0);
     if (status != STATUS_OK) die("cannot read %s: %s", path, file_status_text(status));
     unsigned long level = strtoul((const char *)text.data, &rest, 10);
     unsigned long weights = strtoul(rest, NULL, 10);

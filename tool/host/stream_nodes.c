@@ -1,6 +1,7 @@
 /* stream_nodes.c: starts the stream daemons that the controller wants on this host. */
 #include "tool/host/stream_nodes.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -19,9 +20,16 @@ bool stream_nodes_are_watched_by(const struct deployment_node *node) {
 }
 
 void stream_node_delete(const struct deployment *deployment, const struct deployment_node *node) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], aside[DEPLOYMENT_PATH_BYTES_MAX];
+    char aside_name[sizeof node->name + sizeof "deleted-"];
+    snprintf(aside_name, sizeof aside_name, "deleted-%s", node->name);
     deployment_path(deployment, NULL, node->name, path);
-    up_remove_tree(path);
+    deployment_path(deployment, NULL, aside_name, aside);
+    if (file_exists(aside)) up_remove_tree(aside); /* An earlier deletion was interrupted. */
+    if (rename(path, aside) == 0)                  /* STREAM-NODES-3 */
+        up_remove_tree(aside);
+    else if (errno != ENOENT)
+        up_remove_tree(path); /* A full disk may have no room for the new name. */
 }
 
 /* A short-lived child starts the supervisor, so that it is no child of this process. The child

@@ -8,6 +8,8 @@
  *       decides a race with `tessera binlog on`, and a node that was stopped stays stopped.
  *   (STREAM-NODES-2) A stream daemon that is no longer wanted exits, and its supervisor deletes the
  *       directory.
+ *   (STREAM-NODES-3) The directory is renamed before it is emptied. Other commands therefore never
+ *       find a part of it, and the deletion cannot reach a new directory of the same node.
  */
 #ifndef TOOL_HOST_STREAM_NODES_H
 #define TOOL_HOST_STREAM_NODES_H

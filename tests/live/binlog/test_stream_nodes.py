@@ -2,7 +2,9 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -11,7 +13,7 @@ import pytest
 import ledger
 from binlog_dump import Consumer
 from binlog_follower import Follower, files_of
-from live import EMBEDDED, Cluster, wait_until
+from live import EMBEDDED, ROOT, Cluster, wait_until
 from small_disk import SmallDisk
 
 POSITION_IS_GONE = 1236
@@ -45,6 +47,42 @@ def followed_load(cluster, check):
 
 def expect_equal_files(cluster, one, other):
     assert wait_until(lambda: files_of(f"{cluster.data}/{one}") == files_of(f"{cluster.data}/{other}") != {})
+
+
+SLOW_RM = """#!/bin/sh
+# Removes one file of a stream node, and then waits for the test.
+case "$2" in *stream1) /bin/rm "$2/format-level"; touch {0}/begun; timeout 60 sh -c 'until [ -e {0}/go ]; do sleep 0.05; done';; esac
+/bin/rm "$@"; [ -e {0}/go ] && touch {0}/done
+"""
+
+
+def test_commands_work_while_a_stream_node_is_deleted(tmp_path, monkeypatch):
+    """STREAM-NODES-3"""
+    (tmp_path / "rm").write_text(SLOW_RM.format(tmp_path))
+    (tmp_path / "rm").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--binlog") as cluster:
+        cluster.tool("binlog", "off")
+        try:
+            assert wait_until((tmp_path / "begun").exists)
+            cluster.tool("binlog", "on")
+        finally:
+            (tmp_path / "go").touch()
+        assert wait_until((tmp_path / "done").exists)
+        assert [path.name for path in pathlib.Path(cluster.data).glob("*stream*")] == ["stream1"]
+
+        # A command has found the directory, which is deleted before the command reads its level.
+        other, library = pathlib.Path(cluster.data, "stream9"), tmp_path / "vanishing_level.so"
+        other.mkdir(0o700)
+        for name in ("format-level", "pid"):
+            shutil.copy(f"{cluster.data}/stream1/{name}", other)
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, f"{ROOT}/tests/live/programs/vanishing_level.c"], check=True)
+        with monkeypatch.context() as patch:
+            patch.setenv("LD_PRELOAD", str(library))
+            patch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
+            patch.setenv("VANISHING", str(other))
+            cluster.tool("binlog", "on")
+        assert not other.exists()
 
 
 def test_a_statement_that_waits_for_a_position_outlasts_the_end_of_the_binlog():
