@@ -14,6 +14,7 @@
 #include "base/float_digits.h"
 
 #include <float.h>
+#include <math.h>
 
 #include "base/bytes.h"
 
@@ -92,4 +93,26 @@ struct float_digits float_digits_of_float(float value) {
     if (scaled.value / 4 < UINT64_C(10000000000000000))
         return without_zeros(round_to_units(scaled.value, 10000000000), scaled.exponent + 10);
     return without_zeros(round_to_units(scaled.value, 100000000000), scaled.exponent + 11);
+}
+
+/* Returns how many quarters a number may lie from `value` towards its neighbour, and still round to
+ * `value`. The margin covers the error of this calculation, and a parser that rounds twice. */
+static uint64_t float_slack(float value, float neighbour, uint64_t quarters) {
+    enum { MARGIN = 256 };
+    const double gap = fabs((double)neighbour - (double)value);
+    return gap == 0 ? 0 : (uint64_t)((double)quarters * (gap / 2 / (double)value)) - MARGIN;
+}
+
+struct float_digits float_digits_identifying(float value) {
+    const struct scaled scaled = scale((double)value);
+    const uint64_t lowest = scaled.value - float_slack(value, nextafterf(value, 0), scaled.value);
+    const uint64_t highest =
+        scaled.value + float_slack(value, nextafterf(value, FLT_MAX), scaled.value);
+    int zero_count = 16;
+    for (uint64_t unit = UINT64_C(10000000000000000); unit > 0; unit /= 10, zero_count--) {
+        const uint64_t count = round_to_units(scaled.value, unit);
+        if (4 * unit * count >= lowest && 4 * unit * count <= highest)
+            return without_zeros(count, scaled.exponent + zero_count);
+    }
+    return float_digits_shortest((double)value);
 }

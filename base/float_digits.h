@@ -17,6 +17,9 @@ struct float_digits float_digits_shortest(double value);
 /* Rounds `value`, which must be finite and above 0, to FLT_DIG significant digits. A tie goes to
  * the even digit. */
 struct float_digits float_digits_of_float(float value);
+/* Rounds `value`, which must be finite and above 0, to the fewest digits that identify it among the
+ * floats. They do not exceed FLT_MAX, and may be parsed as a double and then narrowed. */
+struct float_digits float_digits_identifying(float value);
 
 /* float_powers.py generates this table. Each entry has the first 128 bits of a power of ten,
  * rounded up, with the high half first. */

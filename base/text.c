@@ -140,6 +140,12 @@ size_t text_format_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value) {
     return put_digits(out, float_digits_of_float(fabsf(value)), (double)value);
 }
 
+size_t text_format_whole_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value) {
+    value = isnan(value) ? 0 : MAX(MIN(value, FLT_MAX), -FLT_MAX);
+    if (value == 0) return text_format_double(out, (double)value);
+    return put_digits(out, float_digits_identifying(fabsf(value)), (double)value);
+}
+
 enum status text_parse_u64(struct slice text, uint64_t *value_out) {
     if (text.size == 0) return STATUS_INVALID;
     uint64_t value = 0;

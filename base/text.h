@@ -28,6 +28,9 @@ size_t text_format_double(char out[static TEXT_DOUBLE_BYTES_MAX], double value);
 /* Formats like text_format_double, but with at most 6 significant digits, as MySQL shows a FLOAT.
  * The value must be finite. */
 size_t text_format_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value);
+/* Works like text_format_float, but with as many digits as it takes to get the same float back.
+ * An infinity becomes the largest float, and NaN becomes 0. */
+size_t text_format_whole_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value);
 
 /* These parse decimal digits. The signed one also accepts a leading + or -. They return
  * STATUS_INVALID for any other string. If the number does not fit, they return STATUS_OUT_OF_RANGE

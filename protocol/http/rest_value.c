@@ -4,6 +4,7 @@
  *     batch     {"result":[{"code":200,"message":"OK","body":{"operationId":ID,"data":{..}}}]}
  */
 #include "base/codec/base64.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/http/rest.h"
 #include "row/json/json.h"
@@ -98,9 +99,12 @@ static void put_value(struct json_writer *writer, const struct rest_column *colu
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     switch ((enum value_kind)value->kind) {
     case VALUE_NULL: put(writer, "null"); return;
+    case VALUE_FLOAT:
+        buffer_append(writer->text,
+                      slice_of(memory, text_format_whole_float((char *)memory, (float)value->d)));
+        return;
     case VALUE_INT:
     case VALUE_UINT:
-    case VALUE_FLOAT:
     case VALUE_DOUBLE:
     case VALUE_DECIMAL: buffer_append(writer->text, value_text(value, memory)); return;
     /* The year 0 is shown as 0000, which is no number in JSON. */

@@ -148,12 +148,16 @@ struct key_operation redis_row_read(const struct redis_entry *entry) {
     return (struct key_operation){.target = &entry->row->target, .key = entry->row->key};
 }
 
-/* An increment begins with the stored number. SQL's text may have leading zeros, and has only six
- * digits of a FLOAT. */
+/* SQL's text has only six digits of a FLOAT, so a client would not get back what it has stored. An
+ * increment also needs the stored number without the leading zeros of ZEROFILL. */
 static struct slice field_text(struct redis_group *group, const struct redis_call *call,
                                const struct value *value, const struct column_type *type) {
     const bool increments = call != NULL && (call->definition->run == redis_hincrby ||
                                              call->definition->run == redis_hincrbyfloat);
+    if (!increments && value->kind == VALUE_FLOAT && type->scale >= SCALE_NOT_FIXED) {
+        char *text = arena_alloc(group->arena, TEXT_DOUBLE_BYTES_MAX);
+        return slice_of(text, text_format_whole_float(text, (float)value->d));
+    }
     if (!increments || !column_kind_is_numeric(type->kind))
         return value_text_typed(value, type, group->arena);
     const struct value number = value->kind == VALUE_FLOAT ? value_of_double(value->d) : *value;

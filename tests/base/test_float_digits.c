@@ -50,8 +50,12 @@ static void check_double(double value) {
 }
 
 static void check_float(float value) {
-    if (value > 0 && isfinite(value))
-        expect_same((double)value, float_digits_of_float(value), rounded((double)value, FLT_DIG));
+    if (!(value > 0 && isfinite(value))) return;
+    expect_same((double)value, float_digits_of_float(value), rounded((double)value, FLT_DIG));
+    const struct float_digits digits = float_digits_identifying(value);
+    const double back = parsed(digits);
+    if (back > (double)FLT_MAX || (float)back != value || digits.significand >= 10000000000)
+        cr_assert_fail("%a comes back as %a", (double)value, back);
 }
 
 static void check_around(double value) {
@@ -97,4 +101,12 @@ Test(float_digits, a_float_in_the_middle_rounds_to_the_even_digit) {
     cr_assert_eq(float_digits_of_float(1234565.0f).significand, 123456);
     cr_assert_eq(float_digits_of_float(1234575.0f).significand, 123458);
     cr_assert_eq(float_digits_of_float(999999.5f).significand, 1);
+}
+
+Test(float_digits, a_float_gets_only_the_digits_that_identify_it) {
+    cr_assert_eq(float_digits_identifying(0.1f).significand, 1);
+    cr_assert_eq(float_digits_identifying(1.2345678f).significand, 12345678);
+    cr_assert_eq(float_digits_identifying(16777216.0f).significand, 16777216);
+    cr_assert_eq(float_digits_identifying(FLT_TRUE_MIN).significand, 1);
+    cr_assert_eq(float_digits_identifying(FLT_MAX).significand, 3402823466);
 }

@@ -129,6 +129,12 @@ def test_separators_are_escaped(redis, root):
     assert rows(root, "SELECT name, CAST(day AS CHAR), v FROM d.`a.b`") == [("x:y\\", "2024-01-02 03:04:05", 0.5)]
 
 
+def test_a_float_comes_back_as_it_was_stored(redis, root):
+    run(root, "CREATE TABLE d.floats (id INT PRIMARY KEY, f FLOAT)")
+    for number in (b"16777216", b"0.1", b"-1.2345678", b"3.402823466e38"):
+        assert redis.pipeline([["HSET", "sql:d.floats:1", "f", number], "HGET sql:d.floats:1 f"])[1] == number
+
+
 def test_an_increment_begins_with_the_stored_number_and_is_not_rounded(redis, root):
     run(root, "CREATE TABLE d.sums (id INT PRIMARY KEY, f FLOAT, d DECIMAL(30,2), z INT(5) ZEROFILL, e ENUM('1', '5', '2'))")
     run(root, "INSERT d.sums VALUES (1, 1234567, 1234567890123456789012.10, 42, '1')")

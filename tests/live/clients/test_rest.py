@@ -121,7 +121,8 @@ def test_a_wrong_read_is_explained(client, body, saying):
 
 D = decimal.Decimal
 # The column's type, a SQL literal, its JSON, and whether the type can be a primary key.
-TYPES = [("BIGINT", "-9223372036854775808", -2**63, True), ("INT(5) ZEROFILL", "7", 7, True), ("FLOAT", "1.5", D("1.5"), True),
+TYPES = [("BIGINT", "-9223372036854775808", -2**63, True), ("INT(5) ZEROFILL", "7", 7, True), ("FLOAT", "0.1", D("0.1"), True),
+         ("FLOAT", "16777216", 16777216, False),
          ("DOUBLE", "1e-300", D("1e-300"), True), ("DECIMAL(40,20)", "0.12345678901234567891", D("0.12345678901234567891"), True),
          ("CHAR(9) CHARSET latin1", "'é\"\\\\\\n'", 'é"\\\n', True), ("TEXT", "'😀'", "😀", False),
          ("BINARY(3)", "x'00ff'", "AP8A", True), ("VARBINARY(3)", "''", "", True),
