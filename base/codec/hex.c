@@ -1,6 +1,8 @@
 /* hex.c: the conversion between bytes and hexadecimal digits. */
 #include "base/codec/hex.h"
 
+#include "base/utf8.h"
+
 void hex_encode(struct slice bytes, enum hex_case letters, void *digits_out) {
     const char *alphabet = letters == HEX_UPPER ? "0123456789ABCDEF" : "0123456789abcdef";
     char *to = digits_out;
@@ -15,6 +17,15 @@ void hex_append(struct slice bytes, enum hex_case letters, struct buffer *out) {
     buffer_reserve(out, 2 * bytes.size);
     hex_encode(bytes, letters, out->data + out->size);
     out->size += 2 * bytes.size;
+}
+
+bool hex_is_needed(struct slice bytes) {
+    for (size_t at = 0, size; at < bytes.size; at += size) {
+        uint32_t code = 0;
+        size = utf8_decode(bytes.data + at, bytes.data + bytes.size, &code);
+        if (size == 0 || code < ' ' || (code >= 0x7f && code < 0xa0)) return true;
+    }
+    return false;
 }
 
 bool hex_decode(struct slice digits, size_t size, void *bytes_out) {

@@ -16,6 +16,9 @@ static inline int hex_value(uint8_t digit) {
 /* Writes two digits for each byte, without a NUL. */
 void hex_encode(struct slice bytes, enum hex_case letters, void *digits_out);
 void hex_append(struct slice bytes, enum hex_case letters, struct buffer *out);
+/* Returns whether a person needs hexadecimal digits to see these bytes. That is not so if they are
+ * UTF-8 without control characters. */
+bool hex_is_needed(struct slice bytes);
 /* Decodes `size` bytes. Returns false unless the text is exactly that many pairs of digits. */
 MUST_USE bool hex_decode(struct slice digits, size_t size, void *bytes_out);
 

@@ -8,6 +8,7 @@
 
 #include <math.h>
 
+#include "base/codec/hex.h"
 #include "row/format/row_parts.h"
 #include "row/format/row_private.h"
 #include "row/text/sort_key.h"
@@ -40,8 +41,10 @@ static void print_quoted(struct slice text, struct buffer *out) {
     buffer_append_byte(out, '\'');
 }
 
+/* A binary string that is readable, such as most keys of Redis, is printed as text. */
 static void print_string(struct slice text, uint16_t collation, struct buffer *out) {
-    const uint8_t charset = collation_charset(collation)->id;
+    uint8_t charset = collation_charset(collation)->id;
+    if (charset == CHARSET_BINARY && !hex_is_needed(text)) charset = CHARSET_UTF8MB4;
     const struct slice shown = slice_part(text, 0, charset_offset(charset, text, STRING_CHARS_MAX));
     struct slice utf8;
     if (charset == CHARSET_BINARY ||
@@ -142,7 +145,10 @@ static void print_sort_key(const struct row_column *column, struct slice sort_ke
     if (column->read == READ_JSON || column->collation == COLLATION_BINARY) {
         struct buffer bytes = buffer_of(out->arena);
         sort_key_guess_text(COLLATION_BINARY, sort_key, 0, &bytes);
-        print_bytes(buffer_slice(&bytes), out);
+        if (column->read == READ_JSON)
+            print_bytes(buffer_slice(&bytes), out);
+        else
+            print_string(buffer_slice(&bytes), COLLATION_BINARY, out);
         return;
     }
     const struct slice guess = string_guess(column->collation, sort_key, out->arena);

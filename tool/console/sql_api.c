@@ -37,11 +37,18 @@ static void error_print(struct sql_job *job, struct sql_request *request) {
     buffer_append(&request->reply, json_build_text(&json));
 }
 
-/* Prints a binary string as a hexadecimal literal. */
+/* A binary string that is readable, such as most keys of Redis, is shown as text, unless it could
+ * be mistaken for a hexadecimal literal. */
+static bool is_shown_as_text(struct slice field, const struct sql_column *column) {
+    if (!column->is_binary) return true;
+    return strcmp(column->type, "bit") != 0 && !slice_has_prefix(field, SLICE_LITERAL("0x")) &&
+           !hex_is_needed(field);
+}
+
 static void field_print(struct slice field, const struct sql_column *column, struct buffer *out) {
     if (field.data == NULL) {
         buffer_append_text(out, "null");
-    } else if (!column->is_binary) {
+    } else if (is_shown_as_text(field, column)) {
         struct json_builder valid = json_build_array(out->arena);
         json_add_slice(&valid, NULL, field);
         json_print_string(valid.value.items[0].text, out);

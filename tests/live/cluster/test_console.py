@@ -54,6 +54,9 @@ def test_metrics_need_neither_a_login_nor_tls(cluster):
 def test_a_result_has_columns_rows_and_warnings(console):
     result = console.sql("SELECT id, NULL AS n, '', 'é\"\\n<', x'00ff', 1 / 0 FROM t WHERE id = 2", database="d")
     assert result["rows"] == [["2", None, "", 'é"\n<', "0x00FF", None]]
+    console.rows("CREATE TABLE d.bytes AS SELECT BINARY 'user:é' AS a, BINARY '0x1' AS b, BINARY 'a\\n' AS c")
+    console.rows("ALTER TABLE d.bytes ADD d BIT(8) DEFAULT 65")
+    assert console.rows("SELECT * FROM d.bytes") == [["user:é", "0x307831", "0x610A", "0x41"]]
     assert result["columns"][0] == {"name": "id", "type": "integer", "is_number": True}
     assert [warning["code"] for warning in result["warnings"]] == [1365] and not result["is_truncated"]
     assert console.sql("SELECT * FROM d.missing") == {"error": {"code": 1146, "message": "Table 'd.missing' doesn't exist"}}

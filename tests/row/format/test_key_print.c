@@ -64,6 +64,9 @@ Test(key_print, a_string_is_guessed_from_its_weights) {
                  {COLLATION_DEFAULT, "ab\xe6\x97\xa5", "'ab'.."},
                  {COLLATION_UTF8MB4_GENERAL_CI, "Anna B.", "'anna b.'"},
                  {COLLATION_UTF8MB4_BIN, "Anna  B", "'Anna  B'"},
+                 {COLLATION_BINARY, "user:\xc3\xa9's", "'user:\xc3\xa9''s'"},
+                 {COLLATION_BINARY, "a\n", "0x610A"},
+                 {COLLATION_BINARY, "a\xff", "0x61FF"},
                  {COLLATION_UTF8MB4_BIN, "", "''"}};
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
