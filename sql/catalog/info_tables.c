@@ -8,6 +8,7 @@
 #include "cluster/monitor/tables.h"
 #include "cluster/statistics.h"
 #include "cluster/table.h"
+#include "row/table/expiry.h"
 #include "row/table/partition.h"
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
@@ -472,6 +473,13 @@ static void put_part(struct info_row *row, const struct table_definition *defini
 /* The SUB_PART of a SPATIAL index. MySQL shows the size of a bounding box in bytes. */
 #define SPATIAL_SUB_PART 32
 
+/* The purge's reads are not counted, so sys.schema_unused_indexes needs to be told of its index. */
+static bool serves_purge(const struct table_definition *table,
+                         const struct index_definition *index) {
+    const int32_t found = table_expires(table) ? expiry_find_index(table) : -1;
+    return found >= 0 && index == &table->indexes[found];
+}
+
 static enum status row_of_part(struct info_row *row, const struct table *base,
                                const struct index_definition *index, uint32_t part) {
     const struct table_definition *definition = base->definition;
@@ -502,7 +510,7 @@ static enum status row_of_part(struct info_row *row, const struct table *base,
                       : is_spatial        ? "SPATIAL"
                       : index->names_hash ? "HASH"
                                           : "BTREE");
-    info_literal(row, "");
+    info_literal(row, serves_purge(definition, index) ? "finds expired rows" : "");
     info_text(row, index->comment);
     info_literal(row, index->is_invisible ? "NO" : "YES");
     if (column->options & COLUMN_HIDDEN)

@@ -8,6 +8,7 @@ JOIN information_schema.statistics AS s
     ON BINARY s.table_schema = BINARY u.object_schema AND BINARY s.table_name = BINARY u.object_name
     AND s.index_name = u.index_name
 WHERE u.count_star = 0 AND u.object_schema <> 'mysql' AND s.non_unique = 1 AND s.seq_in_index = 1
+    AND s.comment = '' AND NOT (u.object_schema = 'redis' AND u.object_name = 'keyspace')
 ORDER BY 1, 2, 3;
 
 CREATE VIEW `x$schema_flattened_keys` AS

@@ -44,6 +44,15 @@ def test_a_statement_counts_for_the_index_that_it_uses(shop, statement, expected
     assert counts_by_index(first) == expected
 
 
+def test_the_index_of_the_purge_is_not_called_unused(shop):
+    run(shop[0], "CREATE TABLE logins (id INT PRIMARY KEY, n INT, at DATETIME, KEY (n, at), KEY (at)) COMMENT 'NDB_TABLE=TTL=60@at'")
+    unused = "SELECT index_name FROM sys.schema_unused_indexes WHERE object_name = 'logins'"
+    assert run(shop[0], unused) == (("n",),)
+    run(shop[0], "ALTER TABLE logins COMMENT 'NDB_TABLE=TTL=OFF'")
+    assert run(shop[0], unused) == (("at",), ("n",))
+    run(shop[0], "DROP TABLE logins")
+
+
 def test_the_counts_of_all_daemons_add_up(shop):
     first, second = shop
     for i in range(37):
