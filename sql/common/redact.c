@@ -12,7 +12,21 @@ static const struct {
                    {"identified", "with"},
                    {"set", "password"},
                    {"source_password", ""},
-                   {"master_password", ""}};
+                   {"master_password", ""},
+                   {"mysql://", ""}, /* The CONNECTION of a FEDERATED table. */
+                   {"aes_encrypt", ""},
+                   {"aes_decrypt", ""},
+                   {"validate_password_strength", ""}};
+
+/* What the plain word PASSWORD means, which is also a common name of a column. */
+enum password_word {
+    /* Only the former function PASSWORD('text') has a secret. */
+    PASSWORD_IS_NAME,
+    /* After CREATE or ALTER, so has the option PASSWORD = 'text'. */
+    PASSWORD_MAY_BE_OPTION,
+    /* In START REPLICA, CREATE SERVER and their relatives, a secret always follows. */
+    PASSWORD_IS_OPTION,
+};
 
 static bool has_at(struct slice text, size_t offset, const char *word) {
     struct slice wanted = slice_of_text(word);
@@ -43,7 +57,9 @@ static bool is_comment_mark(struct slice text, size_t offset) {
  * first followed by a comment also counts as a match. */
 static size_t introducer_end(struct slice text, size_t offset) {
     for (size_t i = 0; i < ARRAY_COUNT(introducers); i++) {
-        if (!has_at(text, offset, introducers[i].first)) continue;
+        if ((text.data[offset] | 0x20) != introducers[i].first[0] ||
+            !has_at(text, offset, introducers[i].first))
+            continue;
         size_t first_end = offset + strlen(introducers[i].first);
         size_t second = skip_space(text, first_end);
         if (introducers[i].second[0] == 0 || is_comment_mark(text, second)) return first_end;
@@ -53,23 +69,61 @@ static size_t introducer_end(struct slice text, size_t offset) {
     return 0;
 }
 
-/* Returns whether START REPLICA or a relative stands at `offset`. Its password follows the plain
- * word PASSWORD, which elsewhere is a common name of a column. */
-static bool starts_replica(struct slice text, size_t offset) {
-    if (!has_at(text, offset, "start")) return false;
-    size_t second = skip_space(text, offset + strlen("start"));
-    return has_at(text, second, "replica") || has_at(text, second, "slave") ||
-           has_at(text, second, "group_replication") || is_comment_mark(text, second);
+/* Returns what the word PASSWORD means in a statement that begins at `offset`. */
+static enum password_word password_word_after(struct slice text, size_t offset) {
+    if (has_at(text, offset, "start")) {
+        const size_t second = skip_space(text, offset + strlen("start"));
+        const bool is_replica = has_at(text, second, "replica") || has_at(text, second, "slave") ||
+                                has_at(text, second, "group_replication") ||
+                                is_comment_mark(text, second);
+        return is_replica ? PASSWORD_IS_OPTION : PASSWORD_IS_NAME;
+    }
+    const size_t end = has_at(text, offset, "create")  ? offset + strlen("create")
+                       : has_at(text, offset, "alter") ? offset + strlen("alter")
+                                                       : offset;
+    const size_t second = skip_space(text, end);
+    if (end == offset || (second == end && !is_comment_mark(text, end))) return PASSWORD_IS_NAME;
+    return has_at(text, second, "server") ? PASSWORD_IS_OPTION : PASSWORD_MAY_BE_OPTION;
+}
+
+/* Skips the bytes that may stand between a keyword and the quote of its string. */
+static size_t skip_to_quote(struct slice text, size_t offset, uint8_t separator) {
+    for (; offset < text.size; offset++) {
+        const uint8_t byte = text.data[offset];
+        if (byte > ' ' && byte != separator && byte != '\\') break;
+    }
+    return offset;
+}
+
+static bool may_begin_string(struct slice text, size_t offset) {
+    return has_at(text, offset, "'") || has_at(text, offset, "\"") || is_comment_mark(text, offset);
+}
+
+/* Returns whether a secret follows the word PASSWORD that ends at `end`. A quote directly after the
+ * word is taken to close a string, as in COMMENT 'the password'. */
+static bool secret_follows(struct slice text, size_t end, enum password_word meaning) {
+    /* A text that has been redacted is recognized again. */
+    if (meaning == PASSWORD_IS_OPTION || has_at(text, end, " <secret>")) return true;
+    const size_t next = skip_space(text, end), value = skip_to_quote(text, end, '=');
+    if (has_at(text, next, "(")) return may_begin_string(text, skip_to_quote(text, next, '('));
+    return meaning == PASSWORD_MAY_BE_OPTION &&
+           (value > end ? may_begin_string(text, value) : is_comment_mark(text, end));
 }
 
 struct slice redact_passwords(struct slice text, struct arena *arena) {
-    bool is_of_replica = false;
+    enum password_word meaning = PASSWORD_IS_NAME;
     for (size_t offset = 0; offset < text.size; offset++) {
-        uint8_t letter = text.data[offset] | 0x20;
-        size_t end =
-            letter == 'i' || letter == 's' || letter == 'm' ? introducer_end(text, offset) : 0;
-        is_of_replica = is_of_replica || (letter == 's' && starts_replica(text, offset));
-        if (is_of_replica && has_at(text, offset, "password")) end = offset + strlen("password");
+        const uint8_t letter = text.data[offset] | 0x20;
+        const bool may_introduce =
+            letter == 'i' || letter == 's' || letter == 'm' || letter == 'a' || letter == 'v';
+        size_t end = may_introduce ? introducer_end(text, offset) : 0;
+        if (letter == 's' || letter == 'c' || letter == 'a') {
+            const enum password_word found = password_word_after(text, offset);
+            meaning = MAX(meaning, found);
+        }
+        if (letter == 'p' && has_at(text, offset, "password") &&
+            secret_follows(text, offset + strlen("password"), meaning))
+            end = offset + strlen("password");
         if (end == 0) continue;
         struct buffer shown = buffer_of(arena);
         buffer_append(&shown, slice_part(text, 0, end));

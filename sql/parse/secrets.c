@@ -2,6 +2,10 @@
  *
  *     IDENTIFIED [WITH plugin] BY 'new' [REPLACE 'old']     IDENTIFIED WITH plugin AS 'hash'
  *     SET PASSWORD [FOR account] = 'new' [REPLACE 'old']    SOURCE_PASSWORD = 'text'
+ *     PASSWORD [=] 'text'      PASSWORD('text')             AES_ENCRYPT('text', 'key')
+ *
+ * CREATE SERVER and some other unsupported statements are not parsed, so a secret may stand
+ * anywhere in them. Only their first words are printed.
  *
  * Any other string may hold a statement for PREPARE, so it goes through redact_passwords.
  */
@@ -15,6 +19,9 @@ struct context {
     bool is_of_password; /* The statement has had a keyword that introduces passwords. */
     bool is_set_password, is_secret_next;
     struct slice previous;
+    uint32_t word_count; /* The tokens so far that are no literals. */
+    uint32_t call_depth; /* The open parentheses in a call whose arguments are secret. */
+    bool is_rest_secret;
 };
 
 static bool ends_with_password(struct slice word) {
@@ -23,7 +30,27 @@ static bool ends_with_password(struct slice word) {
            slice_equal_nocase(slice_part(word, word.size - suffix.size, suffix.size), suffix);
 }
 
+static bool takes_secrets(struct slice name) {
+    if (name.size > 2 && (name.data[0] == '`' || name.data[0] == '"'))
+        name = slice_part(name, 1, name.size - 2);
+    return slice_is_word(name, "aes_encrypt") || slice_is_word(name, "aes_decrypt") ||
+           slice_is_word(name, "validate_password_strength") || slice_is_word(name, "password") ||
+           slice_is_word(name, "old_password");
+}
+
+static bool begins_unparsed_secret(struct slice first, struct slice second) {
+    if (slice_is_word(first, "create") || slice_is_word(first, "alter"))
+        return slice_is_word(second, "server");
+    return slice_is_word(first, "clone") ||
+           (slice_is_word(first, "start") && slice_is_word(second, "group_replication"));
+}
+
 static void context_follow(struct context *context, struct slice token) {
+    if (++context->word_count == 2)
+        context->is_rest_secret = begins_unparsed_secret(context->previous, token);
+    if (token.data[0] == '(' && (context->call_depth > 0 || takes_secrets(context->previous)))
+        context->call_depth++;
+    if (token.data[0] == ')' && context->call_depth > 0) context->call_depth--;
     bool assigns = slice_is_word(token, "=") || slice_is_word(token, ":=");
     context->is_set_password |=
         slice_is_word(context->previous, "set") && slice_is_word(token, "password");
@@ -48,13 +75,17 @@ void secrets_append_without(struct lexer lexer, size_t bytes_max, struct buffer 
     for (const uint8_t *end = NULL; out->size < bytes_max;) {
         const struct token token = lexer_next(&lexer);
         if (token.kind == TOKEN_END_OF_INPUT || token.kind == TOKEN_ILLEGAL) return;
+        if (context.is_rest_secret) {
+            buffer_append(out, SLICE_LITERAL(" <secret>"));
+            return;
+        }
         const struct slice bytes = slice_of(token.data, MIN((size_t)token.size, bytes_max));
         if (end != NULL && token.data != end) buffer_append_byte(out, ' ');
         end = token.data + token.size;
         if (!is_literal(&token)) {
             buffer_append(out, bytes);
             if (bytes.size > 0) context_follow(&context, bytes);
-        } else if (context.is_secret_next) {
+        } else if (context.is_secret_next || context.call_depth > 0) {
             buffer_append(out, SLICE_LITERAL("<secret>"));
         } else {
             const struct slice shown = redact_passwords(bytes, out->arena);

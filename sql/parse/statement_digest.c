@@ -390,6 +390,8 @@ static void push_token(struct digester *d, const struct token *token) {
 
 struct slice statement_digest_text(const struct ast_statement *statement, uint32_t mode,
                                    struct waiter *waiter, struct arena *arena) {
+    /* Such a statement has not been parsed, so any of its words may be a password. */
+    if (statement->kind == AST_UNSUPPORTED) return slice_of_text(statement->unsupported->name);
     struct digester d; /* Its items are not initialized, because most statements use few. */
     d.lexer = lexer_of(statement->source, 0, mode & ~(uint32_t)PARSE_NO_PARAMETERS);
     d.lexer.waiter = waiter;

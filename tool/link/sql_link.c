@@ -242,7 +242,8 @@ struct sql_column sql_link_column(const struct sql_link *link, uint32_t index) {
     const MYSQL_FIELD *field = mysql_fetch_field_direct(link->result, index);
     const char *family = type_family(field->type);
     const bool is_binary = family == NULL && field->charsetnr == COLLATION_BINARY_ID;
-    if (family == NULL) family = field->type == MYSQL_TYPE_BIT ? "bit" : is_binary ? "binary" : "text";
+    if (family == NULL)
+        family = field->type == MYSQL_TYPE_BIT ? "bit" : is_binary ? "binary" : "text";
     return (struct sql_column){slice_of(field->name, field->name_length), family,
                                IS_NUM(field->type) && field->type != MYSQL_TYPE_NULL, is_binary};
 }

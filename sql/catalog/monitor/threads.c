@@ -9,6 +9,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/monitor/session_rows.h"
 #include "sql/catalog/privilege.h"
+#include "sql/common/redact.h"
 #include "sql/session/user_variable.h"
 
 #define ATTRIBUTE_NAME_BYTES_MAX  32
@@ -225,7 +226,9 @@ static void add_variables(struct session_list *list, const struct session *sessi
     for (uint32_t cursor = 0; user_variable_next(session, &cursor, &name, &value);) {
         if (!session_list_has_room(list)) return;
         uint8_t memory[VALUE_TEXT_BYTES_MAX];
-        const struct slice text = slice_part(value_text(&value, memory), 0, VARIABLE_BYTES_MAX);
+        /* A variable may hold a statement for PREPARE. */
+        const struct slice text = redact_passwords(
+            slice_part(value_text(&value, memory), 0, VARIABLE_BYTES_MAX), list->out->arena);
         const struct value values[] = {value_of_uint(session->id), value_of_system_text(name),
                                        value_is_null(&value) ? value : value_of_binary(text)};
         session_row_encode(values, ARRAY_COUNT(values), list->out);

@@ -177,6 +177,28 @@ def test_a_table_keeps_its_newest_rows(root, tessera_only):
     assert 10 < len(kept) < 100 and kept == list(range(300 - len(kept), 300))
 
 
+OTHER_SECRETS = (
+    "CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (USER 'u', PASSWORD 'hush11')", "ALTER SERVER s OPTIONS (PASSWORD hush12)",
+    'CREATE/**/SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (PASSWORD\n"hush13")',
+    r"PREPARE p FROM 'ALTER SERVER s OPTIONS (PASSWORD \'hush14\')'", "SET @text = 'CREATE USER d IDENTIFIED BY ''hush15'' '",
+    "CLONE INSTANCE FROM u@h:1 IDENTIFIED BY hush16", "START GROUP_REPLICATION USER = 'u', PASSWORD = 'hush17'",
+    "CREATE TABLE far (a INT) CONNECTION 'mysql://u:hush18@h/d/t'", "CREATE TABLE old (a INT) PASSWORD = 'hush19'",
+    "SELECT PASSWORD('hush20')", "SELECT VALIDATE_PASSWORD_STRENGTH('hush21')",
+    "SELECT AES_DECRYPT(AES_ENCRYPT('a', 'hush22'), UNHEX(SHA2('hush23', 256)))")
+
+
+def test_no_secret_reaches_a_monitoring_table(scene, root, tessera_only):
+    apps = [logging_all(scene) for _ in OTHER_SECRETS]
+    for app, sql in zip(apps, OTHER_SECRETS):
+        error_of(app, sql)
+    tables = run(root, "SELECT table_schema, table_name FROM information_schema.columns WHERE table_schema IN ('performance_schema', 'tessera') "
+                       "AND column_name REGEXP 'text|query|info|statement|message|variable_value' GROUP BY 1, 2")
+    shown = {table: str(run(root, f"SELECT * FROM {schema}.{table}")) for schema, table in tables}
+    assert [table for table, text in shown.items() if "hush" in text] == []
+    for table in ("events_statements_history", "events_statements_summary_by_digest", "slow_statements", "user_variables_by_thread"):
+        assert "<secret>" in shown[table], table
+
+
 def test_no_password_reaches_a_log(scene, root, tessera_only):
     run(root, "SET GLOBAL log_output = 'FILE,TABLE', GLOBAL slow_query_log = ON, GLOBAL general_log = ON, GLOBAL tessera_audit_log = ON")
     app = logging_all(scene)
@@ -184,7 +206,8 @@ def test_no_password_reaches_a_log(scene, root, tessera_only):
                 "ALTER USER a IDENTIFIED/**/BY 'hush3' REPLACE 'hush1'", "SET PASSWORD FOR a = 'hu' 'hush4'", "CREATE USER c IDENTIFED BY 'hush5'",
                 "PREPARE p FROM 'ALTER USER a IDENTIFIED BY ''hush6'' '", "EXECUTE p", "CREATE PROCEDURE q() ALTER USER a IDENTIFIED BY 'hush7'",
                 "CALL q()", "CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD='hush8' FOR CHANNEL 'c'", "RESET REPLICA ALL",
-                "START REPLICA USER='a' PASSWORD='hush9'", "/*!80000 ALTER USER a IDENTIFIED BY 'hush10' */", "DROP USER a, b"):
+                "START REPLICA USER='a' PASSWORD='hush9'", "/*!80000 ALTER USER a IDENTIFIED BY 'hush10' */", "DROP USER a, b",
+                *OTHER_SECRETS):
         error_of(app, sql)
     texts = [text_of(root, name) for name in ("slow_query_log_file", "general_log_file", "tessera_audit_log_file")]
     texts += [str(run(root, f"SELECT * FROM mysql.{name}")) for name in ("slow_log", "general_log")]
@@ -198,9 +221,12 @@ def test_naming_a_password_hides_no_statement(scene, root, tessera_only):
     app = logging_all(scene)
     run(app, "/* identified by */ SELECT 'first'")
     run(app, "SELECT 'set password hush', 'second'")
+    run(app, "SELECT AES_ENCRYPT('a', MD5('hush')), 'third'")
+    run(app, "SELECT 1 FROM (SELECT 'a' AS created, 'b' AS password) AS t WHERE password = 'fourth'")
     for name in ("slow_query_log_file", "general_log_file"):
         text = text_of(root, name)
         assert "SELECT 'first'" in text and "SELECT 'set password <secret>', 'second'" in text
+        assert "SELECT AES_ENCRYPT(<secret>, MD5(<secret>)), 'third'" in text and "password = 'fourth'" in text
 
 
 def test_a_file_name_reaches_no_other_file(scene, root, tessera_only):
