@@ -3,6 +3,8 @@ protocol_sources = files(
     'http/http.c',
     'http/http_head.c',
     'http/rest.c',
+    'http/rest_json.c',
+    'http/rest_scan.c',
     'http/rest_value.c',
     'mysql/client_handshake.c',
     'mysql/command.c',

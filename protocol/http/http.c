@@ -93,6 +93,7 @@ static const char *code_text(enum http_code code) {
     case HTTP_FORBIDDEN: return "403 Forbidden";
     case HTTP_NOT_FOUND: return "404 Not Found";
     case HTTP_METHOD_NOT_ALLOWED: return "405 Method Not Allowed";
+    case HTTP_CONFLICT: return "409 Conflict";
     case HTTP_CONTENT_TOO_LARGE: return "413 Content Too Large";
     case HTTP_UNSUPPORTED_MEDIA_TYPE: return "415 Unsupported Media Type";
     case HTTP_TOO_MANY_REQUESTS: return "429 Too Many Requests";
@@ -102,6 +103,7 @@ static const char *code_text(enum http_code code) {
     case HTTP_UNAVAILABLE: return "503 Service Unavailable";
     case HTTP_GATEWAY_TIMEOUT: return "504 Gateway Timeout";
     case HTTP_VERSION_NOT_SUPPORTED: return "505 HTTP Version Not Supported";
+    case HTTP_INSUFFICIENT_STORAGE: return "507 Insufficient Storage";
     }
     UNREACHABLE();
 }

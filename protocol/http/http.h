@@ -19,7 +19,7 @@
 
 struct http;
 
-enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_OTHER_METHOD };
+enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_DELETE, HTTP_OTHER_METHOD };
 
 enum http_code {
     HTTP_OK = 200,
@@ -29,6 +29,7 @@ enum http_code {
     HTTP_FORBIDDEN = 403,
     HTTP_NOT_FOUND = 404,
     HTTP_METHOD_NOT_ALLOWED = 405,
+    HTTP_CONFLICT = 409,
     HTTP_CONTENT_TOO_LARGE = 413,
     HTTP_UNSUPPORTED_MEDIA_TYPE = 415,
     HTTP_TOO_MANY_REQUESTS = 429,
@@ -38,6 +39,7 @@ enum http_code {
     HTTP_UNAVAILABLE = 503,
     HTTP_GATEWAY_TIMEOUT = 504,
     HTTP_VERSION_NOT_SUPPORTED = 505,
+    HTTP_INSUFFICIENT_STORAGE = 507,
 };
 
 struct http_head {
@@ -109,6 +111,9 @@ enum http_code http_parse_head(struct slice text, struct http_head *head_out,
 /* Finds the value of the first header field with this name, regardless of case. */
 MUST_USE bool http_find_field(const struct http_head *head, const char *name,
                               struct slice *value_out);
+
+/* Returns whether the field Content-Type names the media type application/json. */
+bool http_has_json(const struct http_head *head);
 
 /* Parses the 1 to 16 hexadecimal digits of a chunk's size or a percent escape. */
 MUST_USE bool http_parse_hex(struct slice digits, uint64_t *number_out);

@@ -61,6 +61,7 @@ static bool is_token(struct slice text) {
 static enum http_method method_of(struct slice name) {
     if (slice_equal(name, SLICE_LITERAL("POST"))) return HTTP_POST;
     if (slice_equal(name, SLICE_LITERAL("GET"))) return HTTP_GET;
+    if (slice_equal(name, SLICE_LITERAL("DELETE"))) return HTTP_DELETE;
     return slice_equal(name, SLICE_LITERAL("HEAD")) ? HTTP_HEAD : HTTP_OTHER_METHOD;
 }
 
@@ -175,6 +176,12 @@ bool http_match_path(const char *pattern, struct slice path,
         }
     }
     return at == path.size;
+}
+
+bool http_has_json(const struct http_head *head) {
+    struct slice type;
+    return http_find_field(head, "content-type", &type) &&
+           slice_is_word(trim(take_until(&type, ';')), HTTP_JSON);
 }
 
 bool http_parse_hex(struct slice digits, uint64_t *number_out) {

@@ -2,6 +2,7 @@
  *
  *     pk-read   {"code":200,"operationId":ID,"data":{COLUMN:VALUE}}
  *     batch     {"result":[{"code":200,"message":"OK","body":{"operationId":ID,"data":{..}}}]}
+ *     scan      {"data":[{COLUMN:VALUE}],"rows":COUNT}
  */
 #include "base/codec/base64.h"
 #include "base/text.h"
@@ -43,10 +44,30 @@ static const char *read_timestamp(const struct json *given, struct value *value_
     return NULL;
 }
 
-const char *rest_read_value(const struct json *given, const struct column_type *type,
-                            struct arena *arena, struct value *value_out) {
-    if (rest_type_is_binary(type) || (type->kind == COLUMN_BIT && given->kind == JSON_STRING))
-        return read_binary(given, type, arena, value_out);
+/* A JSON column takes any value. SQL parses its text like that of any other client. */
+static const char *read_document(const struct rest_request *request, const struct json *given,
+                                 struct value *value_out) {
+    struct buffer text = buffer_of(request->arena);
+    struct json_writer writer = {
+        .text = &text, .bytes_max = REST_RESPONSE_BYTES_MAX, .waiter = request->waiter};
+    json_write(given, &writer);
+    *value_out = value_of_string(buffer_slice(&text), COLLATION_DEFAULT);
+    return writer.status == STATUS_OK ? NULL : "a shorter document";
+}
+
+const char *rest_read_value(const struct rest_request *request, const struct json *given,
+                            const struct column_type *type, struct value *value_out) {
+    static const struct column_type unknown = {.kind = COLUMN_NULL};
+    if (type == NULL) type = &unknown;
+    *value_out = (struct value){.kind = VALUE_NULL};
+    if (given->kind == JSON_NULL) return NULL;
+    const bool is_nested = given->kind == JSON_ARRAY || given->kind == JSON_OBJECT;
+    if (type->kind == COLUMN_JSON || (type == &unknown && is_nested))
+        return read_document(request, given, value_out);
+    if (is_nested) return "a number or a string";
+    if (rest_type_is_binary(type) ||
+        (type->kind == COLUMN_BIT && (given->kind == JSON_STRING || given->kind == JSON_DECIMAL)))
+        return read_binary(given, type, request->arena, value_out);
     if (type->kind == COLUMN_TIMESTAMP) return read_timestamp(given, value_out);
     switch (given->kind) {
     case JSON_FALSE:
@@ -128,29 +149,47 @@ static void put_value(struct json_writer *writer, const struct rest_column *colu
 
 /* ---- responses ---- */
 
-static void put_data(struct json_writer *writer, const struct rest_read *read) {
-    put(writer, "\"operationId\":");
-    put_string(writer, read->id);
-    put(writer, ",\"data\":{");
-    for (uint32_t i = 0; read->code == HTTP_OK && i < read->column_count; i++) {
+static void put_row(struct json_writer *writer, const struct rest_column *columns, uint32_t count,
+                    const struct value *row) {
+    put(writer, "{");
+    for (uint32_t i = 0; i < count; i++) {
         if (i > 0) put(writer, ",");
-        put_string(writer, read->columns[i].name);
+        put_string(writer, columns[i].name);
         put(writer, ":");
-        put_value(writer, &read->columns[i], &read->row[read->columns[i].place]);
+        put_value(writer, &columns[i], &row[columns[i].place]);
     }
     put(writer, "}");
 }
 
-static void put_result(struct json_writer *writer, const struct rest_read *read) {
+static void put_data(struct json_writer *writer, const struct rest_operation *operation) {
+    put(writer, "\"operationId\":");
+    put_string(writer, operation->id);
+    put(writer, ",\"data\":");
+    put_row(writer, operation->columns, operation->code == HTTP_OK ? operation->column_count : 0,
+            operation->row);
+}
+
+static void put_result(struct json_writer *writer, const struct rest_operation *operation) {
     uint8_t memory[INTEGER_TEXT_BYTES_MAX];
     put(writer, "{\"code\":");
-    buffer_append(writer->text, slice_of(memory, uint_to_text(read->code, memory)));
+    buffer_append(writer->text, slice_of(memory, uint_to_text(operation->code, memory)));
     put(writer, ",\"message\":");
     /* A message that quotes a value may have been cut inside a character. */
-    put_string(writer, slice_part(read->message, 0, utf8_valid_size(read->message)));
+    put_string(writer, slice_part(operation->message, 0, utf8_valid_size(operation->message)));
     put(writer, ",\"body\":{");
-    put_data(writer, read);
+    put_data(writer, operation);
     put(writer, "}}");
+}
+
+static enum http_code finish(struct rest_request *request, struct json_writer *writer,
+                             struct slice *body_out) {
+    *body_out = buffer_slice(writer->text);
+    if (has_room(writer, 0)) return HTTP_OK;
+    const bool is_cancelled = writer->status == STATUS_CANCELLED;
+    request->reason = is_cancelled ? "the request was interrupted"
+                                   : "the response exceeds 256 MiB or a memory limit; read fewer "
+                                     "rows or columns at a time";
+    return is_cancelled ? HTTP_UNAVAILABLE : HTTP_CONTENT_TOO_LARGE;
 }
 
 enum http_code rest_print_response(struct rest_request *request, struct slice *body_out) {
@@ -158,16 +197,24 @@ enum http_code rest_print_response(struct rest_request *request, struct slice *b
     struct json_writer writer = {
         .text = &text, .bytes_max = REST_RESPONSE_BYTES_MAX, .waiter = request->waiter};
     put(&writer, request->is_batch ? "{\"result\":[" : "{\"code\":200,");
-    for (uint32_t i = 0; i < request->read_count && has_room(&writer, 0); i++) {
+    for (uint32_t i = 0; i < request->operation_count && has_room(&writer, 0); i++) {
         if (i > 0) put(&writer, ",");
-        (request->is_batch ? put_result : put_data)(&writer, &request->reads[i]);
+        (request->is_batch ? put_result : put_data)(&writer, &request->operations[i]);
     }
     put(&writer, request->is_batch ? "]}\n" : "}\n");
-    *body_out = buffer_slice(&text);
-    if (has_room(&writer, 0)) return HTTP_OK;
-    const bool is_cancelled = writer.status == STATUS_CANCELLED;
-    request->reason = is_cancelled ? "the request was interrupted"
-                                   : "the response exceeds 256 MiB or a memory limit; read fewer "
-                                     "keys or columns at a time";
-    return is_cancelled ? HTTP_UNAVAILABLE : HTTP_CONTENT_TOO_LARGE;
+    return finish(request, &writer, body_out);
+}
+
+enum http_code rest_print_rows(struct rest_request *request, const struct rest_rows *rows,
+                               struct slice *body_out) {
+    struct buffer text = buffer_of(request->arena);
+    struct json_writer writer = {
+        .text = &text, .bytes_max = REST_RESPONSE_BYTES_MAX, .waiter = request->waiter};
+    put(&writer, "{\"data\":[");
+    for (uint64_t i = 0; i < rows->row_count && has_room(&writer, 0); i++) {
+        if (i > 0) put(&writer, ",");
+        put_row(&writer, rows->columns, rows->column_count, &rows->values[i * rows->column_count]);
+    }
+    buffer_printf(&text, "],\"rows\":%llu}\n", (unsigned long long)rows->row_count);
+    return finish(request, &writer, body_out);
 }

@@ -5,12 +5,15 @@
  *       would still accept them. A new password or a locked account thus stops the next request.
  *   (HTTP-DIALECT-2) A request must arrive completely within REQUEST_TIMEOUT_US of its first byte,
  *       so that a client cannot hold a connection by sending slowly.
+ *   (HTTP-DIALECT-3) A write must declare its body as JSON. A browser adds a remembered password to
+ *       the requests of any web page. But it sends that media type to another site only after a
+ *       preflight request, which no route answers. This prevents cross-site request forgery.
  */
 #include "base/codec/digest.h"
 #include "server/front/http_route.h"
 #include "server/front/login.h"
 #include "server/front/readiness.h"
-#include "server/front/rest_reads.h"
+#include "server/front/rest_routes.h"
 
 #define REQUEST_TIMEOUT_US 30000000
 /* The work that one request counts as, so that a pipeline of cheap requests yields (WAIT-7). */
@@ -47,11 +50,22 @@ enum http_code http_route_code(uint16_t error, enum http_code otherwise) {
     case ER_HOST_NOT_PRIVILEGED:
     case ER_DBACCESS_DENIED_ERROR:
     case ER_TABLEACCESS_DENIED_ERROR:
+    case ER_OPTION_PREVENTS_STATEMENT:
+    case ER_SCHEMA_READ_ONLY:
+    case ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION:
     case ER_COLUMNACCESS_DENIED_ERROR: return HTTP_FORBIDDEN;
     case ER_BAD_DB_ERROR:
     case ER_NO_SUCH_TABLE: return HTTP_NOT_FOUND;
     case ER_USER_LIMIT_REACHED: return HTTP_TOO_MANY_REQUESTS;
+    case ER_DUP_ENTRY:
+    case ER_NO_REFERENCED_ROW:
+    case ER_NO_REFERENCED_ROW_2:
+    case ER_ROW_IS_REFERENCED:
+    case ER_ROW_IS_REFERENCED_2: return HTTP_CONFLICT;
+    case ER_TRANS_CACHE_FULL:
+    case ER_BINLOG_LOGGING_IMPOSSIBLE:
     case ER_CAPACITY_EXCEEDED: return HTTP_CONTENT_TOO_LARGE;
+    case ER_RECORD_FILE_FULL: return HTTP_INSUFFICIENT_STORAGE;
     }
     return otherwise;
 }
@@ -82,8 +96,15 @@ static struct http_response answer_health(const struct http_call *call) {
 }
 
 static const struct http_route routes[] = {
-    {"/0.1.0/*/*/pk-read", HTTP_POST, HTTP_LOGIN, rest_reads_answer_one},
-    {"/0.1.0/batch", HTTP_POST, HTTP_LOGIN, rest_reads_answer_batch},
+    {"/0.1.0/*/*/pk-read", HTTP_POST, HTTP_LOGIN, rest_keys_answer},
+    {"/0.1.0/batch", HTTP_POST, HTTP_LOGIN, rest_keys_answer},
+    {"/0.1.0/*/*/scan", HTTP_POST, HTTP_LOGIN, rest_scan_answer},
+    {"/0.1.0/*/*/pk-write", HTTP_POST, HTTP_WRITE, rest_keys_answer},
+    {"/0.1.0/*/*/pk-insert", HTTP_POST, HTTP_WRITE, rest_keys_answer},
+    {"/0.1.0/*/*/pk-update", HTTP_POST, HTTP_WRITE, rest_keys_answer},
+    {"/0.1.0/*/*/pk-delete", HTTP_DELETE, HTTP_WRITE, rest_keys_answer},
+    {"/0.1.0/batchwrite", HTTP_POST, HTTP_WRITE, rest_keys_answer},
+    {"/0.1.0/batchdelete", HTTP_DELETE, HTTP_WRITE, rest_keys_answer},
     {"/0.1.0/ping", HTTP_GET, HTTP_PUBLIC, answer_ping},
     {"/0.1.0/health", HTTP_GET, HTTP_PUBLIC, answer_health},
     {"/ready", HTTP_GET, HTTP_PUBLIC, answer_ready},
@@ -94,6 +115,28 @@ static const struct http_route *route_find(struct http_call *call) {
         if (http_match_path(routes[i].pattern, call->head->path, call->parameters))
             return &routes[i];
     return NULL;
+}
+
+static struct http_response refuse_path(struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    buffer_append_text(&text, "not found; with DATABASE/TABLE for */*, the paths are");
+    for (size_t i = 0; i < ARRAY_COUNT(routes); i++) buffer_printf(&text, " %s", routes[i].pattern);
+    return http_route_line(arena, HTTP_NOT_FOUND, arena_text(arena, buffer_slice(&text)));
+}
+
+static bool route_takes(const struct http_route *route, enum http_method method) {
+    return method == route->method || (method == HTTP_HEAD && route->method == HTTP_GET) ||
+           (method == HTTP_POST && route->method == HTTP_DELETE);
+}
+
+static struct http_response refuse_method(const struct http_route *route, struct arena *arena) {
+    const char *allowed = route->method == HTTP_GET    ? "GET, HEAD"
+                          : route->method == HTTP_POST ? "POST"
+                                                       : "DELETE, POST";
+    struct http_response response = http_route_line(
+        arena, HTTP_METHOD_NOT_ALLOWED, arena_printf(arena, "this path takes only %s", allowed));
+    response.fields = arena_printf(arena, "Allow: %s\r\n", allowed);
+    return response;
 }
 
 /* ---- logins ---- */
@@ -180,19 +223,12 @@ static struct http_response admit(struct conversation *conversation) {
     const struct http_route *route = conversation->route;
     const struct http_head *head = conversation->call.head;
     struct arena *arena = &conversation->arena;
-    if (route == NULL)
-        return http_route_line(arena, HTTP_NOT_FOUND,
-                               "not found: the paths are /ready, /0.1.0/DATABASE/TABLE/pk-read and "
-                               "/0.1.0/batch");
-    if (route->method != (head->method == HTTP_HEAD ? HTTP_GET : head->method)) {
-        struct http_response response =
-            http_route_line(arena, HTTP_METHOD_NOT_ALLOWED,
-                            route->method == HTTP_GET ? "this path takes the method GET"
-                                                      : "this path takes the method POST");
-        response.fields = route->method == HTTP_GET ? "Allow: GET, HEAD\r\n" : "Allow: POST\r\n";
-        return response;
-    }
-    if (route->access == HTTP_LOGIN) return log_in(conversation);
+    if (route == NULL) return refuse_path(arena);
+    if (!route_takes(route, head->method)) return refuse_method(route, arena);
+    if (route->access == HTTP_WRITE && !http_has_json(head)) /* HTTP-DIALECT-3 */
+        return http_route_line(arena, HTTP_UNSUPPORTED_MEDIA_TYPE,
+                               "a write needs the field Content-Type: " HTTP_JSON);
+    if (route->access != HTTP_PUBLIC) return log_in(conversation);
     if (head->is_chunked || head->body_bytes > 0)
         return http_route_line(arena, HTTP_BAD_REQUEST, "this path takes no body");
     return (struct http_response){.code = HTTP_OK};
@@ -215,7 +251,7 @@ static void on_head(struct connection *connection, struct conversation *conversa
 }
 
 static void on_body(struct connection *connection, struct conversation *conversation) {
-    const uint32_t running = conversation->route->access == HTTP_LOGIN;
+    const uint32_t running = conversation->route->access != HTTP_PUBLIC;
     conversation->call.body = http_body(conversation->http);
     connection->front->counters->threads_running += running;
     const struct http_response response = conversation->route->answer(&conversation->call);

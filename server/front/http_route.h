@@ -20,11 +20,12 @@ enum http_access {
     /* The route answers strangers, also while the daemon starts or drains. It takes no body. */
     HTTP_PUBLIC,
     HTTP_LOGIN, /* The handler finds the account's session in connection->session. */
+    HTTP_WRITE, /* The same for a route that changes data (HTTP-DIALECT-3). */
 };
 
 struct http_route {
     const char *pattern;     /* See http_match_path. */
-    enum http_method method; /* HTTP_GET also serves HEAD. */
+    enum http_method method; /* HTTP_GET also serves HEAD, and HTTP_DELETE also POST. */
     enum http_access access;
     struct http_response (*answer)(const struct http_call *call); /* (fiber) */
 };

@@ -59,6 +59,8 @@ struct key_target {
     bool allows_prefix;
     /* Reads return a TIMESTAMP as VALUE_TIMESTAMP, and not as a DATETIME in the session's zone. */
     bool keeps_timestamps;
+    /* A KEY_DELETE also returns the columns of its row, like a read. */
+    bool returns_deleted;
 };
 
 enum key_operation_kind {
@@ -69,7 +71,8 @@ enum key_operation_kind {
     KEY_UPSERT,          /* KEY_UPDATE if the key has a row, and otherwise KEY_INSERT */
     KEY_UPDATE,          /* UPDATE SET columns WHERE key */
     KEY_DELETE,          /* DELETE WHERE key */
-    /* Any SELECT, INSERT, REPLACE, UPDATE or DELETE, for work that has no key, such as a scan. */
+    KEY_SEARCH,          /* SELECT columns WHERE ranges AND filter ORDER BY index LIMIT limit */
+    /* Any SELECT, INSERT, REPLACE, UPDATE or DELETE, for other work that has no key. */
     KEY_STATEMENT,
 };
 
@@ -77,6 +80,54 @@ enum key_operation_kind {
 struct key_statement {
     struct slice text;
     uint32_t value_count;
+};
+
+enum key_test {
+    KEY_IS_EQUAL,
+    KEY_IS_NOT_EQUAL,
+    KEY_IS_LESS,
+    KEY_IS_AT_MOST,
+    KEY_IS_GREATER,
+    KEY_IS_AT_LEAST,
+    KEY_IS_NULL,
+    KEY_IS_NOT_NULL,
+    KEY_AND,
+    KEY_OR,
+    KEY_NAND,
+    KEY_NOR,
+};
+
+/* A node of a condition, which has SQL's logic of three values. */
+struct key_filter {
+    enum key_test test;
+    uint32_t operand_count; /* It is above 0 for the tests from KEY_AND on, and otherwise 0. */
+    struct slice column;
+    struct value value;
+};
+
+/* One end of a range. It has values for the first `count` columns of the index, and is compared
+ * with them column by column. NULL is the smallest value. A count of 0 means no limit. */
+struct key_search_bound {
+    const struct value *values;
+    uint32_t count;
+    bool is_inclusive;
+};
+
+enum key_order { KEY_ANY_ORDER, KEY_ASCENDING, KEY_DESCENDING };
+
+/* The operand of a KEY_SEARCH. Its values must fit their columns exactly, like those of a key. A
+ * TIMESTAMP is in UTC in both directions, because local times have no unique order. */
+struct key_search {
+    struct key_target target; /* Only its table and its columns count. */
+    struct slice index;       /* If it is empty, there are no index columns, ranges or order. */
+    const struct slice *index_columns; /* The names of the index's leading columns. */
+    uint32_t index_column_count;
+    const struct key_search_bound *bounds; /* The lower and the upper bound of each range. */
+    uint32_t range_count;                  /* 0 means the whole index. */
+    enum key_order order;
+    const struct key_filter *filters; /* A tree in prefix order, or no nodes. */
+    uint32_t filter_count;
+    uint64_t limit;
 };
 
 /* The columns of a read's rows. */
@@ -89,12 +140,14 @@ struct key_operation {
     enum key_operation_kind kind;
     union {
         const struct key_target *target;
+        const struct key_search *search;       /* For KEY_SEARCH. */
         const struct key_statement *statement; /* For KEY_STATEMENT. */
     };
     /* `key` has target->key_count values, and `values` has one for each column that a write sets.
      * They are converted to the columns' types as by INSERT, so a number may be given as text. A
      * binary string counts as utf8mb4 text unless its column is binary. A key that is NULL, or that
-     * its columns cannot hold exactly, is an error. */
+     * its columns cannot hold exactly, is an error. So is a write's VALUE_TIMESTAMP that SQL cannot
+     * express, because the session's time zone repeats its hour. */
     const struct value *key, *values;
 
     /* The batch sets the remaining fields. They point into its arena. */
@@ -131,7 +184,7 @@ struct key_batch {
  * at REPEATABLE READ. Returns false if the batch as a whole has failed. Its transaction is then
  * rolled back, and the operations' results are void, except that the `error` of an operation that
  * made an atomic batch fail is set. If session_is_in_doubt holds afterwards, the commit may have
- * happened, and the caller must close the connection without a reply. */
+ * happened. The caller must then close the connection, and must not report a failure. */
 MUST_USE bool session_run_keys(struct session *session, struct key_batch *batch);
 /* (fiber) Rolls back the transaction that a batch has kept, if there is one. */
 void session_roll_back_keys(struct session *session);

@@ -166,6 +166,7 @@ static enum status run_step(struct key_run *run, struct key_span rest, uint32_t 
     case KEY_UPSERT:
     case KEY_UPDATE:
     case KEY_DELETE: return key_write(run, rest, count_out);
+    case KEY_SEARCH:
     case KEY_STATEMENT: return key_run_statement(run, rest, count_out);
     }
     UNREACHABLE();

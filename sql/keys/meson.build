@@ -1,6 +1,7 @@
 sources = files(
     'batch.c',
     'read.c',
+    'search.c',
     'statement.c',
     'target.c',
     'write.c',

@@ -54,12 +54,21 @@ struct resolved_target {
     uint8_t key_places[INDEX_PART_COUNT_MAX];
 };
 bool key_targets_equal(const struct key_target *a, const struct key_target *b);
+/* Finds the table, on which the account needs some privilege. */
+MUST_USE enum status key_find_table(struct session *session, const struct key_target *given,
+                                    const struct table **table_out);
 /* Finds the table and its key columns. The account needs some privilege on the table. */
 MUST_USE enum status key_resolve_target(struct session *session, const struct key_target *given,
                                         struct resolved_target *target_out);
 const struct column_definition *key_part_column(const struct table *table, uint32_t part);
 /* Returns a value that a client has given for a column, with a binary string taken as text. */
 struct value key_given_value(const struct value *given, const struct column_type *type);
+/* Converts a value to the type of its column, and refuses it if that changes it. */
+MUST_USE enum status key_convert_value(struct session *session,
+                                       const struct column_definition *column,
+                                       const struct value *given, struct value *out);
+/* Returns a converted value as the parameter of a statement, unless it is of an ENUM or a SET. */
+struct value key_parameter(const struct session *session, const struct value *converted);
 /* Converts a key to the types of its columns and to the order of the primary key. */
 MUST_USE enum status key_convert(struct session *session, const struct resolved_target *target,
                                  const struct value *given, struct value *key_out);
@@ -74,6 +83,11 @@ struct value key_present_value(struct key_run *run, const struct value *value,
                                const struct column_type *type);
 /* Appends the quoted names of the target's database and table. */
 void key_print_table(struct buffer *text, const struct key_target *target);
+
+/* ---- search.c ---- */
+
+/* Runs the search as a SELECT, whose rows go to the sink of the current frame. */
+MUST_USE enum status key_search_run(struct session *session, const struct key_search *search);
 
 /* ---- read.c, write.c, statement.c ----
  *

@@ -1,4 +1,4 @@
-/* statement.c: runs the SQL statement of a KEY_STATEMENT, and copies its rows into the results. */
+/* statement.c: runs a KEY_STATEMENT or a KEY_SEARCH, and copies its rows into the results. */
 #include "sql/keys/private.h"
 
 static enum status make_query(struct session *session, const struct key_operation *operation,
@@ -16,6 +16,12 @@ static enum status make_query(struct session *session, const struct key_operatio
         values[literal_count + i] = operation->values[i];
     query_out->parameters = values;
     return STATUS_OK;
+}
+
+static enum status run_text(struct session *session, const struct key_operation *operation) {
+    struct query query;
+    const enum status status = make_query(session, operation, &query);
+    return status == STATUS_OK ? query_run(session, &query) : status;
 }
 
 static enum status keep_rows(struct key_run *run, const struct recorder *recorder,
@@ -50,16 +56,15 @@ enum status key_run_statement(struct key_run *run, struct key_span rest, uint32_
     struct session *session = run->session;
     struct key_operation *operation = rest.items;
     struct recorder recorder;
-    struct query query;
     *count_out = 1;
     key_step_begin(run);
     const struct answer *answer = session->frame->answer;
     recorder_open(&recorder, session->frame->arena, UINT64_MAX);
     session->frame->sink = &recorder.sink;
-    enum status status = make_query(session, operation, &query);
+    enum status status = key_begin_only_statement(run, (struct key_span){operation, 1});
     if (status == STATUS_OK)
-        status = key_begin_only_statement(run, (struct key_span){operation, 1});
-    if (status == STATUS_OK) status = query_run(session, &query);
+        status = operation->kind == KEY_SEARCH ? key_search_run(session, operation->search)
+                                               : run_text(session, operation);
     if (status != STATUS_OK)
         status = key_fail(run, operation, status);
     else if (answer->has_rows)

@@ -35,8 +35,9 @@ static bool names_equal(const struct slice *a, const struct slice *b, uint32_t c
 bool key_targets_equal(const struct key_target *a, const struct key_target *b) {
     return a == b ||
            (a->column_count == b->column_count && a->key_count == b->key_count &&
-            a->allows_prefix == b->allows_prefix && a->keeps_timestamps == b->keeps_timestamps &&
-            slice_equal(a->table, b->table) && slice_equal(a->database, b->database) &&
+            a->returns_deleted == b->returns_deleted && a->allows_prefix == b->allows_prefix &&
+            a->keeps_timestamps == b->keeps_timestamps && slice_equal(a->table, b->table) &&
+            slice_equal(a->database, b->database) &&
             names_equal(a->columns, b->columns, a->column_count) &&
             names_equal(a->key_columns, b->key_columns, a->key_count));
 }
@@ -60,8 +61,8 @@ static bool has_usable_key(const struct table_definition *table) {
     return true;
 }
 
-static enum status find_table(struct session *session, const struct key_target *given,
-                              const struct table **table_out) {
+enum status key_find_table(struct session *session, const struct key_target *given,
+                           const struct table **table_out) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct slice object;
     if (!privilege_any_on_table(session, given->database, given->table)) /* KEYS-TARGET-1 */
@@ -111,7 +112,7 @@ static enum status place_key_columns(struct session *session, struct resolved_ta
 enum status key_resolve_target(struct session *session, const struct key_target *given,
                                struct resolved_target *target_out) {
     target_out->given = given;
-    enum status status = find_table(session, given, &target_out->table);
+    enum status status = key_find_table(session, given, &target_out->table);
     if (status != STATUS_OK) return status;
     uint32_t part_count = table_primary(target_out->table->definition)->part_count;
     bool is_prefix = given->allows_prefix && given->key_count > 0 && given->key_count < part_count;
@@ -147,7 +148,7 @@ struct key_column key_describe_column(const struct table_definition *table, uint
 enum status key_describe_table(struct session *session, const struct key_target *target,
                                struct arena *arena, struct key_table *table_out) {
     const struct table *table = NULL;
-    enum status status = find_table(session, target, &table);
+    enum status status = key_find_table(session, target, &table);
     if (status != STATUS_OK) return status;
     const struct table_definition *definition = table->definition;
     const struct index_definition *primary = table_primary(definition);
@@ -244,8 +245,8 @@ static enum status refuse_value(struct session *session, const struct column_def
                                   shown(session, value_text(given, memory)), name);
 }
 
-static enum status convert_part(struct session *session, const struct column_definition *column,
-                                const struct value *given, struct value *out) {
+enum status key_convert_value(struct session *session, const struct column_definition *column,
+                              const struct value *given, struct value *out) {
     const struct column_type *type = &column->type;
     if (value_is_null(given))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_NULL_ERROR,
@@ -274,9 +275,16 @@ enum status key_convert(struct session *session, const struct resolved_target *t
                         const struct value *given, struct value *key_out) {
     enum status status = STATUS_OK;
     for (uint32_t part = 0; part < target->given->key_count && status == STATUS_OK; part++)
-        status = convert_part(session, key_part_column(target->table, part),
-                              &given[target->key_places[part]], &key_out[part]);
+        status = key_convert_value(session, key_part_column(target->table, part),
+                                   &given[target->key_places[part]], &key_out[part]);
     return status;
+}
+
+struct value key_parameter(const struct session *session, const struct value *converted) {
+    if (converted->kind == VALUE_TIMESTAMP)
+        return timezone_to_local(session->settings->zone, converted);
+    const bool is_number = converted->kind == VALUE_BIT || converted->kind == VALUE_YEAR;
+    return is_number ? value_of_uint(converted->u) : *converted;
 }
 
 /* ---- values for the client ---- */

@@ -183,14 +183,30 @@ static enum status key_parameters(const struct write_step *step,
     enum status status = key_convert(step->session, &step->target, operation->key, key_out);
     for (uint32_t part = 0; part < step->given->key_count && status == STATUS_OK; part++) {
         struct value *value = &key_out[part];
-        if (value->kind == VALUE_TIMESTAMP)
-            *value = timezone_to_local(step->session->settings->zone, value);
-        if (value->kind == VALUE_BIT || value->kind == VALUE_YEAR) *value = value_of_uint(value->u);
+        *value = key_parameter(step->session, value);
         if (value->kind != VALUE_ENUM && value->kind != VALUE_SET) continue;
         *value = value_named(value, &key_part_column(step->target.table, part)->type, step->arena);
         *value = value_copy(value, step->arena);
     }
     return status;
+}
+
+/* SQL takes local times. When the clocks go back, two instants have the same local time, and a
+ * statement would write only one of them. */
+static enum status check_instants(struct session *session, const struct value *values,
+                                  uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        if (values[i].kind != VALUE_TIMESTAMP) continue;
+        const struct value local = key_parameter(session, &values[i]);
+        struct value back;
+        if (timezone_to_timestamp(session->settings->zone, &local, &back) != STATUS_OK ||
+            back.i != values[i].i)
+            return diagnostics_error_text(
+                session->frame->diagnostics, ER_TRUNCATED_WRONG_VALUE,
+                "A TIMESTAMP lies in an hour that the time zone repeats, so it cannot be written; "
+                "set the global time_zone to a fixed offset");
+    }
+    return STATUS_OK;
 }
 
 /* Returns whether an earlier operation of the step has the key of the one at `at`. */
@@ -218,6 +234,9 @@ static enum status collect_values(struct write_step *step) {
     for (uint32_t at = 0; at < step->span.count; at++) {
         const struct key_operation *operation = &step->span.items[at];
         enum status status = key_parameters(step, operation, &step->values[at * width]);
+        if (status == STATUS_OK) status = check_instants(step->session, operation->key, key_count);
+        if (status == STATUS_OK)
+            status = check_instants(step->session, operation->values, step->column_count);
         if (status != STATUS_OK && at == 0) return status;
         if (status != STATUS_OK || (operation->kind == KEY_DELETE && is_repeated(step, at)))
             step->span.count = at;
@@ -226,9 +245,13 @@ static enum status collect_values(struct write_step *step) {
     for (uint32_t i = 0; i < step->column_count; i++) {
         int32_t column = table_find_column(table, step->given->columns[i]);
         /* The statement reports an unknown column, because that depends on the privileges. */
-        for (uint32_t at = 0; at < step->span.count && column >= 0; at++)
+        for (uint32_t at = 0; at < step->span.count && column >= 0; at++) {
+            const struct value *given = &step->span.items[at].values[i];
             step->values[at * width + key_count + i] =
-                key_given_value(&step->span.items[at].values[i], &table->columns[column].type);
+                given->kind == VALUE_TIMESTAMP
+                    ? key_parameter(step->session, given)
+                    : key_given_value(given, &table->columns[column].type);
+        }
     }
     return STATUS_OK;
 }
@@ -282,14 +305,17 @@ static enum status run_one(struct write_step *step, const struct query *query) {
     return status;
 }
 
-/* Deletes several rows. A DELETE does not tell which of its keys had rows, so they are locked and
- * read first. Returns END if that has failed for a key, and the deletes must run alone. */
+/* Deletes rows. A DELETE returns no columns, and does not tell which of its keys had rows, so they
+ * are locked and read first. Returns END if that has failed for a key, and the deletes must run
+ * alone. */
 static enum status run_deletes(struct write_step *step) {
     const struct query query = delete_query(step);
     const uint32_t count = step->span.count;
     struct key_target target = *step->given;
-    target.columns = &target.table;
-    target.column_count = 0;
+    if (!target.returns_deleted) {
+        target.columns = &target.table;
+        target.column_count = 0;
+    }
     struct key_operation *reads = arena_array(step->arena, struct key_operation, count);
     for (uint32_t i = 0; i < count; i++)
         reads[i] = (struct key_operation){
@@ -300,9 +326,14 @@ static enum status run_deletes(struct write_step *step) {
         if (status != STATUS_OK && reads[at].error == NULL) return status;
         if (reads[at].error == NULL) continue;
         step->run->batch->error = NULL;
-        return STATUS_END;
+        return count > 1 ? STATUS_END : key_set_error(step->run, step->span.items, reads->error);
     }
-    for (uint32_t i = 0; i < count; i++) step->span.items[i].row_count = reads[i].row_count;
+    for (uint32_t i = 0; i < count; i++) {
+        step->span.items[i].row_count = reads[i].row_count;
+        if (!target.returns_deleted) continue;
+        step->span.items[i].columns = reads[i].columns;
+        step->span.items[i].rows = reads[i].rows;
+    }
     return query_run(step->session, &query);
 }
 
@@ -317,7 +348,8 @@ static enum status run_statements(struct write_step *step, uint32_t count_max) {
     }
     if (updates_first) return run_update_or_insert(step);
     if (kind == KEY_INSERT || kind == KEY_UPSERT) return run_insert(step);
-    if (step->span.count > 1) return run_deletes(step);
+    if (kind == KEY_DELETE && (step->span.count > 1 || step->given->returns_deleted))
+        return run_deletes(step);
     const struct query query = kind == KEY_UPDATE ? update_query(step) : delete_query(step);
     return run_one(step, &query);
 }

@@ -1,8 +1,8 @@
 /* fuzz_http.c: fuzzes the HTTP machine and the REST requests. No bytes from a client may crash
  * them, and every response to a request that they accept must be valid JSON.
  *
- * The first byte of the input gives the size of the reads. Each filter's value is decoded for a
- * column of some type, and is sent back as the only column of its row.
+ * The first byte of the input gives the size of the reads. One value of each operation is decoded
+ * for a column of some type, and is sent back as the only column of its row.
  */
 #include "protocol/http/rest.h"
 #include "row/json/json.h"
@@ -10,14 +10,18 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const uint8_t kinds[] = {COLUMN_INT, COLUMN_VARBINARY, COLUMN_TIMESTAMP, COLUMN_BIT};
+static const uint8_t kinds[] = {COLUMN_INT, COLUMN_VARBINARY, COLUMN_TIMESTAMP, COLUMN_BIT,
+                                COLUMN_JSON};
 
-static void echo(struct rest_read *read, struct arena *arena) {
+static void echo(const struct rest_request *request, struct rest_operation *read) {
+    struct arena *arena = request->arena;
+    const bool writes = rest_verb_sets_columns(read->verb) && read->shape->columns.count > 0;
     const struct slice name = read->shape->key.items[0];
     const struct column_type type = {.kind = kinds[name.size % ARRAY_COUNT(kinds)], .scale = 3};
     struct rest_column *column = arena_new(arena, struct rest_column);
     struct value *value = arena_new(arena, struct value);
-    CHECK(rest_read_value(read->key[0], &type, arena, value) == NULL || value_is_null(value));
+    CHECK(rest_read_value(request, writes ? read->values[0] : read->key[0], &type, value) == NULL ||
+          value_is_null(value));
     *column = (struct rest_column){.name = name,
                                    .is_binary = value->kind == VALUE_STRING &&
                                                 value->collation == COLLATION_BINARY};
@@ -47,14 +51,18 @@ static void on_head(struct http *http, struct arena *arena) {
 static void on_body(struct http *http, struct arena *arena) {
     struct rest_request request = {.arena = arena};
     struct slice path[HTTP_PARAMETERS_MAX], body;
-    enum http_code code = http_match_path("/0.1.0/*/*/pk-read", http_head(http)->path, path)
-                              ? rest_parse_read(&request, path, http_body(http))
-                              : rest_parse_batch(&request, http_body(http));
+    if (http_match_path("/0.1.0/*/*/scan", http_head(http)->path, path)) {
+        struct rest_scan scan;
+        const enum http_code code = rest_parse_scan(&request, path, http_body(http), &scan);
+        respond(http, code, code == HTTP_OK ? scan.index : slice_of_text(request.reason));
+        return;
+    }
+    enum http_code code = rest_parse(&request, http_head(http)->path, http_body(http));
     if (code != HTTP_OK) {
         respond(http, code, slice_of_text(request.reason));
         return;
     }
-    for (uint32_t i = 0; i < request.read_count; i++) echo(&request.reads[i], arena);
+    for (uint32_t i = 0; i < request.operation_count; i++) echo(&request, &request.operations[i]);
     CHECK(rest_print_response(&request, &body) == HTTP_OK);
     struct json document;
     struct json_fault fault;

@@ -27,6 +27,7 @@ live_tests = {
     'clients/redis_differential': ['extended'],
     'clients/redis_group_commit': [],
     'clients/rest': [],
+    'clients/rest_writes': [],
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],
     'cluster/backup_reads': ['alone'],

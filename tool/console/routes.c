@@ -74,11 +74,7 @@ static bool is_same_origin(struct exchange *exchange) {
 }
 
 static bool has_post_headers(struct exchange *exchange) {
-    static const char json[] = "application/json";
-    const char *type = exchange_header(exchange, "Content-Type");
-    return type != NULL && strcspn(type, "; ") == strlen(json) &&
-           strncasecmp(type, json, strlen(json)) == 0 &&
-           exchange_header(exchange, "X-Tessera-Console") != NULL;
+    return http_has_json(exchange->head) && exchange_header(exchange, "X-Tessera-Console") != NULL;
 }
 
 /* ROUTES-1 */
@@ -98,7 +94,8 @@ static void route_exchange(struct exchange *exchange, const char *path) {
         exchange_fail(exchange, HTTP_FORBIDDEN, 0, "The console needs TLS. Use https://.");
     } else if (!web_client_has_tls(exchange->client) && route == NULL) {
         route_to_tls(exchange);
-    } else if (is_post != takes_post || exchange->head->method == HTTP_OTHER_METHOD) {
+    } else if (is_post != takes_post || exchange->head->method == HTTP_DELETE ||
+               exchange->head->method == HTTP_OTHER_METHOD) {
         exchange_add_header(exchange, "Allow", takes_post ? "POST" : "GET, HEAD");
         exchange_fail(exchange, HTTP_METHOD_NOT_ALLOWED, 0, "This path takes another method.");
     } else if (is_api && !is_same_origin(exchange)) {
