@@ -13,6 +13,7 @@
 
 #include "base/list.h"
 #include "base/slice_map.h"
+#include "sql/session/quota.h"
 
 #define MINUTE_US         UINT64_C(60000000)
 #define SAMPLE_AGE_US_MAX MINUTE_US /* performance_schema_max_digest_sample_age */
@@ -47,6 +48,7 @@ struct digest_summary {
     uint64_t first_seen_wall_us, last_seen_wall_us;
     struct digest_sample sample;
     struct statement_digest *digest; /* NULL for the overflow summary. */
+    struct quota_holder quota;       /* Its account is NULL if none is charged. */
     uint32_t mark_count, slow_run_count;
     struct mark *marks[MARKS_MAX];                   /* The oldest is first. */
     struct slow_run *slow_runs[SLOW_RUNS_OF_DIGEST]; /* The oldest is first. */
@@ -289,26 +291,33 @@ void digest_keep_slow_run(struct digest_table *table, struct digest_summary *sum
 
 /* Gives the digest a summary if there is room, and otherwise returns the overflow summary. */
 static struct digest_summary *summary_for(struct digest_table *table,
-                                          struct statement_digest *digest) {
-    if (table->summary_count == DIGESTS_MAX) {
+                                          struct statement_digest *digest,
+                                          const struct quota_holder *payer) {
+    if (table->summary_count == DIGESTS_MAX ||
+        (payer != NULL && quota_check(payer, QUOTA_DIGESTS, 1) != QUOTA_FITS)) {
         table->lost_count++;
         return &table->overflow;
     }
     struct digest_summary *summary = table->source->take(table->source, sizeof *summary);
     *summary = (struct digest_summary){.digest = digest};
+    if (payer != NULL) {
+        quota_holder_open(&summary->quota, payer->quotas, &payer->account->name);
+        quota_charge(&summary->quota, QUOTA_DIGESTS, 1);
+    }
     digest->use_count++;
     table->summaries[table->summary_count++] = digest->summary = summary;
     return summary;
 }
 
 struct digest_summary *digest_table_add(struct digest_table *table,
+                                        const struct quota_holder *payer,
                                         const struct statement_record *record, uint64_t wall_us) {
     const uint32_t bucket = latency_bucket(&table->scale, record->duration_ns);
     latency_add(&table->histogram, bucket, table->source);
     totals_add(&table->instruments[statement_instrument_of(record)], record);
     if (record->digest == NULL) return NULL;
     struct digest_summary *summary = record->digest->summary;
-    if (summary == NULL) summary = summary_for(table, record->digest);
+    if (summary == NULL) summary = summary_for(table, record->digest, payer);
     if (wall_us >= summary->next_mark_wall_us) {
         if (summary->totals.calls == 0) summary->first_seen_wall_us = wall_us;
         marks_add(table, summary, wall_us);
@@ -326,6 +335,7 @@ static void summary_clear(struct digest_table *table, struct digest_summary *sum
     sample_free(table, &summary->sample);
     if (summary->digest != NULL) summary->digest->summary = NULL;
     digest_release(summary->digest);
+    if (summary->quota.account != NULL) quota_holder_close(&summary->quota);
     *summary = (struct digest_summary){0};
 }
 

@@ -1,7 +1,8 @@
 /* digest_table.h: a SQL daemon's statistics of finished statements, by digest and by instrument.
  *
  *   (DIGEST-TABLE-1) At most DIGESTS_MAX digests have a summary. As in MySQL, the statements of all
- *       others count in one overflow summary, until TRUNCATE TABLE makes room.
+ *       others count in one overflow summary, until TRUNCATE TABLE makes room. A summary is charged
+ *       to the account whose statement has created it, so one account cannot fill the table.
  *   (DIGEST-TABLE-2) A digest lives while a summary, a plan, a prepared statement or a session's
  *       recent statement uses it. No two digests have the same database and text.
  *   (DIGEST-TABLE-3) The statistics of a period are the difference between the summary and a mark,
@@ -20,6 +21,7 @@
 
 struct digest_table;
 struct digest_summary;
+struct quota_holder;
 
 /* The statements with one digest text and one default database. */
 struct statement_digest {
@@ -50,8 +52,10 @@ static inline void digest_release(struct statement_digest *digest) {
     if (digest != NULL && --digest->use_count == 0) digest_free(digest);
 }
 
-/* Counts a finished statement. Returns its summary, or NULL if it has no digest. */
+/* Counts a finished statement of the session `payer`, which is NULL if no share applies. Returns
+ * the statement's summary, or NULL if it has no digest. */
 struct digest_summary *digest_table_add(struct digest_table *table,
+                                        const struct quota_holder *payer,
                                         const struct statement_record *record, uint64_t wall_us);
 
 struct digest_sample {

@@ -7,6 +7,7 @@
  */
 #include "sql/session/quota.h"
 
+#include "sql/session/digest_table.h"
 #include "sql/session/session.h"
 
 /* One part in this many of each resource is reserved for administrators. */
@@ -32,6 +33,7 @@ static const enum variable share_variables[QUOTA_RESOURCE_COUNT] = {
     [QUOTA_PREPARED_STATEMENTS] = VARIABLE_tessera_account_max_prepared_statements,
     [QUOTA_NAMED_LOCKS] = VARIABLE_tessera_account_max_named_locks,
     [QUOTA_RUNNING_EVENTS] = VARIABLE_tessera_account_max_running_events,
+    [QUOTA_DIGESTS] = VARIABLE_tessera_account_max_digests,
     [QUOTA_XA_BRANCHES] = VARIABLE_tessera_account_max_xa_branches,
     [QUOTA_DICTIONARY_BYTES] = VARIABLE_tessera_account_max_dictionary_bytes,
 };
@@ -74,6 +76,7 @@ static struct quota_limits totals_of(const struct sql_server *server,
         return with_reserve(settings_global(server, VARIABLE_max_prepared_stmt_count).u);
     case QUOTA_NAMED_LOCKS: return with_open_reserve(with_reserve(given).ordinary_max);
     case QUOTA_RUNNING_EVENTS: return with_reserve(SQL_EVENT_RUNS_MAX);
+    case QUOTA_DIGESTS: return with_reserve(DIGESTS_MAX);
     case QUOTA_XA_BRANCHES: return with_open_reserve(ORDINARY_BRANCHES_MAX);
     case QUOTA_DICTIONARY_BYTES:
         return with_open_reserve(settings_global(server, VARIABLE_tessera_max_dictionary_bytes).u);

@@ -33,6 +33,7 @@ enum quota_resource {
     QUOTA_PREPARED_STATEMENTS,
     QUOTA_NAMED_LOCKS,
     QUOTA_RUNNING_EVENTS,
+    QUOTA_DIGESTS, /* The summaries of statements, which the table of digests holds. */
     /* XA branches and dictionary bytes outlive sessions, so their use is read from the cluster when
      * it is needed. */
     QUOTA_XA_BRANCHES,

@@ -520,7 +520,8 @@ void statement_record_finish(struct session *session) {
     }
     statement_metrics_add(server->metrics, record);
     keep_recent(session);
-    struct digest_summary *summary = digest_table_add(server->digests, record, server->wall_us);
+    struct digest_summary *summary =
+        digest_table_add(server->digests, &session->quota, record, server->wall_us);
     if (summary == NULL) return;
     if (digest_wants_sample(summary, record->duration_ns, server->wall_us))
         keep_sample(session, summary);

@@ -35,7 +35,7 @@ static struct digest_summary *run(struct fixture *f, uint32_t number, uint64_t n
         .digest = digest_acquire(f->table, SLICE_LITERAL("d"), text, &f->arena),
         .duration_ns = ns,
         .counts[STATEMENT_ROWS_SENT] = 2};
-    struct digest_summary *summary = digest_table_add(f->table, &record, wall_us);
+    struct digest_summary *summary = digest_table_add(f->table, NULL, &record, wall_us);
     digest_release(record.digest);
     arena_release(&f->arena, &mark);
     return summary;
