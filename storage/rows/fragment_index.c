@@ -391,7 +391,7 @@ static void backfill_cold_row(struct fragment *fragment, uint32_t index,
         change.before = change.after;
         change.after = history->versions[i].value;
         change.timestamp = history->versions[i].timestamp;
-        fragment_persist_index(fragment, index, &change);
+        fragment_persist_backfill(fragment, index, &change);
     }
     if (change.after.size == 0 || row_is_part(change.after) || index_is_inverted(fragment, index))
         return;
@@ -430,7 +430,10 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
         buffer_replace(&progress->resume, buffer_slice(&cursor.key));
     }
     arena_close(&scratch);
-    return status;
+    if (status != STATUS_END) return status;
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    fragment->indexes[index].is_backfilling = false;
+    return STATUS_END;
 }
 
 bool fragments_empty(struct fragments *fragments, uint32_t budget) {

@@ -14,12 +14,16 @@
  *   (FRAGMENT-PERSIST-3) An entry's key omits the primary key columns that the index has already,
  *       and sorts the others ascending. If the bytes after the index's own columns therefore differ
  *       from the primary key, the entry has the primary key as its value.
+ *   (FRAGMENT-PERSIST-4) The stored_bytes of an index follow its entries in the same way as
+ *       stored_count. During a backfill, a commit counts only if the cursor has passed its row.
+ *       Dropped columns leave their rows without a change, so their bytes stay in the count.
  *   - An index gets its key space with its first entry, so empty tables cost the tree nothing.
  */
 #include "storage/rows/fragment_persist.h"
 
 #include "base/planted.h"
 #include "row/format/stub.h"
+#include "storage/lsm/estimate.h"
 #include "storage/lsm/manifest.h"
 #include "storage/rows/fragment_private.h"
 
@@ -36,8 +40,9 @@ static void declare_table(struct fragment *fragment) {
 
 void fragment_persist_schema(struct fragment *fragment) {
     const struct table_definition *definition = fragment->schema->definition;
+    fragment->has_dropped_columns = table_row_version(definition) > 0;
     fragment->tree_needs_definition =
-        table_row_version(definition) > 0 || (definition->options & TABLE_EXPIRES) != 0;
+        fragment->has_dropped_columns || (definition->options & TABLE_EXPIRES) != 0;
     declare_table(fragment);
 }
 
@@ -91,10 +96,25 @@ static size_t entry_append(struct fragment *fragment, const struct fragment_entr
     return key.size;
 }
 
+struct entry_bytes {
+    size_t added, removed;
+};
+
+static void index_count(struct fragment_index *index, struct entry_bytes bytes) {
+    index->stored_bytes += bytes.added;
+    index->stored_bytes -= MIN(index->stored_bytes, (uint64_t)bytes.removed);
+}
+
+/* FRAGMENT-PERSIST-4 */
+static bool index_counts_row(const struct fragment *fragment, uint32_t index, struct slice key) {
+    return !fragment->indexes[index].is_backfilling || fragment->backfill == NULL ||
+           slice_compare(key, buffer_slice(&fragment->backfill->resume)) <= 0;
+}
+
 /* Merges the sorted entries of both versions, and appends those that only one of them has. Returns
  * the bytes of their keys. */
-static size_t index_append(struct fragment *fragment, uint32_t index,
-                           const struct committed_change *change) {
+static struct entry_bytes index_append(struct fragment *fragment, uint32_t index,
+                                       const struct committed_change *change) {
     struct fragment_entries old = {.fragment = fragment, .index = index, .key = change->key};
     struct fragment_entries new = old;
     old.row = change->before;
@@ -107,13 +127,13 @@ static size_t index_append(struct fragment *fragment, uint32_t index,
     bool has_old = is_table_row(old.row) && fragment_entries_next(&old, old_key);
     bool has_new = is_table_row(new.row) && fragment_entries_next(&new, new_key);
     if (has_new && PLANTED(KEEP_OLD_ENTRY)) has_old = false;
-    size_t bytes = 0;
+    struct entry_bytes bytes = {0};
     while (has_old || has_new) {
         int order = has_old ? -1 : 1;
         if (has_old && has_new) order = slice_compare(buffer_slice(old_key), buffer_slice(new_key));
-        if (order < 0) bytes += entry_append(fragment, &old, buffer_slice(old_key), absent);
+        if (order < 0) bytes.removed += entry_append(fragment, &old, buffer_slice(old_key), absent);
         if (order > 0 && takes_entries)
-            bytes += entry_append(fragment, &new, buffer_slice(new_key), present);
+            bytes.added += entry_append(fragment, &new, buffer_slice(new_key), present);
         if (order <= 0) has_old = fragment_entries_next(&old, old_key);
         if (order >= 0) has_new = fragment_entries_next(&new, new_key);
     }
@@ -128,15 +148,59 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
     lsm_append(fragment->owner->tree, &entry);
     fragment->stored_count += is_table_row(change->after);
     fragment->stored_count -= is_table_row(change->before);
+    index_count(&fragment->indexes[0],
+                (struct entry_bytes){
+                    change->after.size == 0 ? 0 : change->key.size + change->after.size,
+                    change->before.size == 0 ? 0 : change->key.size + change->before.size});
     if (change->has_same_keys) return;
     if (PLANTED(SPLIT_CHANGE)) lsm_manifest_release(lsm_manifest_capture(fragment->owner->tree));
-    for (uint32_t i = 1; i < fragment->index_count; i++) index_append(fragment, i, change);
+    for (uint32_t i = 1; i < fragment->index_count; i++) {
+        const struct entry_bytes bytes = index_append(fragment, i, change);
+        if (index_counts_row(fragment, i, change->key)) index_count(&fragment->indexes[i], bytes);
+    }
+}
+
+static struct entry_bytes index_append_unlogged(struct fragment *fragment, uint32_t index,
+                                                const struct committed_change *change) {
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    const struct entry_bytes bytes = index_append(fragment, index, change);
+    fragment->owner->unlogged_bytes += bytes.added + bytes.removed;
+    return bytes;
 }
 
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change) {
+    index_append_unlogged(fragment, index, change);
+}
+
+void fragment_persist_backfill(struct fragment *fragment, uint32_t index,
+                               const struct committed_change *change) {
+    const struct entry_bytes bytes = index_append_unlogged(fragment, index, change);
+    if (fragment->indexes[index].is_backfilling) index_count(&fragment->indexes[index], bytes);
+}
+
+void fragment_follow_backfill(struct fragment *fragment, const struct fragment_backfill *backfill) {
+    fragment->backfill = backfill;
+}
+
+void fragment_begin_backfill(struct fragment *fragment, uint32_t index) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
-    fragment->owner->unlogged_bytes += index_append(fragment, index, change);
+    fragment->indexes[index].stored_bytes = 0;
+    fragment->indexes[index].is_backfilling = true;
+}
+
+uint64_t fragment_stored_bytes(const struct fragment *fragment) {
+    if (fragment->stored_count == 0) return 0;
+    uint64_t bytes = fragment->indexes[0].stored_bytes;
+    /* The count may include dropped columns, which the files lose when they are compacted. */
+    if (fragment->has_dropped_columns) {
+        const struct lsm_tree *tree = fragment->owner->tree;
+        const uint64_t tree_bytes = lsm_space_size(tree, fragment->indexes[0].space).plain_bytes +
+                                    lsm_disk_usage(lsm_of_tree(tree)).buffered_bytes;
+        bytes = MIN(bytes, tree_bytes);
+    }
+    for (uint32_t i = 1; i < fragment->index_count; i++) bytes += fragment->indexes[i].stored_bytes;
+    return bytes;
 }
 
 bool fragment_has_omitted_key(const struct fragment *fragment, uint32_t index_id) {
@@ -182,7 +246,7 @@ void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t ro
         chain->size -= sizeof(uint32_t);
         const struct version *version = version_at(memory, load_le32(chain->data + chain->size));
         const struct committed_change change = change_of(memory, row, version);
-        fragment_persist_index(fragment, index, &change);
+        fragment_persist_backfill(fragment, index, &change);
     }
 }
 
@@ -248,6 +312,7 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
             sketch = memory_at(fragment_memory(fragment), index->distinct);
         buffer_append_varint(out, index->space);
         buffer_append_byte(out, index->has_omitted_key);
+        buffer_append_varint(out, index->stored_bytes * 2 + index->is_backfilling);
         buffer_append_byte(out, (uint8_t)sketch->count);
         for (uint32_t k = 0; k < sketch->count; k++) buffer_append_le64(out, sketch->smallest[k]);
     }
@@ -265,6 +330,9 @@ enum status fragment_restore(struct fragment *fragment, struct slice saved) {
         struct fragment_index *index = &fragment->indexes[i];
         index->space = reader_varint(&reader);
         index->has_omitted_key = reader_u8(&reader) != 0;
+        const uint64_t counted = reader_varint(&reader);
+        index->stored_bytes = counted / 2;
+        index->is_backfilling = counted % 2 == 1;
         if (index->space != 0) lsm_space_restore(fragment->owner->tree, index->space);
         if (fragment->indexes[0].space != 0 && !is_loading) {
             fragment->residency = RESIDENCY_PARTIAL;

@@ -22,6 +22,12 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
 /* Appends only the changes of one secondary index, for a backfill or a purge. */
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change);
+/* Tells the fragment the cursor of its backfill, or NULL after its end. The cursor is borrowed. */
+void fragment_follow_backfill(struct fragment *fragment, const struct fragment_backfill *backfill);
+/* Starts to count the bytes of an index anew, because its backfill begins at the first row. */
+void fragment_begin_backfill(struct fragment *fragment, uint32_t index);
+/* Returns the bytes of the keys and rows of all live entries, resident or cold. */
+uint64_t fragment_stored_bytes(const struct fragment *fragment);
 /* Returns whether a new index has met a key that is too long for it (FRAGMENT-INDEX-4). */
 bool fragment_has_omitted_key(const struct fragment *fragment, uint32_t index_id);
 /* Returns the key space of an index, or 0 if nothing was ever appended to it. */
@@ -49,7 +55,7 @@ MUST_USE enum status fragments_await_flush(struct fragments *fragments, uint64_t
 
 /* ---- checkpoints ---- */
 
-/* Encodes the fragment's row count, and the key space and the sketch of each index. */
+/* Encodes the fragment's row count, and each index's key space, stored bytes and sketch. */
 void fragment_save(const struct fragment *fragment, struct buffer *out);
 /* Gives a new fragment that state. Returns CORRUPT if it does not fit the fragment's indexes. */
 MUST_USE enum status fragment_restore(struct fragment *fragment, struct slice saved);

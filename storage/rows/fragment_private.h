@@ -14,6 +14,8 @@
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version_private.h"
 
+struct committed_change;
+
 enum { GARBAGE_PARKED_MAX = 64 };
 /* Each of these costs about as much as processing one row. */
 enum {
@@ -113,11 +115,13 @@ struct garbage {
 struct fragment_index {
     uint32_t id;          /* the index's id in the table definition */
     bool has_omitted_key; /* FRAGMENT-INDEX-4 */
+    bool is_backfilling;  /* stored_bytes covers only the rows up to the backfill's cursor */
     struct ordered_index tree;
     /* The memory handle of the sketch that estimates the index's number of distinct keys (struct
      * distinct). It is MEMORY_NONE if no key was added or there was no memory. */
     uint32_t distinct;
-    uint64_t space; /* the key space in the LSM tree, or 0 before the first entry */
+    uint64_t space;        /* the key space in the LSM tree, or 0 before the first entry */
+    uint64_t stored_bytes; /* the keys and rows of its live entries (FRAGMENT-PERSIST-4) */
 };
 
 enum fragment_state {
@@ -157,11 +161,13 @@ struct fragment {
     uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING or _BULK */
     uint64_t bulk_number;        /* the last applied record of a bulk load, or 0 */
     uint64_t eviction_count;
-    uint64_t counted_bytes;     /* its part of the allocator's total for its priority */
-    uint64_t cold_count;        /* the part of row_count that is not resident */
-    uint64_t spilled_count;     /* the rows whose bytes are spilled (L11) */
-    uint64_t stored_count;      /* the rows in the LSM tree, including its write buffers */
-    bool tree_needs_definition; /* whether rows may have dropped columns or expire */
+    uint64_t counted_bytes; /* its part of the allocator's total for its priority */
+    uint64_t cold_count;    /* the part of row_count that is not resident */
+    uint64_t spilled_count; /* the rows whose bytes are spilled (L11) */
+    uint64_t stored_count;  /* the rows in the LSM tree, including its write buffers */
+    const struct fragment_backfill *backfill; /* borrowed; NULL unless an index is being filled */
+    bool tree_needs_definition;               /* whether rows may have dropped columns or expire */
+    bool has_dropped_columns;
 };
 
 /* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */
@@ -402,6 +408,9 @@ void row_persist_version(struct fragment *fragment, uint32_t row, const struct v
                          uint64_t position);
 /* Appends the entries of all committed versions of a row to a new index. */
 void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t row);
+/* Appends a change of a row to an index that is being filled, and counts its bytes. */
+void fragment_persist_backfill(struct fragment *fragment, uint32_t index,
+                               const struct committed_change *change);
 /* Erases the index entries of the versions that row_drop_history will free. */
 void row_erase_history(struct fragment *fragment, uint32_t row);
 /* Erases a row at all snapshots, with the index entries of its newest version. */

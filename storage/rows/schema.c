@@ -426,6 +426,7 @@ static void table_backfill_begin(struct shard_schema *schema, struct shard_table
                                  uint32_t index_id) {
     table->backfill_index_id = index_id;
     table->backfill.resume = buffer_of(&table->backfill_arena);
+    fragment_follow_backfill(table->fragment, &table->backfill);
     table_note_work(schema, table);
 }
 
@@ -433,6 +434,7 @@ static void table_backfill_end(struct shard_schema *schema, struct shard_table *
     table->backfill_index_id = 0;
     table->backfill.row_count = table->backfill_generation = 0;
     table->is_backfill_damaged = false;
+    fragment_follow_backfill(table->fragment, NULL);
     arena_close(&table->backfill_arena);
     table_note_work(schema, table);
 }
@@ -659,6 +661,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         const enum status earlier = table_backfill_finish(schema, table);
         if (earlier != STATUS_OK) return earlier;
         table_backfill_begin(schema, table, change->index_id);
+        fragment_begin_backfill(table->fragment, table_ordinal_any(table, change->index_id));
         table->backfills_begun |= BIT(table_ordinal_any(table, change->index_id) - 1);
         return STATUS_OK;
     case SCHEMA_RECLAIM:
