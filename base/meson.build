@@ -10,6 +10,7 @@ base_sources = files(
     'codec/hex.c',
     'codec/lz4_block.c',
     'codec/zstd_reader.c',
+    'cpu_share.c',
     'deadline.c',
     'external_sort.c',
     'fiber.c',

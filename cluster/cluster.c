@@ -59,6 +59,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     table_copies_open(&cluster->table_copies, options->source);
     nearest_open(&cluster->nearest, options->source);
     kept_leases_open(&cluster->kept);
+    database_quotas_open(cluster);
     low_watermark_open(&cluster->low_watermark, options->source);
     name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
@@ -81,6 +82,7 @@ void cluster_close(struct cluster *cluster) {
     LIST_EACH(link, &cluster->free_calls)
     arena_close(&CONTAINER_OF(link, struct call_arena, link)->arena);
     txns_close(cluster);
+    database_quotas_close(cluster);
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
@@ -268,6 +270,7 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
     case RPC_OF_RECALL: recall_on_answer(cluster, rpc); return;
     case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
     case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
+    case RPC_OF_QUOTA: quota_measure_on_answer(cluster, rpc); return;
     }
     UNREACHABLE();
 }
@@ -438,7 +441,9 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
         cluster_request_dictionary(cluster);
     else
         cluster_report_schema(cluster);
-    if (status == STATUS_OK) cluster_changed(cluster);
+    if (status != STATUS_OK) return;
+    database_quotas_renew(cluster);
+    cluster_changed(cluster);
 }
 
 static void on_beat(struct cluster *cluster, const struct message *message) {
@@ -536,6 +541,7 @@ static void on_deadline(struct cluster *cluster) {
     if (!list_is_empty(&cluster->recalls.open)) recalls_on_deadline(cluster);
     if (cluster->nearest.due_us != UINT64_MAX) nearest_on_step(cluster);
     if (cluster->kept.due_us <= cluster->now_us) kept_leases_on_deadline(cluster);
+    if (cluster->quotas.due.count > 0) quota_measure_on_deadline(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -545,6 +551,7 @@ static void cluster_set_deadline(struct cluster *cluster) {
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
     at_us = MIN(at_us, MIN(reach_due_us(&cluster->reach), cluster->nearest.due_us));
     at_us = MIN(at_us, cluster->kept.due_us);
+    at_us = MIN(at_us, deadline_earliest_us(&cluster->quotas.due));
     if (!list_is_empty(&cluster->recalls.open))
         at_us = MIN(at_us, recalls_deadline(&cluster->recalls));
     effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));
@@ -634,4 +641,5 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);
     json_add_number(json, "nearest_snapshots_shared", cluster->nearest.shared_count);
     json_add_number(json, "nearest_snapshots_missed", cluster->nearest.missed_count);
+    database_quota_describe(cluster, json);
 }

@@ -9,6 +9,7 @@
 #include "cluster/dictionary/schema.h"
 #include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
+#include "cluster/quota/private.h"
 #include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/follower_read.h"
 #include "cluster/rpc/leader_check.h"
@@ -66,6 +67,7 @@ struct cluster {
     struct nearest nearest;
     struct kept_leases kept;
     struct expiry expiry;
+    struct database_quotas quotas;
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;

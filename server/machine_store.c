@@ -30,7 +30,9 @@ static enum eviction_mode eviction_mode_of_tests(void) {
 static void step_store(void *machine, const struct event *event, struct effects *out) {
     if (store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, clock_wall_us() - clock_monotonic_us());
+    const uint64_t since_ns = store_wants_step_time(machine) ? clock_monotonic_ns() : 0;
     store_step(machine, event, out);
+    if (since_ns != 0) store_set_step_time(machine, clock_monotonic_ns() - since_ns);
 }
 static void describe_store(const void *machine, struct json_builder *json) {
     store_describe(machine, json);

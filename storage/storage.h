@@ -96,6 +96,10 @@ void store_step(struct store *store, const struct event *event, struct effects *
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
+/* Tells the store how long its last step took, for the CPU quotas of databases. The driver calls it
+ * after each step before which store_wants_step_time has returned true. */
+bool store_wants_step_time(const struct store *store);
+void store_set_step_time(struct store *store, uint64_t step_ns);
 /* Makes the store pass its primary roles to backups and leave the in-sync sets, in the following
  * steps. A further call can only shorten the time. The process may exit as soon as store_is_drained
  * returns true, which it does in the first step from `until_us` on at the latest. */

@@ -61,6 +61,8 @@
     M(162, BULK, bulk_request, BULK_FIELDS)                                                        \
     M(160, SIZES, sizes, SIZES_FIELDS)                                                             \
     M(161, SIZES_REPLY, sizes_reply, SIZES_REPLY_FIELDS)                                           \
+    M(167, QUOTA_USE, quota_use, QUOTA_USE_FIELDS)                                                 \
+    M(168, QUOTA_USED, quota_used, QUOTA_USED_FIELDS)                                              \
     M(33, BRANCH_TABLES, branch_tables, BRANCH_TABLES_FIELDS)                                      \
     M(24, BRANCH, branch, BRANCH_FIELDS)                                                           \
     M(25, BRANCHES, branches, BRANCHES_FIELDS)                                                     \

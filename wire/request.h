@@ -573,6 +573,15 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
 #define SIZES_FIELDS(F)       F(bytes, table_ids)
 #define SIZES_REPLY_FIELDS(F) F(u8, status) F(bytes, sizes)
 
+/* QUOTA_USE: SQL daemon -> primary. It lists stored tables of one database, each as a u32 id. If
+ * cpu_percent is not 0, the storage daemon limits their requests to the share that share_id names.
+ * QUOTA_USED has the stored bytes of these tables in the shard. Its times are those of the share in
+ * the whole storage daemon. debt_us is the pause that the share owes to other work. */
+#define QUOTA_USE_TABLES_MAX 16384
+#define QUOTA_USE_FIELDS(F)  F(u64, share_id) F(u8, cpu_percent) F(bytes, table_ids)
+#define QUOTA_USED_FIELDS(F)                                                                       \
+    F(u8, status) F(u64, stored_bytes) F(u64, cpu_us) F(u64, delay_us) F(u64, debt_us)
+
 MESSAGE_STRUCT(read, READ_FIELDS)
 MESSAGE_STRUCT(rows, ROWS_FIELDS)
 MESSAGE_STRUCT(write, WRITE_FIELDS)
@@ -606,6 +615,8 @@ MESSAGE_STRUCT(named_lock, NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(bulk_request, BULK_FIELDS)
 MESSAGE_STRUCT(sizes, SIZES_FIELDS)
 MESSAGE_STRUCT(sizes_reply, SIZES_REPLY_FIELDS)
+MESSAGE_STRUCT(quota_use, QUOTA_USE_FIELDS)
+MESSAGE_STRUCT(quota_used, QUOTA_USED_FIELDS)
 MESSAGE_STRUCT(statistics, STATISTICS_FIELDS)
 MESSAGE_STRUCT(statistics_reply, STATISTICS_REPLY_FIELDS)
 

@@ -89,6 +89,7 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_SIZES: return MESSAGE_SIZES_REPLY;
+    case MESSAGE_QUOTA_USE: return MESSAGE_QUOTA_USED;
     case MESSAGE_STATUS_REQUEST: return MESSAGE_STATUS_REPLY;
     case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
@@ -364,6 +365,7 @@ enum status rpc_status(const struct rpc *rpc) {
     case MESSAGE_SEQUENCE_REPLY: return (enum status)answer->sequence_reply.status;
     case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
     case MESSAGE_SIZES_REPLY: return (enum status)answer->sizes_reply.status;
+    case MESSAGE_QUOTA_USED: return (enum status)answer->quota_used.status;
     case MESSAGE_STATISTICS_REPLY: return (enum status)answer->statistics_reply.status;
     case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
     case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;

@@ -39,7 +39,8 @@ enum rpc_owner {
     RPC_OF_NAMED_LOCK,
     RPC_OF_RECALL,
     RPC_OF_COVER,
-    RPC_OF_SEQUENCE
+    RPC_OF_SEQUENCE,
+    RPC_OF_QUOTA
 };
 
 struct rpc {

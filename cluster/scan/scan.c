@@ -532,6 +532,8 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (txn->cluster->quotas.cpu_count > 0)
+        database_quotas_enter(txn->cluster, txn->waiter, spec->table);
     enum status status = expiry_await_time(txn, spec->table);
     if (status != STATUS_OK) return status;
     if (table_is_replicated(spec->table->definition)) {

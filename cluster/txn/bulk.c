@@ -213,10 +213,24 @@ void bulk_load_close(struct bulk_load *load) {
     txn_rollback(load->txn, &floor);
 }
 
+struct bulk_addition {
+    struct write_taker *taker;
+    struct arena *scratch;
+};
+
+static enum status add_admitted(struct txn *txn, const struct write_spec *spec, void *context) {
+    const struct bulk_addition *addition = context;
+    return write_divide(txn, spec, addition->taker, addition->scratch);
+}
+
 enum status bulk_load_add(struct bulk_load *load, const struct row_write *writes, uint32_t count,
                           struct arena *scratch) {
     const struct write_spec spec = {.table = load->table, .writes = writes, .count = count};
-    return count == 0 ? STATUS_OK : write_divide(load->txn, &spec, &load->taker, scratch);
+    if (count == 0) return STATUS_OK;
+    const enum status status =
+        quota_write(load->txn, &spec, add_admitted, &(struct bulk_addition){&load->taker, scratch});
+    quota_end_txn(load->txn); /* The shards count these rows without a commit. */
+    return status;
 }
 
 enum status bulk_load_end(struct bulk_load *load) {

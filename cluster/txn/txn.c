@@ -73,6 +73,7 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     struct cluster *cluster = txn->cluster;
     CHECK(!list_holds(&txn->watermark_entry.link));
     row_cache_clear(txn);
+    if (txn->charges != NULL) quota_end_txn(txn);
     snapshot_cancel(&txn->pending_snapshot);
     snapshot_drop(cluster, txn);
     *session_floor_out = cluster->timestamp_seen;
@@ -85,6 +86,7 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
 }
 
 void txns_close(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->txns) quota_end_txn(CONTAINER_OF(link, struct txn, link));
     list_append(&cluster->free_txns, &cluster->txns);
     LIST_EACH(link, &cluster->free_txns)
     arena_close(&CONTAINER_OF(link, struct txn, link)->txn_arena);
@@ -455,6 +457,7 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement, txn->waiter);
     if (txn->phase != TXN_PHASE_OPEN) return;
     if (!PLANTED(CACHE_UNDONE)) row_cache_clear(txn);
+    if (txn->charges != NULL) quota_undo_from(txn, statement);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;

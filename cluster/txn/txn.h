@@ -24,6 +24,7 @@
 #include "wire/annotation.h"
 
 struct temp_tables;
+struct txn_charge;
 
 /* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
  * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.
@@ -144,6 +145,7 @@ struct txn {
     uint16_t branch_shard;     /* The shard that records the outcome of the XA branch. */
     struct txn_error error;
     struct row_cache row_cache;
+    struct txn_charge *charges; /* Its writes to databases with a quota. */
     /* The session's temporary tables if the transaction has written to one, and otherwise NULL. */
     struct temp_tables *temp_tables;
     struct arena txn_arena; /* It keeps a chunk of memory when the struct is reused. */

@@ -575,10 +575,15 @@ bool txn_may_upsert(struct txn *txn, const struct write_spec *spec, struct arena
     return row_cache_find(txn, cached, buffer_slice(&key)) == NULL;
 }
 
-enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+static enum status write_admitted(struct txn *txn, const struct write_spec *spec, void *arena) {
     /* An upsert overwrites an expired row like any other. */
     const bool meets_expired = spec->upsert == NULL && txn_hides_expired(txn, spec->table);
     return meets_expired ? expiry_write(txn, spec, arena) : txn_write_stored(txn, spec, arena);
+}
+
+enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    return txn->cluster->quotas.by_name.count == 0 ? write_admitted(txn, spec, arena)
+                                                   : quota_write(txn, spec, write_admitted, arena);
 }
 
 void txn_pass_freeze(struct txn *txn) { txn->passes_freeze = true; }

@@ -44,8 +44,11 @@ static enum status check_object(const struct decision *decision, const struct dd
     bool is_outdated = part->based_on != 0 && (object == NULL || object->version > part->based_on);
     if (part->ddl_kind == DDL_DROP_OBJECT)
         return is_outdated ? STATUS_OLD_SCHEMA : object == NULL ? STATUS_NOT_FOUND : STATUS_OK;
-    if (slice_map_find(&decision->state->dictionary.databases, part->database) == NULL)
-        return STATUS_NOT_FOUND;
+    const struct meta_database *database =
+        slice_map_find(&decision->state->dictionary.databases, part->database);
+    if (database == NULL) return STATUS_NOT_FOUND;
+    if (part->name.size == 0) /* These are the options of the database. */
+        is_outdated = part->based_on != 0 && database->version > part->based_on;
     struct slice view;
     /* A table took the view's name after the SQL daemon checked it, so the daemon must retry. */
     if (object_is_view(part->name, &view) &&

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "cluster/database_quota.h"
 #include "io/crash.h"
 #include "io/entropy.h"
 #include "io/file.h"
@@ -289,6 +290,13 @@ static void front_on_step_end(struct tasks *tasks, const struct waiter *waiter) 
     struct slow_steps *steps = driver_slow_steps(front->options.driver);
     if (slow_steps_end(steps))
         slow_steps_record(steps, STEP_CAUSE_STATEMENT, statement_kind_of(front->server, waiter));
+    if (!fiber_is_live(waiter->fiber)) database_quota_forget(front->options.cluster, waiter);
+}
+
+static struct cpu_share *front_share_of(struct tasks *tasks, const struct waiter *waiter) {
+    const struct front *front = CONTAINER_OF(tasks, struct front, tasks);
+    return database_quota_cpu_share(front->options.cluster, waiter,
+                                    sql_server_default_database(front->server, waiter));
 }
 
 static bool front_run(void *context, uint64_t now_us) {
@@ -299,6 +307,8 @@ static bool front_run(void *context, uint64_t now_us) {
     if (tasks_deadline_us(&front->tasks) > now_us) return false;
     cluster_bind(front->options.cluster, driven_effects(front->options.driven), now_us);
     sql_server_set_clock(front->server, clock_wall_us());
+    front->tasks.share_of =
+        database_quota_divides_cpu(front->options.cluster) ? front_share_of : NULL;
     bool did_something = tasks_run(&front->tasks, now_us);
     driven_carry_out(front->options.driven);
     return did_something;

@@ -8,6 +8,8 @@
  *   (TASK-1) A finished task keeps its stack for reuse. The pool holds at most TASKS_IDLE_MAX of
  *       them.
  *   (TASK-2) The fiber of each waiter in this scheduler either belongs to a task or is `parked`.
+ *   (TASK-3) A ready task that is beyond its share of the CPU is held back. It then precedes those
+ *       that became ready later. A cancelled task is not held, so KILL works within 20 ms.
  */
 #include "server/front/task.h"
 
@@ -15,16 +17,19 @@
 
 #include "base/limits.h"
 #include "io/log.h"
+#include "io/loop.h"
 
 enum { TASKS_IDLE_MAX = 256 };
 
 void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter)) {
-    *tasks = (struct tasks){.source = source, .on_parked_wake = on_parked_wake};
+    *tasks = (struct tasks){
+        .source = source, .on_parked_wake = on_parked_wake, .held_until_us = UINT64_MAX};
     wait_queue_open(&tasks->queue);
     stack_pool_open(&tasks->stacks);
     deadline_open(&tasks->deadlines, source);
     list_open(&tasks->idle);
+    list_open(&tasks->held);
 }
 
 static void task_free(struct task *task) {
@@ -135,6 +140,40 @@ static void tasks_wake_late(struct tasks *tasks, uint64_t now_us) {
         waiter_wake(CONTAINER_OF(deadline, struct task, deadline)->waiter);
 }
 
+static void task_resume(struct tasks *tasks, struct waiter *waiter, uint64_t now_us) {
+    waiter->now_us = now_us;
+    tasks->current = waiter;
+    if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
+    tasks->current = NULL;
+}
+
+/* Resumes a task and charges the time to its share, or holds it back and returns false. */
+static bool task_resume_in_share(struct tasks *tasks, struct waiter *waiter, uint64_t now_us) {
+    struct cpu_share *share = tasks->share_of(tasks, waiter);
+    const uint64_t at_us = share == NULL || waiter->cancel != CANCEL_NOT
+                               ? now_us
+                               : cpu_share_admit(share, &tasks->demand, now_us);
+    if (at_us > now_us) {
+        list_push_last(&tasks->held, &waiter->link);
+        tasks->held_until_us = MIN(tasks->held_until_us, at_us);
+        return false;
+    }
+    const uint64_t since_ns = clock_monotonic_ns();
+    task_resume(tasks, waiter, now_us);
+    share = tasks->share_of(tasks, waiter); /* The step may have opened the first table. */
+    cpu_demand_note(&tasks->demand, share, now_us);
+    if (share != NULL)
+        cpu_share_charge(share, &tasks->demand, now_us, clock_monotonic_ns() - since_ns);
+    return true;
+}
+
+/* TASK-3 */
+static void tasks_release_held(struct tasks *tasks) {
+    list_append(&tasks->held, &tasks->queue.ready);
+    list_append(&tasks->queue.ready, &tasks->held);
+    tasks->held_until_us = UINT64_MAX;
+}
+
 /* Works like wait_queue_run, but reports the end of each fiber's step. */
 static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
     struct list batch;
@@ -142,10 +181,10 @@ static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
     list_append(&batch, &tasks->queue.ready);
     for (struct list_link *link; (link = list_pop_first(&batch)) != NULL;) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        waiter->now_us = now_us;
-        tasks->current = waiter;
-        if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
-        tasks->current = NULL;
+        if (tasks->share_of == NULL)
+            task_resume(tasks, waiter, now_us);
+        else if (!task_resume_in_share(tasks, waiter, now_us))
+            continue;
         tasks->on_step_end(tasks, waiter);
     }
 }
@@ -153,6 +192,7 @@ static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
 bool tasks_run(struct tasks *tasks, uint64_t now_us) {
     struct list ran;
     tasks_wake_late(tasks, now_us);
+    if (tasks->held_until_us <= now_us) tasks_release_held(tasks);
     if (wait_queue_is_empty(&tasks->queue)) return false;
     list_open(&ran);
     tasks_gather(tasks, &ran);
@@ -172,5 +212,5 @@ bool tasks_run(struct tasks *tasks, uint64_t now_us) {
 
 uint64_t tasks_deadline_us(const struct tasks *tasks) {
     if (!wait_queue_is_empty(&tasks->queue)) return 0;
-    return deadline_earliest_us(&tasks->deadlines);
+    return deadline_min(deadline_earliest_us(&tasks->deadlines), tasks->held_until_us);
 }

@@ -7,6 +7,7 @@
 #ifndef SERVER_FRONT_TASK_H
 #define SERVER_FRONT_TASK_H
 
+#include "base/cpu_share.h"
 #include "base/deadline.h"
 #include "base/list.h"
 #include "base/wait.h"
@@ -28,6 +29,12 @@ struct tasks {
     void (*on_parked_wake)(struct waiter *waiter);
     /* Called each time that a task has suspended or returned. The owner must set it. */
     void (*on_step_end)(struct tasks *tasks, const struct waiter *waiter);
+    /* Returns the share of the CPU that a task uses, or NULL. The owner sets it before tasks_run,
+     * to NULL if no task has a share. */
+    struct cpu_share *(*share_of)(struct tasks *tasks, const struct waiter *waiter);
+    struct cpu_demand demand;
+    struct list held;       /* The ready waiters that are beyond their shares (TASK-3). */
+    uint64_t held_until_us; /* When the first of them may run, or UINT64_MAX. */
 };
 
 struct task {

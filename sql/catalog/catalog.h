@@ -2,6 +2,7 @@
 #ifndef SQL_CATALOG_CATALOG_H
 #define SQL_CATALOG_CATALOG_H
 
+#include "cluster/database_quota.h"
 #include "row/table/object_name.h"
 #include "sql/bind/bind.h"
 #include "sql/session/session.h"
@@ -148,6 +149,7 @@ void database_use(struct session *session, struct slice name);
 struct database_options {
     uint16_t collation;
     bool is_read_only;
+    struct database_quota quota;
 };
 struct database_options database_options_of(const struct schema *schema, struct slice database);
 /* Fails with ER_SCHEMA_READ_ONLY (3989) if the database is READ ONLY in the newest dictionary.

@@ -1,7 +1,7 @@
 /* dictionary.c: the stored options of a database, and a session's changes of the dictionary.
  *
- * A database's options are a u8 format, a u16 collation and a u8 READ ONLY. Any other bytes are
- * read as the defaults.
+ * A database's options are a u8 format, a u16 collation, a u8 READ ONLY and, if it has one, its
+ * quota (cluster/quota/databases.c). Any other bytes are read as the defaults.
  */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -19,21 +19,21 @@
 #include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
 
-#define OPTIONS_BYTES 4
-
 struct slice database_options_encode(struct session *session, struct database_options options) {
-    uint8_t *bytes = arena_alloc(session->frame->arena, OPTIONS_BYTES);
-    bytes[0] = FORMAT_LEVEL;
-    store_le16(bytes + 1, options.collation);
-    bytes[3] = options.is_read_only;
-    return slice_of(bytes, OPTIONS_BYTES);
+    uint8_t head[DATABASE_QUOTA_OFFSET] = {FORMAT_LEVEL, 0, 0, options.is_read_only};
+    struct buffer bytes = buffer_of(session->frame->arena);
+    store_le16(head + 1, options.collation);
+    buffer_append(&bytes, slice_of(head, sizeof head));
+    database_quota_encode(options.quota, &bytes);
+    return buffer_slice(&bytes);
 }
 
 struct database_options database_options_decode(struct slice bytes) {
-    if (bytes.size != OPTIONS_BYTES || bytes.data[0] != FORMAT_LEVEL ||
-        collation_find(load_le16(bytes.data + 1)) == NULL)
-        return (struct database_options){.collation = COLLATION_DEFAULT};
-    return (struct database_options){load_le16(bytes.data + 1), bytes.data[3] != 0};
+    const struct database_quota quota = database_quota_decode(bytes);
+    if ((bytes.size != DATABASE_QUOTA_OFFSET && !database_quota_is_set(quota)) ||
+        bytes.data[0] != FORMAT_LEVEL || collation_find(load_le16(bytes.data + 1)) == NULL)
+        return (struct database_options){.collation = COLLATION_DEFAULT, .quota = quota};
+    return (struct database_options){load_le16(bytes.data + 1), bytes.data[3] != 0, quota};
 }
 
 struct database_options database_options_of(const struct schema *schema, struct slice database) {
@@ -152,6 +152,8 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     if (allowed == STATUS_OK && session->frame->statement != NULL)
         allowed = session->frame->log_change(session, change);
     if (allowed != STATUS_OK) return allowed;
+    if (session_follows_binlog(session))
+        database_quota_exempt(session_cluster(session), session->waiter);
     bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
     if (change->kind == DDL_ALTER_TABLE) session_stage_begin_alter(session, change->definition);

@@ -35,6 +35,7 @@ sources = files(
     'monitor/engine_status.c',
     'monitor/hot_keys.c',
     'monitor/info_cluster.c',
+    'monitor/info_quotas.c',
     'monitor/info_sizes.c',
     'monitor/info_table_io.c',
     'monitor/lock_survey.c',

@@ -15,6 +15,7 @@
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/info_quotas.h"
 #include "sql/catalog/monitor/log_tables.h"
 #include "sql/catalog/monitor/operations.h"
 #include "sql/catalog/monitor/session_rows.h"
@@ -284,6 +285,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         quota_use_answer(server, &text);
     } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {
         quota_connections_answer(server, question->text, &text);
+    } else if (question->topic == SQL_PEER_DATABASE_QUOTAS) {
+        database_quotas_answer(server->options.cluster, &reader, &text);
     } else if (question->topic == SQL_PEER_TABLE_IO) {
         table_io_answer(server->options.cluster, &reader, &text);
     } else if (question->topic == SQL_PEER_RESET_TABLE_IO) {

@@ -8,6 +8,7 @@
 #include "cluster/table.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/alter_replay.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/dml/dml.h"
 
 /* A blocking copy of this many rows delays writers no longer than the cut-over of an online one. */
@@ -97,8 +98,9 @@ enum status alter_in_place(struct ddl_alter *alter, const struct table_definitio
     change.duplicate_out = &duplicate;
     change.confirms = alter_may_be_violated(pending) || changes_more(alter, pending);
     uint64_t violation_count = 0;
-    enum status status = STATUS_OK;
-    if (alter_may_be_violated(pending)) status = alter_count_violations(alter, &violation_count);
+    enum status status = ddl_quota_check_indexes(session, &change);
+    if (status == STATUS_OK && alter_may_be_violated(pending))
+        status = alter_count_violations(alter, &violation_count);
     if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
     status = alter_change(alter, &change);
     while (status == STATUS_BUSY) {

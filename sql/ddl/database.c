@@ -1,6 +1,7 @@
 /* database.c: CREATE, ALTER and DROP DATABASE. */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/ddl/ddl.h"
 
 static enum status option_charset(struct session *session, struct slice name,
@@ -74,17 +75,19 @@ static uint16_t server_collation(struct session *session) {
 }
 
 static enum status create(struct session *session, const struct ast_database *ast) {
-    uint16_t collation = server_collation(session);
+    struct database_options stored = {.collation = server_collation(session)};
     const char *name = arena_text(session->frame->arena, ast->name);
     if (ast->name.data[ast->name.size - 1] == ' ')
         return diagnostics_error(session->frame->diagnostics, ER_WRONG_DB_NAME, name);
     enum status status = ddl_name_fits(session, ast->name);
-    if (status == STATUS_OK) status = ddl_database_collation(session, &ast->options, &collation);
+    if (status == STATUS_OK)
+        status = ddl_database_collation(session, &ast->options, &stored.collation);
+    if (status == STATUS_OK)
+        status = ddl_quota_options(session, ast->name, &ast->options, &stored.quota);
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_CREATE_DATABASE,
                                 .database = ast->name,
-                                .object = database_options_encode(
-                                    session, (struct database_options){.collation = collation})};
+                                .object = database_options_encode(session, stored)};
     status = schema_has_database(session->schema, ast->name) ? STATUS_DUPLICATE
                                                              : dictionary_change(session, &change);
     if (status == STATUS_DUPLICATE && ast->if_exists) {
@@ -105,8 +108,9 @@ static enum status refuse_system(struct session *session) {
 
 static enum status option_read_only(struct session *session, struct slice name,
                                     const struct ast_options *options, bool *is_read_only_io) {
-    uint32_t count = 0;
+    uint32_t count = 0, quota_count = 0;
     for (uint32_t i = 0; i < options->count; i++) {
+        quota_count += ddl_option_is_quota(options->items[i].kind);
         const bool is_on = options->items[i].number != 0;
         if (options->items[i].kind != AST_OPTION_READ_ONLY) continue;
         if (count++ > 0 && is_on != *is_read_only_io)
@@ -116,8 +120,9 @@ static enum status option_read_only(struct session *session, struct slice name,
     }
     if (!*is_read_only_io) return STATUS_OK;
     if (slice_equal(name, SYSTEM_DATABASE)) return refuse_system(session);
-    /* Other options cannot change while the database stays read-only. */
-    return count < options->count ? database_check_writable(session, name) : STATUS_OK;
+    /* Other options than quotas cannot change while the database stays read-only. */
+    return count + quota_count < options->count ? database_check_writable(session, name)
+                                                : STATUS_OK;
 }
 
 static enum status alter(struct session *session, struct slice name,
@@ -129,11 +134,14 @@ static enum status alter(struct session *session, struct slice name,
     enum status status = ddl_database_collation(session, options, &stored.collation);
     if (status == STATUS_OK)
         status = option_read_only(session, name, options, &stored.is_read_only);
+    if (status == STATUS_OK) status = ddl_quota_options(session, name, options, &stored.quota);
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                 .database = name,
-                                .object = database_options_encode(session, stored)};
+                                .object = database_options_encode(session, stored),
+                                .based_on = schema_version(session->schema)};
     status = dictionary_change(session, &change);
+    if (status == STATUS_OLD_SCHEMA) return status;
     session->frame->answer->affected_rows = 1;
     if (status != STATUS_OK) return ddl_refused(session, status);
     if (slice_equal(session_database(session), name))
@@ -175,9 +183,14 @@ static enum status drop(struct session *session, const struct ast_database *ast)
     }
     struct ddl_change change = {.kind = DDL_DROP_DATABASE, .database = ast->name};
     if (slice_equal(ast->name, SYSTEM_DATABASE)) return refuse_system(session);
-    enum status status = schema_has_database(session->schema, ast->name)
-                             ? ddl_change_locked(session, DDL_LOCK_WHOLE, SLICE_EMPTY, &change)
-                             : STATUS_NOT_FOUND;
+    /* A tenant could otherwise get rid of its quota by creating the database again. */
+    enum status status = database_quota_is_set(database_quota_of(session->schema, ast->name))
+                             ? ddl_quota_authorize(session)
+                             : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    status = schema_has_database(session->schema, ast->name)
+                 ? ddl_change_locked(session, DDL_LOCK_WHOLE, SLICE_EMPTY, &change)
+                 : STATUS_NOT_FOUND;
     if (status == STATUS_NOT_FOUND && ast->if_exists) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_DB_DROP_EXISTS, name);
         return STATUS_OK;
@@ -199,10 +212,11 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     status = check_options(session, statement);
     if (status != STATUS_OK) return status;
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
-    if (statement->kind == AST_ALTER_DATABASE)
-        return alter(session, arena_copy(session->frame->arena, name), &ast->options);
-    do status = drop(session, ast);
-    /* The dictionary changed while we waited for the lock, so the checks run again. */
+    name = arena_copy(session->frame->arena, name);
+    do
+        status = statement->kind == AST_ALTER_DATABASE ? alter(session, name, &ast->options)
+                                                       : drop(session, ast);
+    /* The dictionary has changed meanwhile, so the checks run again on the newest options. */
     while (status == STATUS_OLD_SCHEMA);
     return status;
 }

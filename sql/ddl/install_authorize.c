@@ -9,6 +9,7 @@
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/install.h"
 #include "sql/ddl/user.h"
@@ -138,6 +139,10 @@ enum status install_authorize(struct session *session, const struct pack_change 
     struct slice old;
     if (!install_kind_of(change->database, change->name, &kind)) return install_refuse(session);
     enum status status = for_kind(session, kind, change);
+    if (status == STATUS_OK && kind == ITEM_DATABASE &&
+        !database_quota_equal(database_quota_of(session->schema, change->database),
+                              database_quota_decode(change->object)))
+        status = ddl_quota_authorize(session);
     if (status != STATUS_OK || kind < ITEM_VIEW || kind > ITEM_EVENT) return status;
     if (schema_object(session->schema, change->database, change->name, &old))
         status = for_definers(session, kind, old);

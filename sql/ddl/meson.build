@@ -14,6 +14,7 @@ sources = files(
     'column.c',
     'copy.c',
     'database.c',
+    'database_quota.c',
     'engine.c',
     'expiry.c',
     'expression.c',

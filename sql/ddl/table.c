@@ -167,6 +167,9 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_AUTOEXTEND_SIZE:
     case AST_OPTION_START_TRANSACTION:
     case AST_OPTION_READ_ONLY:
+    case AST_OPTION_MAX_STORED_BYTES:
+    case AST_OPTION_MAX_TRANSACTION_BYTES:
+    case AST_OPTION_MAX_CPU_PERCENT:
     case AST_OPTION_NODEGROUP: return ddl_storage_option(table, option);
     }
     UNREACHABLE();

@@ -9,6 +9,7 @@
  */
 #include "binlog/format/rows.h"
 #include "cluster/binlog/budget.h"
+#include "cluster/database_quota.h"
 #include "cluster/monitor/tables.h"
 #include "row/table/partition.h"
 #include "row/type/convert.h"
@@ -128,6 +129,14 @@ static bool can_push_down(struct execution *execution, const struct plan_modify 
     return !dml_logging_needs_rows(dml_logging_open(execution, target->table->base));
 }
 
+static uint64_t row_growth_max(const struct bound_target *target) {
+    const struct table_definition *table = target->table->base->definition;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < target->assignment_count; i++)
+        bytes += column_type_bytes_max(&table->columns[target->assignments[i].column].type);
+    return bytes;
+}
+
 /* The shards read and write in one request, whose time counts for the writes if there are any. */
 static void count_change(struct execution *execution, const struct change_spec *spec,
                          const struct change_result *result, uint64_t waited_us) {
@@ -155,6 +164,9 @@ enum status dml_push_down(struct execution *execution, struct change_result *res
      * an error. Fail before sending the change, because under autocommit the shard would commit it
      * at once. */
     if (exec_has_deferred_error(execution)) return STATUS_INVALID;
+    if (txn_quota_needs_rows(execution->context->txn, &spec,
+                             row_growth_max(&modify->bound->targets[0])))
+        return STATUS_UNSUPPORTED;
     struct change_result changed;
     const uint64_t since_us = execution->context->waiter->now_us;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);

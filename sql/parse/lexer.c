@@ -128,9 +128,10 @@ static bool enter_executable(struct lexer *lexer) {
 /* Enters a feature comment in TiDB's form, if one starts here. SHOW CREATE TABLE writes the options
  * that MySQL lacks in that form, so that MySQL ignores them. */
 static bool enter_feature_comment(struct lexer *lexer) {
-    static const char *const marks[] = {"T![auto_id_cache]",    "T![shard_key]",
-                                        "T![shard_run_length]", "T![global_index]",
-                                        "T![word_rules]",       "T![engine]"};
+    static const char *const marks[] = {
+        "T![auto_id_cache]", "T![shard_key]",  "T![shard_run_length]",
+        "T![global_index]",  "T![word_rules]", "T![engine]",
+        "T![quota]"};
     for (size_t i = 0; i < ARRAY_COUNT(marks); i++) {
         const struct slice mark = slice_of_text(marks[i]);
         if ((size_t)(lexer->end - lexer->at) < mark.size) continue;

@@ -23,6 +23,7 @@
 #include "sql/query/transaction.h"
 
 #include "cluster/binlog/client.h"
+#include "cluster/database_quota.h"
 #include "cluster/expiry/expiry.h"
 #include "cluster/txn_options.h"
 #include "cluster/xa.h"
@@ -129,6 +130,8 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
     if (session->is_unlogged) txn_set_unlogged(transaction->txn);
+    if (session_follows_binlog(session))
+        database_quota_exempt(session_cluster(session), session->waiter);
     transaction->isolation = (uint8_t)options.isolation;
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;

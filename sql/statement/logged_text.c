@@ -18,6 +18,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/event.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/ddl/replica.h"
 #include "sql/ddl/user.h"
 #include "sql/parse/grammar.h"
@@ -167,6 +168,9 @@ static const char *feature_of(uint16_t kind) {
     if (kind == TOKEN_WORD_RULES) return "word_rules";
     if (kind == TOKEN_SHARD_KEY) return "shard_key";
     if (kind == TOKEN_SHARD_RUN_LENGTH) return "shard_run_length";
+    if (kind == TOKEN_MAX_STORED_BYTES || kind == TOKEN_MAX_TRANSACTION_BYTES ||
+        kind == TOKEN_MAX_CPU_PERCENT)
+        return "quota";
     if (kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL) return "global_index";
     return kind == TOKEN_ALGORITHM || kind == TOKEN_LOCK ? NULL : "engine";
 }
@@ -315,6 +319,24 @@ static void copy_table_statement(struct copier *copier) {
     if (!is_past_options) put_merged_comment(copier);
 }
 
+static void copy_database_statement(struct copier *copier) {
+    const struct ast_options *options = &copier->statement->database->options;
+    bool needs_option = copier->statement->kind == AST_ALTER_DATABASE;
+    for (uint32_t i = 0; i < options->count; i++)
+        needs_option = needs_option && ddl_option_is_quota(options->items[i].kind);
+    while (!is_at_end(copier)) {
+        if (is_at_clause(copier))
+            clauses_hide(copier, COMMA_NONE);
+        else
+            copy_token(copier);
+    }
+    /* MySQL refuses an ALTER DATABASE without options, so it gets one that changes nothing. */
+    if (needs_option)
+        buffer_printf(
+            &copier->out, " COLLATE '%s'",
+            collation_find(database_options_decode(copier->change->object).collation)->name);
+}
+
 /* ---- accounts ---- */
 
 /* Copies the next token, or writes the account that CURRENT_USER or USER() stands for there. */
@@ -448,6 +470,7 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
     copier.lexer.in_executable = statement->begins_in_comment;
     advance(&copier);
     if (kind >= AST_CREATE_TABLE && kind <= AST_DROP_INDEX) copy_table_statement(&copier);
+    if (kind == AST_CREATE_DATABASE || kind == AST_ALTER_DATABASE) copy_database_statement(&copier);
     if (kind >= AST_CREATE_TABLESPACE && kind <= AST_DROP_LOGFILE_GROUP) {
         /* A replica records no GTID for a mere comment, so it gets a statement without effect. */
         buffer_printf(&copier.out, "FLUSH OPTIMIZER_COSTS");

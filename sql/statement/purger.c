@@ -18,6 +18,7 @@
 
 #include "base/deadline.h"
 #include "cluster/cluster.h"
+#include "cluster/database_quota.h"
 #include "cluster/read.h"
 #include "cluster/rpc/sql_peer.h"
 #include "cluster/table.h"
@@ -260,6 +261,7 @@ static void purger_step(struct purger *purger, struct purged_table *table) {
         frame_take_arena(session);
         status = table_step(purger, table, base);
         frame_pop(session);
+        database_quota_forget(session_cluster(session), purger->waiter);
     }
     /* A new session has neither the error nor the effects of a KILL. */
     if (status != STATUS_OK || session->must_close) session_end(purger);

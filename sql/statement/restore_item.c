@@ -346,6 +346,8 @@ static enum status installation_run(struct installation *installation) {
     frame->source = installation->statement.source;
     frame->log_change = log_change;
     frame->loads_backup = true;
+    if (session->quota.is_administrator) /* A copy must equal its source. */
+        database_quota_exempt(session_cluster(session), session->waiter);
     frame_take_arena(session);
     status = STATUS_OLD_SCHEMA;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {

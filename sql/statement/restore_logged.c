@@ -10,6 +10,7 @@
 #include "cluster/transaction.h"
 #include "sql/catalog/event.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/ddl/install.h"
 #include "sql/ddl/user.h"
 #include "sql/statement/logged.h"
@@ -66,6 +67,7 @@ struct binlog_query restore_logged_database(struct session *session,
     const uint16_t collation = database_options_decode(change->object).collation;
     buffer_printf(&out, " CHARACTER SET '%s' COLLATE '%s'", collation_charset(collation)->name,
                   collation_find(collation)->name);
+    ddl_quota_print(database_quota_decode(change->object), &out);
     struct binlog_query query = restore_logged_text(change->database, buffer_slice(&out));
     query.suppresses_use = true;
     return query;

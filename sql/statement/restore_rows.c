@@ -75,6 +75,8 @@ static enum status chunks_insert(struct restore *restore, const struct ast_state
     struct session *session = restore->session;
     const struct query query = {.ast = insert, .is_lenient = 1, .is_own = 1, .stored = chunk};
     session->frame->loads_backup = true;
+    if (session->quota.is_administrator) /* A copy must equal its source. */
+        database_quota_exempt(session_cluster(session), session->waiter);
     if (restore->fill.bulk != NULL) session->frame->fill = &restore->fill;
     frame_take_arena(session);
     enum status status = STATUS_OK;

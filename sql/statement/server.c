@@ -144,6 +144,12 @@ void sql_server_close(struct sql_server *server) {
     arena_close(&arena);
 }
 
+struct slice sql_server_default_database(const struct sql_server *server,
+                                         const struct waiter *waiter) {
+    const struct session *session = session_of_waiter(server, waiter);
+    return session == NULL ? SLICE_EMPTY : session_database(session);
+}
+
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us) {
     server->wall_us = cluster_correct_clock_us(server->options.cluster, wall_us);
 }

@@ -7,6 +7,7 @@
  * Any other text is parsed statement by statement, and each statement gets its own reply. Reads in
  * such a text use the plan cache too, and overlap (pipeline.c).
  */
+#include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -166,6 +167,7 @@ void session_close(struct session *session) {
     CHECK(removed == session);
     if (session_of_waiter(server, session->waiter) == session)
         map_remove(&server->sessions_by_waiter, (uintptr_t)session->waiter);
+    database_quota_forget(server->options.cluster, session->waiter);
     charset_sink_close(session);
     table_lock_close(session);
     metadata_wait_close(session);

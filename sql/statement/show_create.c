@@ -25,6 +25,7 @@
 #include "sql/common/engine.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/database_quota.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
 #include "sql/session/encryption.h"
@@ -348,7 +349,8 @@ struct slice show_create_database(struct session *session, struct slice name, en
         buffer_printf(&out, " COLLATE %s", collation_find(collation)->name);
     buffer_printf(&out, " */ /*!80016 DEFAULT ENCRYPTION='%s' */",
                   encryption_is_on(session->server) ? "Y" : "N");
-    if (database_options_of(session->schema, name).is_read_only)
-        buffer_append_text(&out, " /* READ ONLY = 1 */");
+    const struct database_options options = database_options_of(session->schema, name);
+    ddl_quota_print(options.quota, &out);
+    if (options.is_read_only) buffer_append_text(&out, " /* READ ONLY = 1 */");
     return buffer_slice(&out);
 }

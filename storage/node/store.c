@@ -155,6 +155,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
+    cpu_shares_open(&store->common.cpu_shares, options->source);
     store_open_files(&store->common);
     store->common.floors = arena_new(&store->common.store_arena, struct floors);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
@@ -190,6 +191,7 @@ void store_close(struct store *store) {
         redo_close(store->common.redo);
         schedule_close(&store->schedule);
         agent_close(&store->agent);
+        cpu_shares_close(&store->common.cpu_shares);
         directory_close(&store->directory);
         memory_close(&store->common.memory);
     }
@@ -203,6 +205,14 @@ bool store_wants_wall_offset(const struct store *store, uint64_t now_us) {
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us) {
     store->common.wall_offset_us = offset_us;
     store->common.wall_offset_due_us = now_us + WALL_OFFSET_US;
+}
+
+bool store_wants_step_time(const struct store *store) {
+    return cpu_shares_exist(&store->common.cpu_shares);
+}
+
+void store_set_step_time(struct store *store, uint64_t step_ns) {
+    cpu_shares_charge(&store->common.cpu_shares, store->common.now_us, step_ns);
 }
 
 /* ---- shards ---- */
@@ -313,6 +323,7 @@ void store_on_beat(struct store *store, struct effects *out) {
     }
     schedule_enter_all(store);
     defragment_on_beat(store);
+    cpu_shares_age(&store->common.cpu_shares, store->common.now_us);
     damage_on_beat(store, out);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
@@ -656,6 +667,8 @@ static void store_on_message(struct store *store, const struct message *message,
     if (message_is_for_rows(message)) {
         store->common.client_rows_us = store->common.now_us;
         if (!message->header.background) pacer_on_request(&store->common.pacer);
+        if (cpu_shares_exist(&store->common.cpu_shares))
+            cpu_shares_note_work(&store->common.cpu_shares, message, store->common.now_us);
     }
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);

@@ -3,6 +3,7 @@
 
 #include "row/json/json_build.h"
 #include "storage/report/row_count.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/state/message.h"
 
 /* Smaller tables are not listed, and neither are more than LISTED_MAX. */
@@ -98,4 +99,37 @@ void table_sizes_on_request(struct shard *shard, const struct message *message,
         sizes_append(shard, load_le32(ids.data + at), &sizes);
     shard_answer(shard, message, MESSAGE_SIZES_REPLY, out)->sizes_reply =
         (struct sizes_reply){.status = STATUS_OK, .sizes = buffer_slice(&sizes)};
+}
+
+/* Buckets that move are stored in two shards for a while. Each shard leaves out the part of its
+ * bytes that its hidden buckets would have if they were complete, so the sum errs low. */
+static uint64_t owned_part(const struct shard *shard, uint64_t bytes) {
+    if (bucket_set_is_empty(&shard->ownership.hidden)) return bytes;
+    const struct bucket_set owned = ownership_owned(shard);
+    const uint32_t owned_count = bucket_set_count(&owned);
+    return bytes * owned_count / (owned_count + bucket_set_count(&shard->ownership.hidden));
+}
+
+void table_sizes_on_quota_use(struct shard *shard, const struct message *message,
+                              struct effects *out) {
+    const struct slice ids = message->quota_use.table_ids;
+    if (ids.size % sizeof(uint32_t) != 0 || ids.size / sizeof(uint32_t) > QUOTA_USE_TABLES_MAX) {
+        shard_refuse(shard, message, STATUS_INVALID, out);
+        return;
+    }
+    uint64_t bytes = 0;
+    for (size_t at = 0; at < ids.size; at += sizeof(uint32_t)) {
+        const struct shard_table *table = schema_peek(&shard->schema, load_le32(ids.data + at));
+        if (table != NULL) bytes += fragment_stored_bytes(table->fragment);
+    }
+    struct quota_used reply = {.status = STATUS_OK, .stored_bytes = owned_part(shard, bytes)};
+    struct cpu_shares *shares = &shard->store->cpu_shares;
+    const struct cpu_share *share = cpu_shares_renew(shares, &message->quota_use);
+    if (share != NULL) {
+        reply.cpu_us = share->used_ns / 1000;
+        reply.delay_us = share->delay_us;
+        if (cpu_demand_has_others(&shares->demand, share, shard->store->now_us))
+            reply.debt_us = cpu_share_debt_us(share, shard->store->now_us);
+    }
+    shard_answer(shard, message, MESSAGE_QUOTA_USED, out)->quota_used = reply;
 }

@@ -14,5 +14,8 @@ void table_sizes_describe(const struct shard *shard, struct json_builder *json);
 /* Answers a SIZES request with the row count and the index sizes of each listed table. */
 void table_sizes_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
+/* Answers a QUOTA_USE request, and renews the share of the CPU that it names. */
+void table_sizes_on_quota_use(struct shard *shard, const struct message *message,
+                              struct effects *out);
 
 #endif

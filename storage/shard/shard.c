@@ -272,6 +272,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_BULK: bulk_on_request(shard, message, out); return;
     case MESSAGE_SIZES: table_sizes_on_request(shard, message, out); return;
+    case MESSAGE_QUOTA_USE: table_sizes_on_quota_use(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
     case MESSAGE_DICTIONARY_READ: shard_dictionary_on_read(shard, message, out); return;
@@ -337,6 +338,7 @@ static bool kind_needs_primary(uint8_t kind) {
     case MESSAGE_LOW_WATERMARK:
     case MESSAGE_BULK:
     case MESSAGE_SIZES:
+    case MESSAGE_QUOTA_USE:
     case MESSAGE_STATISTICS:
     case MESSAGE_DICTIONARY_WRITE:
     case MESSAGE_DICTIONARY_READ:

@@ -9,6 +9,7 @@
 #include "base/pacer.h"
 #include "storage/rows/memory.h"
 #include "storage/state/budget.h"
+#include "storage/state/cpu_shares.h"
 #include "storage/state/disks.h"
 #include "storage/storage.h"
 #include "wire/leader.h"
@@ -52,6 +53,7 @@ struct store_common {
     uint32_t even_rows;      /* step_rows if all shards were active; used for fixed limits */
     uint8_t busy_percent;    /* the load of this daemon, as the driver last reported it */
     struct pacer pacer;
+    struct cpu_shares cpu_shares;
     /* When rows were last read or written by a request or by a replicated commit. */
     uint64_t client_rows_us;
     uint64_t chain_bytes;     /* the PART records that all shards keep in memory (L10) */

@@ -38,6 +38,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SNAPSHOT: return MESSAGE_SNAPSHOT_REPLY;
     case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
     case MESSAGE_SIZES: return MESSAGE_SIZES_REPLY;
+    case MESSAGE_QUOTA_USE: return MESSAGE_QUOTA_USED;
     case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
     case MESSAGE_LOG_FETCH: return MESSAGE_LOG_RECORDS;
@@ -56,6 +57,7 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_SNAPSHOT_REPLY: answer->snapshot_reply.status = (uint8_t)status; return;
     case MESSAGE_SEQUENCE_REPLY: answer->sequence_reply.status = (uint8_t)status; return;
     case MESSAGE_SIZES_REPLY: answer->sizes_reply.status = (uint8_t)status; return;
+    case MESSAGE_QUOTA_USED: answer->quota_used.status = (uint8_t)status; return;
     case MESSAGE_STATISTICS_REPLY: answer->statistics_reply.status = (uint8_t)status; return;
     case MESSAGE_FENCED: answer->fenced.status = (uint8_t)status; return;
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;

@@ -141,10 +141,21 @@ struct request *run_keep_request(struct run *run, struct request_queue *queue) {
     return request;
 }
 
+/* Keeps the queue sorted by time, so that a read beyond its share of the CPU delays no other. */
+static void enqueue_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
+    request->next_step_us = at_us;
+    request_wait_in(&queue->yielded, request, REQUEST_NEXT_STEP);
+    struct list_link *place = request->link.previous;
+    while (place != &queue->yielded.head &&
+           CONTAINER_OF(place, struct request, link)->next_step_us > at_us)
+        place = place->previous;
+    list_remove(&request->link);
+    list_insert_after(place, &request->link);
+}
+
 void long_read_enqueue(const struct shard *shard, struct request_queue *queue,
                        struct request *request) {
-    request->next_step_us = shard->store->now_us + shard->store->options.long_read_pause_us;
-    request_wait_in(&queue->yielded, request, REQUEST_NEXT_STEP);
+    enqueue_until(queue, request, shard->store->now_us + shard->store->options.long_read_pause_us);
 }
 
 static struct request *first_yielded(const struct request_queue *queue) {
@@ -158,8 +169,18 @@ uint64_t long_read_deadline(const struct request_queue *queue) {
 }
 
 struct request *long_read_next_due(const struct shard *shard, struct request_queue *queue) {
-    if (long_read_deadline(queue) > shard->store->now_us) return NULL;
-    struct request *request = first_yielded(queue);
-    request_resume(queue, request);
-    return request;
+    struct cpu_shares *shares = &shard->store->cpu_shares;
+    const uint64_t now_us = shard->store->now_us;
+    while (long_read_deadline(queue) <= now_us) {
+        struct request *request = first_yielded(queue);
+        const uint64_t at_us = cpu_shares_admit(shares, request->message, now_us);
+        if (at_us > now_us) {
+            enqueue_until(queue, request, at_us);
+            continue;
+        }
+        cpu_shares_note_work(shares, request->message, now_us);
+        request_resume(queue, request);
+        return request;
+    }
+    return NULL;
 }

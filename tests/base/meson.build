@@ -8,6 +8,7 @@ base_tests = [
     'codec/cipher',
     'codec/compress',
     'codec/crc32c',
+    'cpu_share',
     'deadline',
     'codec/digest',
     'codec/hex',

@@ -93,6 +93,7 @@ live_tests = {
     'hosts/repair': ['full'],
     'hosts/three_commands': ['extended'],
     'limits/account_memory': [],
+    'limits/database_quotas': [],
     'limits/full_memory': [],
     'limits/large_data': ['full', 'alone'],
     'limits/limits': [],

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cluster/cluster.h"
+#include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
@@ -46,6 +47,20 @@ enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32
                           uint16_t *shard_out) {
     *shard_out = 0;
     return cluster_wait_ready(cluster, waiter, timeout_ms);
+}
+
+bool database_quota_divides_cpu(const struct cluster *cluster) {
+    (void)cluster;
+    return false;
+}
+struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
+                                           const struct waiter *waiter,
+                                           struct slice default_database) {
+    (void)cluster, (void)waiter, (void)default_database;
+    return NULL;
+}
+void database_quota_forget(struct cluster *cluster, const struct waiter *waiter) {
+    (void)cluster, (void)waiter;
 }
 
 uint32_t kept_count_below(const struct cluster *cluster, uint64_t timestamp) {

@@ -89,6 +89,13 @@ const char *sql_server_running_statement(const struct sql_server *server,
     return NULL;
 }
 
+struct slice sql_server_default_database(const struct sql_server *server,
+                                         const struct waiter *waiter) {
+    (void)server;
+    (void)waiter;
+    return SLICE_EMPTY;
+}
+
 const char *statement_kind_of(const struct sql_server *server, const struct waiter *waiter) {
     (void)server;
     (void)waiter;

@@ -529,3 +529,8 @@ database_option(A) ::= charset_option(A).
 database_option(A) ::= ENCRYPTION equal_opt text(T). { A = build_option(p, AST_OPTION_ENCRYPTION, T); }
 database_option(A) ::= DEFAULT ENCRYPTION equal_opt text(T). { A = build_option(p, AST_OPTION_ENCRYPTION, T); }
 database_option(A) ::= READ ONLY equal_opt option_number(N). { A = build_option_number(p, AST_OPTION_READ_ONLY, N); }
+database_option(A) ::= quota_option(K) equal_opt option_word(W). { A = build_option(p, K, W); }
+%type quota_option {int}
+quota_option(A) ::= MAX_STORED_BYTES(T). { A = AST_OPTION_MAX_STORED_BYTES; build_local_clause(p, &T); }
+quota_option(A) ::= MAX_TRANSACTION_BYTES(T). { A = AST_OPTION_MAX_TRANSACTION_BYTES; build_local_clause(p, &T); }
+quota_option(A) ::= MAX_CPU_PERCENT(T). { A = AST_OPTION_MAX_CPU_PERCENT; build_local_clause(p, &T); }

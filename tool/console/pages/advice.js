@@ -1,4 +1,4 @@
-/* advice.js: the cards of the Tables page about unused indexes, counters and hot keys. */
+/* advice.js: the cards of the Tables page about quotas, unused indexes, counters and hot keys. */
 import { h } from './dom.js';
 import { query } from './feeds.js';
 import * as format from './format.js';
@@ -9,6 +9,7 @@ import { feedCard } from './states.js';
 import { bar, emptyState, stacked, tableLink, usageTone } from './widgets.js';
 
 const ROWS_MAX = 10;
+const QUOTAS_MAX = 50;
 const EVERY_MS = 30000;
 
 /* An invisible index can be made visible again at once, so that is the step to suggest. */
@@ -35,6 +36,35 @@ export function unusedIndexesCard(search) {
     const none = emptyState('good', 'Every index has been used');
     return feedCard({ title: 'Unused indexes', note: 'since the daemons started' }, feed, (rows) =>
         [listOr(none, INDEX_COLUMNS)(rows), gridFooter(rows.length, rows[0]?.all_count)]);
+}
+
+function storedCell({ stored_bytes: stored, max_stored_bytes: limit }) {
+    const used = format.ratio(stored, limit);
+    if (used === null) return format.bytes(stored);
+    return bar(Math.min(used, 1), `${format.bytes(stored)} of ${format.bytes(limit)}`,
+        usageTone(used));
+}
+
+const QUOTA_COLUMNS = [
+    { title: 'Database', kind: 'wide', cell: (row) => row.database_name },
+    numberColumn('Stored', storedCell),
+    numberColumn('Transaction limit', (row) => format.bytes(row.max_transaction_bytes)),
+    numberColumn('Refused writes', (row) => format.count(row.refusals)),
+    numberColumn('CPU share', (row) => format.percent(row.cpu_share)),
+    numberColumn('CPU used', (row) => format.seconds(row.cpu_s)),
+    numberColumn('Held back', (row) => format.seconds(row.delay_s)),
+];
+
+/* Shows the fullest databases, and nothing if no database has a quota. */
+export function quotasCard() {
+    const feed = query('quotas', sql`SELECT database_name, stored_bytes, max_stored_bytes,
+        max_transaction_bytes, size_refusals + transaction_refusals AS refusals,
+        max_cpu_percent / 100 AS cpu_share, (sql_cpu_us + storage_cpu_us) / 1e6 AS cpu_s,
+        (sql_delay_us + storage_delay_us) / 1e6 AS delay_s FROM tessera.database_quotas
+        ORDER BY stored_bytes / max_stored_bytes DESC, database_name LIMIT ${QUOTAS_MAX}`,
+        EVERY_MS);
+    return feed.data?.length > 0 && feedCard({ title: 'Quotas of databases' }, feed,
+        listOr(emptyState('neutral', 'No database has a quota'), QUOTA_COLUMNS));
 }
 
 const COUNTER_COLUMNS = [

@@ -3,7 +3,7 @@
  * The browser sorts this list, because a rate comes from two answers. It fetches the largest
  * TABLES_MAX tables that match the search, and draws only the first of them.
  */
-import { countersCard, hotKeysCard, unusedIndexesCard } from './advice.js';
+import { countersCard, hotKeysCard, quotasCard, unusedIndexesCard } from './advice.js';
 import { h } from './dom.js';
 import { query } from './feeds.js';
 import * as format from './format.js';
@@ -117,6 +117,7 @@ export function tablesPage({ search }) {
         heading('Tables', 'Sizes are those of one replica.', searchBox('Search tables')),
         tables?.length > 0 && totals(tables),
         feedCard({ title: 'All tables' }, feed, () => listView(tables, search)),
+        quotasCard(),
         h('div.halves', unusedIndexesCard(search), countersCard(search)),
         hotKeysCard(search),
     ];

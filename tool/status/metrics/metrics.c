@@ -13,8 +13,8 @@
  *   (METRICS-1) A value that a daemon has not reported has no sample. So a daemon that is down, or
  *       that runs an older release, never shows a false 0.
  *   (METRICS-2) A scrape needs no login. Labels therefore come only from fixed lists, and from the
- *       names of daemons, shards and replication channels. No table, account, statement or row is
- *       named, and the number of series does not depend on the workload.
+ *       names of daemons, shards, replication channels and databases with a quota. No table,
+ *       account, statement or row is named, and no workload adds series.
  */
 #include "tool/status/metrics/metrics.h"
 

@@ -1,0 +1,262 @@
+"""Tests of the quotas of databases (docs/operating/quotas.md), on two SQL daemons and four shards."""
+import contextlib
+import itertools
+import threading
+import time
+
+import pymysql
+import pytest
+
+import prometheus
+import resp
+from live import Cluster, free_port, wait_until
+from queries import error_of, run
+
+FULL, SPECIFIC_ACCESS_DENIED, WRONG_VALUE = 1114, 1227, 1525
+REDIS_PORT = free_port()
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(scope="module", name="cluster")
+def cluster_fixture():
+    with Cluster("--sql", "2", "--shards", "4", "--redis-port", str(REDIS_PORT)) as cluster:
+        cluster.ports = cluster.sql_ports()
+        yield cluster
+
+
+def log_in(cluster, user="root", database=None, daemon=0):
+    return pymysql.connect(host="127.0.0.1", port=cluster.ports[daemon], user=user, database=database,
+                           autocommit=True, read_timeout=120)
+
+
+class Tenant:
+    """A database, and an account of the same name that has all privileges on it."""
+
+    def __init__(self, cluster, quotas):
+        self.cluster, self.name, self.root = cluster, f"tenant{next(NUMBERS)}", log_in(cluster)
+        for sql in ("CREATE DATABASE {0} {1}", "CREATE USER {0}", "GRANT ALL ON {0}.* TO {0}"):
+            run(self.root, sql.format(self.name, quotas))
+        self.link = self.connect()
+        self.run("CREATE TABLE t (id INT PRIMARY KEY, n INT, pad VARBINARY(2000))")
+
+    def connect(self, daemon=0):
+        return log_in(self.cluster, self.name, self.name, daemon)
+
+    def run(self, sql):
+        return run(self.link, sql)
+
+    def limit(self, quotas):
+        run(self.root, f"ALTER DATABASE {self.name} {quotas}")
+
+    def use(self, column="stored_bytes"):
+        return run(self.root, f"SELECT {column} FROM tessera.database_quotas WHERE database_name = '{self.name}'")[0][0]
+
+    def expect_size(self, low, high):
+        assert wait_until(lambda: low <= self.use() <= high), self.use()
+        return self.use()
+
+    def expect_refusal(self, sql, option="MAX_STORED_BYTES", link=None):
+        with pytest.raises(pymysql.Error) as refusal:
+            run(link or self.link, sql)
+        assert refusal.value.args[0] == FULL and f"'{self.name}'" in refusal.value.args[1] and option in refusal.value.args[1]
+
+    def fill(self, step=10, size=1000):
+        """Inserts rows until a batch is refused, and returns their number."""
+        for first in range(0, 200 * step, step):
+            if (error := error_of(self.link, rows(first, step, size))) is not None:
+                assert error == FULL
+                return first
+        raise AssertionError("no write was refused")
+
+
+def rows(first, count, size=1000, table="t"):
+    return f"INSERT INTO {table} VALUES " + ",".join(f"({i}, {i}, RPAD('{i}', {size}, 'x'))" for i in range(first, first + count))
+
+
+def test_only_an_administrator_sets_or_removes_a_quota(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1M MAX_CPU_PERCENT 30")
+    for sql in ("ALTER DATABASE MAX_STORED_BYTES = 0", "ALTER DATABASE {} MAX_CPU_PERCENT = DEFAULT", "DROP DATABASE {}",
+                "ALTER DATABASE {} /*T![quota] MAX_TRANSACTION_BYTES = 1 */"):
+        assert error_of(tenant.link, sql.format(tenant.name)) == SPECIFIC_ACCESS_DENIED
+    for value in ("MAX_CPU_PERCENT = 101", "MAX_STORED_BYTES = much"):
+        assert error_of(tenant.root, f"ALTER DATABASE {tenant.name} {value}") == WRONG_VALUE
+    tenant.run("ALTER DATABASE CHARACTER SET latin1")
+    tenant.limit("MAX_TRANSACTION_BYTES = 2K MAX_CPU_PERCENT = DEFAULT")
+    shown = tenant.run(f"SHOW CREATE DATABASE {tenant.name}")[0][1]
+    assert "latin1" in shown and shown.endswith(" /*T![quota] MAX_STORED_BYTES=1048576 MAX_TRANSACTION_BYTES=2048 */")
+    run(tenant.root, f"DROP DATABASE {tenant.name}")
+    run(tenant.root, shown)
+    assert tenant.run(f"SHOW CREATE DATABASE {tenant.name}")[0][1] == shown
+    Tenant(cluster, "MAX_STORED_BYTES = 1M")
+    run(tenant.root, f"GRANT SELECT ON tessera.* TO {tenant.name}")
+    assert run(tenant.connect(), "SELECT database_name FROM tessera.database_quotas") == ((tenant.name,),)
+
+
+def test_a_full_database_refuses_growth_but_reads_and_deletes(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 200K")
+    count = tenant.fill()
+    size = tenant.expect_size(1000 * count, 1050 * count)
+    assert 190 <= count <= 250
+    tenant.limit(f"MAX_STORED_BYTES = {size}")
+    for sql in (rows(9000, 1), "UPDATE t SET pad = CONCAT(pad, 'y') WHERE id = 1", "UPDATE t SET pad = CONCAT(pad, 'y')",
+                "CREATE TABLE u SELECT * FROM t", "CREATE INDEX i ON t (n)", "CREATE UNIQUE INDEX i ON t (n)",
+                "ALTER TABLE t MODIFY n BIGINT", "ALTER TABLE t FORCE, ALGORITHM = COPY"):
+        tenant.expect_refusal(sql)
+    time.sleep(0.2)  # A daemon may trust a measurement of this age.
+    tenant.expect_refusal(rows(9000, 1), link=tenant.connect(daemon=1))
+    assert tenant.use("size_refusals") >= 9
+    samples = prometheus.scrape(prometheus.target_of(cluster))
+    assert samples.values("tessera_database_stored_bytes", database=tenant.name) == [size, size]
+    tenant.run("UPDATE t SET n = n + 1")
+    tenant.run("INSERT INTO t VALUES (1, 5, RPAD('', 1000, 'z')) ON DUPLICATE KEY UPDATE n = VALUES(n), pad = VALUES(pad)")
+    assert tenant.run("SELECT COUNT(*) FROM t") == ((count,),)
+    tenant.run("DELETE FROM t WHERE id = 0")
+    tenant.run(rows(0, 1, size=900))
+    tenant.run("DELETE FROM t WHERE id >= 100")
+    tenant.expect_size(99_000, 105_000)
+    tenant.run("DROP TABLE t")
+    assert tenant.use() == 0
+
+
+def test_an_open_transaction_counts(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 100K")
+    tenant.run("BEGIN")
+    assert tenant.fill() == 100
+    tenant.run("ROLLBACK")
+    tenant.run(rows(0, 100))
+
+
+def test_indexes_partitions_and_renames_count(cluster):
+    tenant, other = Tenant(cluster, "MAX_STORED_BYTES = 500K"), Tenant(cluster, "MAX_STORED_BYTES = 500K")
+    tenant.run(rows(0, 100))
+    plain = tenant.expect_size(100_000, 105_000)
+    tenant.run("CREATE INDEX i ON t (pad)")
+    tenant.expect_size(200_000, 210_000)
+    tenant.run("DROP INDEX i ON t")
+    tenant.run("CREATE UNIQUE INDEX i ON t (pad)")
+    tenant.expect_size(300_000, 315_000)
+    tenant.run("DROP INDEX i ON t")
+    tenant.expect_size(plain, plain)
+    tenant.limit("MAX_STORED_BYTES = 250K")
+    tenant.expect_refusal("CREATE UNIQUE INDEX i ON t (pad)")
+    tenant.run("ALTER TABLE t PARTITION BY HASH (id) PARTITIONS 300")
+    tenant.expect_size(plain, plain)
+    run(tenant.root, f"RENAME TABLE {tenant.name}.t TO {other.name}.moved")
+    assert (tenant.use(), other.use()) == (0, plain)
+
+
+def test_the_redis_port_names_the_full_database(cluster):
+    root = log_in(cluster)
+    run(root, "CREATE DATABASE IF NOT EXISTS redis")
+    run(root, "ALTER DATABASE redis MAX_STORED_BYTES = 20K")
+    with resp.Client(REDIS_PORT) as redis:
+        assert redis("SET", "first", "x" * 15000) == "OK"
+        refusal = redis("SET", "second", "x" * 15000)
+        assert isinstance(refusal, resp.Error) and refusal.startswith("OOM The database 'redis' is full"), refusal
+        assert redis("SET", "first", "y" * 15000) == "OK"
+        assert redis("DEL", "first") == 1
+        assert wait_until(lambda: redis("SET", "second", "x" * 15000) == "OK")
+
+
+def test_an_import_names_the_full_database(cluster, tmp_path):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 100K")
+    (tmp_path / "dump.sql").write_text("".join(rows(first, 100) + ";\n" for first in range(0, 500, 100)))
+    (tmp_path / "t.csv").write_text("id,n,pad\n" + "".join(f"{i},{i},x\n" for i in range(1000, 21000)))
+    for arguments in (("t.csv", "--header", "--table", f"{tenant.name}.t"), ("dump.sql", "--database", tenant.name)):
+        output = cluster.tool("import", str(tmp_path / arguments[0]), *arguments[1:], check=False)
+        assert f"The database '{tenant.name}' is full" in output, output
+
+
+def test_the_size_of_a_transaction(cluster):
+    tenant = Tenant(cluster, "MAX_TRANSACTION_BYTES = 50K")
+    tenant.run("BEGIN")
+    tenant.run(rows(0, 30))
+    for _ in range(3):
+        assert error_of(tenant.link, rows(20, 15)) == 1062
+    tenant.expect_refusal(rows(100, 30), "MAX_TRANSACTION_BYTES")
+    tenant.run(rows(30, 15))
+    tenant.run("COMMIT")
+    tenant.run(rows(45, 45))
+    tenant.expect_refusal("UPDATE t SET n = n + 1", "MAX_TRANSACTION_BYTES")
+    tenant.run("ALTER TABLE t FORCE, ALGORITHM = COPY")
+    assert tenant.run("SELECT COUNT(*), SUM(n = id) FROM t") == ((90, 90),)
+    tenant.run("DELETE FROM t")
+    assert tenant.use("transaction_refusals") == 2
+
+
+@contextlib.contextmanager
+def repeating(links, sql):
+    """Runs the statement without pause on each connection, and fails if any run has failed."""
+    stop, errors = threading.Event(), set()
+
+    def repeat(link):
+        while not stop.is_set():
+            errors.add(error_of(link, sql))
+
+    threads = [threading.Thread(target=repeat, args=(link,)) for link in links]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+    assert errors == {None}
+
+
+def test_a_full_database_that_scans_is_slowed_while_another_writes(cluster):
+    greedy, modest = Tenant(cluster, "MAX_STORED_BYTES = 1M MAX_CPU_PERCENT = 2"), Tenant(cluster, "")
+    assert greedy.fill(step=2000, size=10) > 20000
+    ids = itertools.count()
+
+    def write_and_look():
+        for _ in range(20):
+            modest.run(rows(next(ids) * 8, 8))
+        return greedy.use("sql_delay_us > 0 AND storage_delay_us > 0 AND sql_cpu_us > 0 AND storage_cpu_us > 0")
+
+    with repeating([greedy.connect(daemon) for daemon in (0, 1)], "SELECT SUM(n) FROM t WHERE pad LIKE '%9%'"):
+        assert wait_until(write_and_look, 60)
+        greedy.expect_refusal(rows(10 ** 6, 200))
+    assert modest.run("SELECT COUNT(*) FROM t") == ((next(ids) * 8,),)
+
+
+def test_a_statement_without_tables_uses_the_share_of_its_default_database(cluster):
+    greedy = Tenant(cluster, "MAX_CPU_PERCENT = 1")
+    with repeating([greedy.connect()], "DO BENCHMARK(1000, MD5('a'))"):
+        assert wait_until(lambda: greedy.use("sql_delay_us") > 0)
+
+
+def test_one_account_cannot_fill_the_table_of_digests(cluster):
+    greedy, modest = Tenant(cluster, ""), Tenant(cluster, "")
+    run(greedy.root, "SET GLOBAL tessera_account_max_digests = 20")
+    for number in range(50):
+        greedy.run(f"SELECT 1 AS noise{number}")
+    greedy.link.close()
+    run(greedy.connect(), "SELECT 1 AS noise")
+    modest.run("SELECT 1 AS wanted")
+    run(greedy.root, "SET GLOBAL tessera_account_max_digests = DEFAULT")
+    count = "SELECT COUNT(*) FROM performance_schema.events_statements_summary_by_digest WHERE DIGEST_TEXT LIKE '%{}%'"
+    assert 15 <= run(greedy.root, count.format("noise"))[0][0] <= 20
+    assert run(greedy.root, count.format("wanted")) == ((1,),)
+    use = f"SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE WHERE USER = '{greedy.name}' AND RESOURCE = 'digests'"
+    assert run(greedy.root, use) == ((20,),)
+    run(greedy.root, "TRUNCATE performance_schema.events_statements_summary_by_digest")
+    assert run(greedy.root, use) == ()
+
+
+def test_cold_rows_count_after_a_restart():
+    with Cluster("--embedded", eviction="always") as cluster:
+        cluster.ports = [cluster.port]
+        tenant = Tenant(cluster, "MAX_STORED_BYTES = 500K")
+        tenant.run(rows(0, 200))
+        tenant.run("CREATE INDEX i ON t (pad)")
+        size = tenant.expect_size(400_000, 420_000)
+        cluster.tool("down")
+        cluster.up()
+        tenant.root = log_in(cluster)
+        tenant.link = tenant.connect()
+        tenant.expect_refusal(rows(200, 100))
+        assert tenant.use() == size
+        tenant.run("DELETE FROM t WHERE id >= 100")
+        tenant.expect_size(200_000, 210_000)
