@@ -97,6 +97,8 @@ void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waite
 /* (fiber) Deletes this daemon's share of the expired rows, until the waiter is cancelled with
  * CANCEL_SHUTDOWN. Run it on one dedicated fiber per server. */
 void sql_server_purge(struct sql_server *server, struct waiter *waiter);
+/* (fiber) Likewise deletes the fields of Redis hashes that no longer exist. */
+void sql_server_sweep_redis(struct sql_server *server, struct waiter *waiter);
 
 /* Connection ids are unique in the cluster. The low bits are a serial number. The bits above them
  * are the index of the SQL daemon (its node number - NODE_SQL_FIRST), so that KILL can find the

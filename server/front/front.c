@@ -119,6 +119,11 @@ static void front_purge(struct task *task, void *argument) {
     sql_server_purge(front->server, task->waiter);
 }
 
+static void front_sweep(struct task *task, void *argument) {
+    struct front *front = argument;
+    sql_server_sweep_redis(front->server, task->waiter);
+}
+
 static void front_on_service_over(void *argument) { (void)argument; }
 
 /* Starts to accept clients when the startup task has finished (FRONT-1). */
@@ -135,6 +140,9 @@ static void front_on_ready(void *argument) {
     const struct task_entry purging = {front_purge, front_on_service_over, front};
     tasks_waiter_open(&front->tasks, &front->purger);
     task_start(&front->tasks, &front->purger, &purging);
+    const struct task_entry sweeping = {front_sweep, front_on_service_over, front};
+    tasks_waiter_open(&front->tasks, &front->sweeper);
+    task_start(&front->tasks, &front->sweeper, &sweeping);
     if (front->options.on_ready != NULL) front->options.on_ready(front->options.context);
 }
 
@@ -505,12 +513,15 @@ void front_retire(struct front *front) {
     peers_flush(driver_peers(options->driver));
 }
 
-/* Returns true once the purge, the scheduled events and the replication channels have ended. */
+/* Returns true once the purge, the sweeper, the events and the replication channels have ended. */
 static bool stop_background(struct front *front) {
     bool is_purge_over = tasks_waiter_is_parked(&front->tasks, &front->purger);
     if (!is_purge_over) waiter_cancel(&front->purger, CANCEL_SHUTDOWN);
+    bool is_sweep_over = tasks_waiter_is_parked(&front->tasks, &front->sweeper);
+    if (!is_sweep_over) waiter_cancel(&front->sweeper, CANCEL_SHUTDOWN);
     bool are_events_over = front_events_stop(front->events);
-    return front_channels_stop(front->channels) && are_events_over && is_purge_over;
+    return front_channels_stop(front->channels) && are_events_over && is_purge_over &&
+           is_sweep_over;
 }
 
 void front_stop(struct front *front) {
@@ -530,6 +541,7 @@ void front_close(struct front *front) {
     task_abandon(&front->tasks, &front->starter);
     if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
     if (front->is_ready) task_abandon(&front->tasks, &front->purger);
+    if (front->is_ready) task_abandon(&front->tasks, &front->sweeper);
     if (front->events != NULL) front_events_close(front->events);
     if (front->channels != NULL) front_channels_close(front->channels);
     readiness_close(front->readiness);

@@ -39,7 +39,8 @@ struct front {
     struct front_channels *channels; /* The replication channels. NULL until then, too. */
     /* The waiter of the task that answers the queries of other SQL daemons. */
     struct waiter sql_peers;
-    struct waiter purger; /* The waiter of the task that deletes expired rows. */
+    struct waiter purger;  /* The waiter of the task that deletes expired rows. */
+    struct waiter sweeper; /* That of the task that deletes the fields of deleted Redis hashes. */
     /* NULL if this daemon shares no port with others. */
     struct shared_listener *shared_listener;
     struct readiness *readiness; /* The state of the health check, GET /ready. */

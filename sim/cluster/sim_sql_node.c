@@ -53,6 +53,8 @@ struct sql_node_machine {
     struct sql_client purger;
     struct key_client key_clients[KEY_CLIENT_COUNT];
     struct redis_workload redis_clients[REDIS_WORKLOAD_COUNT];
+    struct redis_workload redis_hash_clients[REDIS_HASH_CLIENT_COUNT];
+    struct sql_client sweeper;
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
@@ -191,6 +193,16 @@ static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
         redis_workload_open(client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
+    for (uint32_t i = 0; i < REDIS_HASH_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client =
+            sql_client_options(sql_node, common, REDIS_WORKLOAD_COUNT + i);
+        struct redis_workload *client = &sql_node->redis_hash_clients[i];
+        redis_workload_open_hashes(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    const struct sql_client_options sweeper = sql_client_options(sql_node, common, 0);
+    redis_workload_open_sweeper(&sql_node->sweeper, &sweeper);
+    sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->sweeper;
 }
 
 static void sql_node_open_backup_clients(struct sql_node_machine *sql_node,

@@ -3,10 +3,12 @@
 
 #include <inttypes.h>
 
-#define PAUSE_US_MAX  8000
-#define ACCOUNT_COUNT 4
-#define COMMANDS_MAX  6
-#define WORDS_MAX     (1 + 2 * ACCOUNT_COUNT)
+#define PAUSE_US_MAX      8000
+#define ACCOUNT_COUNT     4
+#define COMMANDS_MAX      6
+#define HASH_PAUSE_US_MAX 30000
+#define SPLITTING_BYTES   17000 /* A field of this size makes a hash split. */
+#define WORDS_MAX         (1 + 2 * ACCOUNT_COUNT)
 
 /* One pipeline on a connection of its own. */
 struct exchange {
@@ -134,6 +136,63 @@ static void read_counter(struct redis_workload *client) {
     if (session_must_close(client->sql_client.session)) return;
     add(&exchange, "GET counter");
     run(&exchange);
+}
+
+/* ---- Split hashes ---- */
+
+/* Checks the reply of EXEC to HLEN and HKEYS. */
+static void check_fields(struct exchange *exchange, const struct redis_item *items, size_t count) {
+    if (count < 3 || items[1].kind != REDIS_INTEGER || items[2].kind != REDIS_ARRAY) return;
+    history_of(exchange)->comparisons++;
+    if (items[1].number != items[2].number) /* REDIS-WORKLOAD-5 */
+        history_violation(history_of(exchange), FOUND_LOST,
+                          "HKEYS finds %" PRId64 " of %" PRId64 " fields", items[2].number,
+                          items[1].number);
+}
+
+static void hash_turn(struct sql_client *client) {
+    struct exchange exchange = {.client = CONTAINER_OF(client, struct redis_workload, sql_client)};
+    struct arena *arena = &client->arena;
+    const unsigned choice = (unsigned)random_below(&client->random, 40);
+    const unsigned key = (unsigned)random_below(&client->random, 2);
+    const unsigned field = (unsigned)random_below(&client->random, 4);
+    if (*client->options.common.phase == WORKLOAD_AUDIT) return;
+    if (choice < 4) {
+        add(&exchange, arena_printf(arena, "DEL h%u", key));
+        add(&exchange, arena_printf(arena, "HSET h%u kept 1 f0 %0*u", key, SPLITTING_BYTES, 0u));
+    } else if (choice == 4) {
+        add(&exchange, arena_printf(arena, "SET h%u string", key));
+    } else if (choice < 7) {
+        add(&exchange, arena_printf(arena, "COPY h%u h%u REPLACE", key, 1 - key));
+    } else if (choice < 10) {
+        add(&exchange, arena_printf(arena, "RENAME h%u h%u", key, 1 - key));
+    } else if (choice < 26) {
+        add(&exchange,
+            arena_printf(arena, choice % 2 == 0 ? "HSET h%u f%u 1" : "HDEL h%u f%u", key, field));
+    } else {
+        add(&exchange, "MULTI");
+        add(&exchange, arena_printf(arena, "HLEN h%u", key));
+        add(&exchange, arena_printf(arena, "HKEYS h%u", key));
+        add(&exchange, "EXEC");
+        exchange.check = check_fields;
+    }
+    run(&exchange);
+}
+
+void redis_workload_open_hashes(struct redis_workload *client,
+                                const struct sql_client_options *options) {
+    sql_client_open_turns(&client->sql_client, options, hash_turn, HASH_PAUSE_US_MAX);
+}
+
+static void sweeper_run(struct fiber *fiber, void *argument) {
+    struct sql_client *task = argument;
+    (void)fiber;
+    sql_server_sweep_redis(task->options.server, &task->waiter);
+}
+
+void redis_workload_open_sweeper(struct sql_client *task,
+                                 const struct sql_client_options *options) {
+    sql_client_open_task(task, options, sweeper_run);
 }
 
 /* ---- The client ---- */

@@ -7,13 +7,16 @@
  *   (REDIS-WORKLOAD-2) An INCR returns more than every INCR that was acknowledged before it.
  *   (REDIS-WORKLOAD-3) An INCR takes effect at most once, and never if its reply is an error.
  *   (REDIS-WORKLOAD-4) A GET sees every INCR that was acknowledged before it.
+ *   (REDIS-WORKLOAD-5) A split hash has as many fields as its header says, while other clients
+ *       change, rename, copy and overwrite it, and the sweeper deletes the fields of former ones.
  */
 #ifndef SIM_WORKLOAD_REDIS_WORKLOAD_H
 #define SIM_WORKLOAD_REDIS_WORKLOAD_H
 
 #include "sim/workload/sql_client.h"
 
-#define REDIS_WORKLOAD_COUNT 4 /* The clients in each SQL daemon, which share commits. */
+#define REDIS_WORKLOAD_COUNT    4 /* The clients in each SQL daemon, which share commits. */
+#define REDIS_HASH_CLIENT_COUNT 2
 
 struct redis_history {
     int64_t possible;     /* The INCRs that were sent, and have not been refused. */
@@ -28,5 +31,9 @@ struct redis_workload {
 
 /* Starts a client, whose other fields the caller has set. */
 void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options);
+/* These start a client of REDIS-WORKLOAD-5, and the daemon's sweeper. */
+void redis_workload_open_hashes(struct redis_workload *client,
+                                const struct sql_client_options *options);
+void redis_workload_open_sweeper(struct sql_client *task, const struct sql_client_options *options);
 
 #endif

@@ -217,7 +217,8 @@ const struct account *role_own_account(struct session *session) {
     case PRINCIPAL_CLIENT: return role_client_account(session);
     case PRINCIPAL_DEFINER:
         return account_list_find_active(list, principal->account.user, principal->account.host);
-    case PRINCIPAL_SYSTEM: return NULL;
+    case PRINCIPAL_SYSTEM:
+    case PRINCIPAL_REDIS: return NULL;
     }
     UNREACHABLE();
 }
@@ -322,8 +323,18 @@ static struct role_set definer_roles(struct session *session, const struct accou
                                     : first_roles(session, account, session->frame->arena);
 }
 
+static struct holders holders_for_redis(struct session *session) {
+    struct arena *arena = session->frame->arena;
+    struct account *account = arena_new(arena, struct account);
+    account->databases = arena_new(arena, struct account_database);
+    account->databases[account->database_count++] = (struct account_database){
+        SLICE_LITERAL("redis"), PRIVILEGE(SELECT) | PRIVILEGE(DELETE) | PRIVILEGE(CREATE)};
+    return holders_with(session, account, &(struct role_set){0});
+}
+
 struct holders role_holders_of_principal(struct session *session) {
     if (session_principal(session)->kind == PRINCIPAL_CLIENT) return *role_holders(session);
+    if (session_principal(session)->kind == PRINCIPAL_REDIS) return holders_for_redis(session);
     const struct account *account = role_own_account(session);
     /* A dropped definer has no account and so no privileges. Neither has the system principal,
      * which the server uses for its own statements (PRINCIPAL-2). */

@@ -153,6 +153,7 @@ static void collect_writes(struct redis_group *group) {
                 redis_keyspace_write(group, entry);
             waiter_count(group->waiter, 8);
         }
+    if (group->locks && group->splits != NULL) redis_split_write_all(group);
 }
 
 static bool needs_read(const struct redis_group *group, const struct redis_entry *entry) {
@@ -193,6 +194,15 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
     /* The time is taken after any wait for locks, and is thus not before that of the shards. */
     if (group->now_ms == 0) group->now_ms = redis_time_ms(group->session->server);
     take_reads(group, entries, count, reads);
+}
+
+bool redis_read(struct redis_group *group, const struct redis_operations *reads) {
+    struct key_batch batch = {.operations = reads->items,
+                              .count = reads->count,
+                              .arena = group->arena,
+                              .is_atomic = true,
+                              .keeps_transaction = group->keeps_transaction};
+    return submit(group, &batch);
 }
 
 void redis_commit(struct redis_group *group) {

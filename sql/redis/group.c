@@ -38,6 +38,12 @@ const struct key_error *redis_own_error(struct redis_group *group, const char *t
     return error;
 }
 
+void redis_fail_for(struct redis_group *group, enum redis_remedy remedy) {
+    if (group->error != NULL) return;
+    group->error = redis_own_error(group, "TRYAGAIN the command has been repeated too often");
+    group->remedy = remedy;
+}
+
 bool redis_has_room(struct redis_group *group, size_t bytes) {
     if (!arena_over_budget(group->arena) && arena_has_room(group->arena, bytes)) return true;
     if (group->error == NULL) group->error = redis_own_error(group, NO_ROOM_ERROR);
@@ -90,7 +96,7 @@ static void choose_mode(struct redis_group *group) {
         group->may_write |= access == REDIS_WRITES || access == REDIS_FLUSHES;
         scans |= access == REDIS_SCANS;
     }
-    group->keeps_transaction = group->locks || scans;
+    group->keeps_transaction = group->locks || scans || group->needs_snapshot;
 }
 
 /* The process list shows no argument, because keys and values may be secret or binary. */
@@ -119,7 +125,8 @@ static void attempt_open(struct redis_group *group) {
                                   .call_count = group->call_count,
                                   .uncounted = group->uncounted,
                                   .is_exec = group->is_exec,
-                                  .lacks_keyspace = group->lacks_keyspace};
+                                  .lacks_keyspace = group->lacks_keyspace,
+                                  .needs_snapshot = group->needs_snapshot};
     group->description = describe(group);
     choose_mode(group);
     if (group->session == NULL) return;
@@ -172,6 +179,7 @@ static void run_call(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_run_calls(struct redis_group *group) {
+    if (group->splits != NULL) redis_split_fetch(group, group->calls, group->call_count);
     for (uint32_t i = 0; i < group->call_count && group->error == NULL; i++) {
         if (i > 0 && !redis_goes_on(group)) return;
         run_call(group, &group->calls[i]);
@@ -224,7 +232,9 @@ static bool prepares_repeat(struct redis_group *group) {
     if (session_must_close(group->session)) return false;
     switch (group->remedy) {
     case REDIS_SUPPLY_KEYSPACE: /* REDIS-GROUP-6 */
-        return group->may_write ? redis_keyspace_create(group) : redis_keyspace_look_again(group);
+        return group->may_write ? redis_create_keyspace(group) : redis_keyspace_look_again(group);
+    case REDIS_SUPPLY_SPLIT_TABLES: return redis_create_split_tables(group);
+    case REDIS_KEEP_SNAPSHOT: group->needs_snapshot = true; return true; /* SPLIT-HASH-2 */
     case REDIS_SKIP_UNKNOWN_FIELDS:
     case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;
@@ -238,7 +248,7 @@ static void run_attempts(struct redis_group *group) {
     struct redis_client *client = group->client;
     const struct arena_mark mark = arena_mark(&client->arena);
     const uint8_t database = client->database;
-    group->lacks_keyspace = false;
+    group->lacks_keyspace = group->needs_snapshot = false;
     for (uint32_t attempt = 1;; attempt++) {
         attempt_open(group);
         if (attempt == 1 && !redis_await_turn(group)) return;

@@ -59,20 +59,37 @@ struct redis_field *redis_hash_find(struct redis_group *group, struct redis_hash
 
 /* ---- changing ---- */
 
+static struct redis_field *append(struct redis_group *group, struct redis_hash *hash,
+                                  struct slice name) {
+    hash->fields =
+        array_grow(group->arena, hash->fields, hash->count, &hash->capacity, sizeof *hash->fields);
+    hash->fields[hash->count] = (struct redis_field){.name = name};
+    if (hash->index != NULL) index_add(hash, hash->count);
+    return &hash->fields[hash->count++];
+}
+
+bool redis_hash_add_absent(struct redis_group *group, struct redis_hash *hash, struct slice name) {
+    if (search(group, hash, name) != NULL) return false;
+    append(group, hash, arena_copy(group->arena, name));
+    return true;
+}
+
+static size_t packed_size(const struct redis_field *field) {
+    if (!field->is_present) return 0;
+    return varint_size(field->name.size) + field->name.size + varint_size(field->value.size) +
+           field->value.size;
+}
+
 bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
                     struct slice value) {
     struct redis_hash *hash = entry->hash;
     struct redis_field *field = search(group, hash, name);
-    const bool is_new = field == NULL || !field->is_present;
-    if (field == NULL) {
-        hash->fields = array_grow(group->arena, hash->fields, hash->count, &hash->capacity,
-                                  sizeof *hash->fields);
-        field = &hash->fields[hash->count++];
-        field->name = name;
-        if (hash->index != NULL) index_add(hash, hash->count - 1);
-    }
+    if (field == NULL) field = append(group, hash, name);
+    const bool is_new = !field->is_present;
+    if (hash->split != NULL) hash->split->bytes -= MIN(packed_size(field), hash->split->bytes);
     field->value = value;
     field->is_present = field->is_changed = true;
+    if (hash->split != NULL) hash->split->bytes += packed_size(field);
     hash->present_count += is_new;
     hash->is_changed = entry->is_dirty = true;
     entry->type = REDIS_HASH_TYPE;
@@ -83,9 +100,10 @@ bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, str
     struct redis_hash *hash = entry->hash;
     struct redis_field *field = redis_hash_find(group, hash, name);
     if (field == NULL) return false;
+    if (hash->split != NULL) hash->split->bytes -= MIN(packed_size(field), hash->split->bytes);
     field->is_present = false;
     field->is_changed = hash->is_changed = entry->is_dirty = true;
-    hash->present_count--;
+    hash->present_count -= hash->present_count > 0; /* SQL may have falsified a header. */
     return true;
 }
 
@@ -95,7 +113,6 @@ bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, str
 static struct redis_hash *unpack(struct redis_group *group, struct slice packed) {
     struct reader reader = reader_of(packed);
     uint32_t count = 0;
-    if (packed.size > REDIS_HASH_BYTES_MAX) return NULL;
     for (; reader_left(&reader) > 0; count++) {
         (void)reader_slice(&reader);
         (void)reader_slice(&reader);
@@ -122,7 +139,7 @@ struct redis_hash *redis_hash_of(struct redis_group *group, struct redis_entry *
     if (entry->hash == NULL) entry->hash = unpack(group, entry->value);
     if (entry->hash == NULL)
         redis_reply_error(group, "ERR SQL has written a value to " REDIS_KEYSPACE
-                                 " that is not a packed hash; delete the key");
+                                 " that is not a valid hash; delete the key");
     return entry->hash;
 }
 
@@ -135,19 +152,13 @@ static uint8_t *put_sized(struct redis_group *group, uint8_t *at, struct slice b
 
 void redis_hash_pack(struct redis_group *group, struct redis_entry *entry) {
     struct redis_hash *hash = entry->hash;
-    if (entry->type != REDIS_HASH_TYPE || hash == NULL || !hash->is_changed) return;
+    if (entry->type != REDIS_HASH_TYPE || hash == NULL || !hash->is_changed || hash->split != NULL)
+        return;
     const struct redis_field *const end = hash->fields + hash->count;
     size_t size = 0;
     waiter_count(group->waiter, hash->count);
     for (const struct redis_field *field = hash->fields; field < end; field++)
-        if (field->is_present)
-            size += varint_size(field->name.size) + field->name.size +
-                    varint_size(field->value.size) + field->value.size;
-    if (size > REDIS_HASH_BYTES_MAX) {
-        group->error = redis_own_error(
-            group, "ERR a hash holds at most 16 MiB; use a key for each field, or a SQL table");
-        return;
-    }
+        size += packed_size(field);
     if (!redis_has_room(group, size)) return;
     uint8_t *at = arena_alloc(group->arena, size);
     entry->value = slice_of(at, size);
@@ -156,4 +167,3 @@ void redis_hash_pack(struct redis_group *group, struct redis_entry *entry) {
             at = put_sized(group, put_sized(group, at, field->name), field->value);
     hash->is_changed = false;
 }
-static_assert(REDIS_HASH_BYTES_MAX == 16 * MIB, "the error message states the limit");

@@ -6,10 +6,28 @@
 
 enum parts { NAMES = 1, VALUES = 2, PAIRS = NAMES | VALUES };
 
+/* The fields of a split hash that HRANDFIELD draws from at least. The first field after a random
+ * digest alone would favour the fields after large gaps. */
+#define RANDOM_CHOICES 64
+
+/* Like redis_hash_of, but the hash has the fields that the call names even if it is split. */
+static struct redis_hash *hash_with_named(struct redis_group *group,
+                                          const struct redis_call *call) {
+    if (redis_is_split(call->keys[0])) redis_split_fetch(group, call, 1);
+    return redis_hash_of(group, call->keys[0]);
+}
+
+/* Like redis_hash_of, but may return only `count` random fields of a split hash. */
+static const struct redis_hash *hash_with_some(struct redis_group *group, struct redis_entry *entry,
+                                               uint64_t count) {
+    return redis_is_split(entry) ? redis_split_sample(group, entry->hash, count)
+                                 : redis_hash_of(group, entry);
+}
+
 /* Finds the field that the word after the key names. Returns false after an error reply. */
 static bool find_named(struct redis_group *group, const struct redis_call *call,
                        const struct redis_field **field_out) {
-    struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    struct redis_hash *hash = hash_with_named(group, call);
     *field_out = hash == NULL ? NULL : redis_hash_find(group, hash, call->words[2]);
     return hash != NULL;
 }
@@ -47,7 +65,7 @@ void redis_hstrlen(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_hmget(struct redis_group *group, const struct redis_call *call) {
-    struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    struct redis_hash *hash = hash_with_named(group, call);
     if (hash == NULL) return;
     redis_reply_count(group, REDIS_ARRAY, call->word_count - 2);
     for (uint32_t i = 2; i < call->word_count; i++)
@@ -60,7 +78,7 @@ void redis_hlen(struct redis_group *group, const struct redis_call *call) {
 }
 
 static void reply_all(struct redis_group *group, struct redis_entry *entry, enum parts parts) {
-    const struct redis_hash *hash = redis_hash_of(group, entry);
+    const struct redis_hash *hash = hash_with_some(group, entry, UINT32_MAX);
     if (hash == NULL) return;
     redis_reply_count(group, parts == PAIRS ? REDIS_MAP : REDIS_ARRAY, hash->present_count);
     for (uint32_t i = 0; i < hash->count; i++)
@@ -124,7 +142,9 @@ void redis_hrandfield(struct redis_group *group, const struct redis_call *call) 
         redis_reply_error(group, REDIS_RANGE_ERROR);
         return;
     }
-    const struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    const uint64_t wanted = MIN((uint64_t)(count < 0 ? -count : count), (uint64_t)UINT32_MAX);
+    const struct redis_hash *hash =
+        hash_with_some(group, call->keys[0], MAX(4 * wanted, (uint64_t)RANDOM_CHOICES));
     if (hash == NULL) return;
     if (call->word_count > 2) {
         reply_sample(group, hash, count, parts);
@@ -145,7 +165,7 @@ static int64_t put_pairs(struct redis_group *group, const struct redis_call *cal
         redis_reply_arity(group, call->definition->name);
         return -1;
     }
-    if (redis_hash_of(group, call->keys[0]) == NULL) return -1;
+    if (hash_with_named(group, call) == NULL) return -1;
     for (uint32_t i = 2; i < call->word_count; i += 2)
         new_count += redis_hash_put(group, call->keys[0], call->words[i], call->words[i + 1]);
     return new_count;
@@ -169,7 +189,7 @@ void redis_hsetnx(struct redis_group *group, const struct redis_call *call) {
 
 void redis_hdel(struct redis_group *group, const struct redis_call *call) {
     struct redis_entry *entry = call->keys[0];
-    const struct redis_hash *hash = redis_hash_of(group, entry);
+    const struct redis_hash *hash = hash_with_named(group, call);
     int64_t count = 0;
     if (hash == NULL) return;
     for (uint32_t i = 2; i < call->word_count; i++)

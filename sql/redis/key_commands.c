@@ -38,24 +38,34 @@ void redis_memory(struct redis_group *group, const struct redis_call *call) {
     }
     struct redis_entry *entry = call->keys[0];
     redis_hash_pack(group, entry);
+    const uint64_t bytes = redis_is_split(entry) ? entry->hash->split->bytes : entry->value.size;
     if (entry->type == REDIS_ABSENT)
         redis_reply_null(group);
     else
-        redis_reply_integer(group, (int64_t)(entry->name.size + entry->value.size));
+        redis_reply_integer(group, (int64_t)(entry->name.size + bytes));
 }
 
 /* ---- renaming and copying ---- */
 
 static void copy_key(struct redis_group *group, struct redis_entry *from, struct redis_entry *to) {
-    redis_hash_pack(group, from);
     redis_entry_delete(to);
-    to->type = from->type;
-    to->value = from->value;
+    if (redis_is_split(from)) {
+        redis_split_copy(group, from->hash, to);
+    } else {
+        redis_hash_pack(group, from);
+        to->type = from->type;
+        to->value = from->value;
+    }
     to->expires_ms = from->expires_ms;
 }
 
-static void move_key(struct redis_group *group, struct redis_entry *from, struct redis_entry *to) {
-    copy_key(group, from, to);
+static void move_key(struct redis_entry *from, struct redis_entry *to) {
+    to->type = from->type;
+    to->value = from->value;
+    to->hash = from->hash;
+    to->expires_ms = from->expires_ms;
+    to->is_dirty = true;
+    if (redis_is_split(to)) to->hash->split->owner = to;
     redis_entry_delete(from);
 }
 
@@ -66,13 +76,13 @@ static bool has_source(struct redis_group *group, const struct redis_call *call)
 
 void redis_rename(struct redis_group *group, const struct redis_call *call) {
     if (!has_source(group, call)) return;
-    if (call->keys[0] != call->keys[1]) move_key(group, call->keys[0], call->keys[1]);
+    if (call->keys[0] != call->keys[1]) move_key(call->keys[0], call->keys[1]);
     redis_reply_status(group, "OK");
 }
 
 static void move_if_free(struct redis_group *group, const struct redis_call *call) {
     const bool moves = call->keys[0]->type != REDIS_ABSENT && call->keys[1]->type == REDIS_ABSENT;
-    if (moves) move_key(group, call->keys[0], call->keys[1]);
+    if (moves) move_key(call->keys[0], call->keys[1]);
     redis_reply_integer(group, moves);
 }
 

@@ -15,6 +15,9 @@ sources = files(
     'row.c',
     'scan_commands.c',
     'server_commands.c',
+    'split_hash.c',
     'string_commands.c',
+    'sweeper.c',
+    'tables.c',
     'words.c',
 )

@@ -3,14 +3,33 @@
 #define SQL_REDIS_PRIVATE_H
 
 #include "base/slice_map.h"
+#include "sql/catalog/privilege.h"
 #include "sql/session/session.h"
 
 /* The release of Redis whose behaviour the commands have. Clients choose their features by it. */
 #define REDIS_RELEASE        "7.0.15"
 #define REDIS_DATABASE_COUNT 16
 #define REDIS_KEY_BYTES_MAX  3000
-#define REDIS_HASH_BYTES_MAX (16 * MIB)
-#define REDIS_KEYSPACE       "redis.keyspace"
+/* A larger hash is split into a row for each field. If it cannot be, the second limit applies. */
+#define REDIS_PACKED_BYTES_MAX (16 * KIB)
+#define REDIS_HASH_BYTES_MAX   (16 * MIB)
+
+#define REDIS_DATABASE       "redis"
+#define REDIS_KEYSPACE_TABLE "keyspace"
+#define REDIS_FIELDS_TABLE   "keyspace_fields"
+#define REDIS_HASHES_TABLE   "keyspace_hashes"
+#define REDIS_KEYSPACE       REDIS_DATABASE "." REDIS_KEYSPACE_TABLE
+#define REDIS_FIELDS         REDIS_DATABASE "." REDIS_FIELDS_TABLE
+#define REDIS_HASHES         REDIS_DATABASE "." REDIS_HASHES_TABLE
+#define REDIS_WRITE_PRIVILEGES                                                                     \
+    (PRIVILEGE(SELECT) | PRIVILEGE(INSERT) | PRIVILEGE(UPDATE) | PRIVILEGE(DELETE))
+
+/* A slice in a static initializer. */
+#define REDIS_NAME(text)                                                                           \
+    { (const uint8_t *)(text), sizeof(text) - 1 }
+#define REDIS_STATEMENT(text, value_count)                                                         \
+    ((struct key_statement){SLICE_LITERAL(text), value_count})
+
 /* The work that a command, a key or a field counts as, in addition to its bytes (WAIT-7). */
 #define REDIS_ITEM_WORK 64
 
@@ -90,10 +109,23 @@ struct redis_hash {
     struct redis_field *fields;
     uint32_t count, capacity;
     uint32_t present_count;
-    uint32_t next;           /* The place at which the next linear search begins. */
-    uint32_t search_count;   /* The linear searches so far. */
-    struct slice_map *index; /* Maps a name to its place, or is NULL. */
+    uint32_t next;             /* The place at which the next linear search begins. */
+    uint32_t search_count;     /* The linear searches so far. */
+    struct slice_map *index;   /* Maps a name to its place, or is NULL. */
+    struct redis_split *split; /* It is set if each field has a row (SPLIT-HASH-4). */
     bool ignores_case, is_changed;
+};
+
+/* The state of a split hash while a group runs (split_hash.c). */
+struct redis_split {
+    uint64_t id;
+    uint64_t bytes;        /* The size that the hash would have if it were packed. */
+    uint64_t stored_bytes; /* The approximate size of the rows that the table has. */
+    struct redis_hash *hash;
+    /* The last key that has had the hash. If it no longer points to it, the hash is dropped. */
+    struct redis_entry *owner;
+    const struct redis_entry *stored_owner; /* The key that keyspace_hashes names, or NULL. */
+    struct redis_split *next;
 };
 
 enum redis_type { REDIS_ABSENT, REDIS_STRING_TYPE, REDIS_HASH_TYPE };
@@ -106,7 +138,7 @@ struct redis_entry {
     bool is_dirty;  /* The entry differs from the table. */
     bool is_stored; /* The table may have a row for the key. */
     enum redis_type type;
-    struct slice value;      /* A string, or a packed hash. */
+    struct slice value;      /* A string, a packed hash, or a split hash's header. */
     struct redis_hash *hash; /* The unpacked hash, or NULL. It is newer than `value`. */
     int64_t expires_ms;      /* In milliseconds since 1970, or 0 for never. */
     uint64_t version;
@@ -172,6 +204,8 @@ struct redis_operations {
 enum redis_remedy {
     REDIS_NO_REMEDY,
     REDIS_SUPPLY_KEYSPACE,
+    REDIS_SUPPLY_SPLIT_TABLES,
+    REDIS_KEEP_SNAPSHOT,
     REDIS_SKIP_UNKNOWN_FIELDS,
     REDIS_RUN_ALONE
 };
@@ -189,6 +223,7 @@ struct redis_group {
     bool is_exec, locks, keeps_transaction;
     bool may_write;
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
+    bool needs_snapshot;  /* An earlier attempt has found a split hash. */
     bool has_transaction; /* A batch has kept its transaction. */
     int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
     struct slice description;
@@ -199,6 +234,8 @@ struct redis_group {
     struct slice_map by_name;
     struct redis_operations writes; /* The writes that the next batch begins with. */
     bool has_written_rows;
+    struct redis_split *splits; /* The split hashes that the group has read or made. */
+    uint64_t dropped_bytes;     /* The stored_bytes of those whose rows it has deleted. */
 
     struct redis_item *items; /* The replies. */
     uint32_t item_count, item_capacity;
@@ -225,6 +262,8 @@ void redis_run_queue(struct redis_client *client);
 void redis_run_calls(struct redis_group *group);
 /* Returns an error that the SQL layer has not raised. `text` begins with its code. */
 const struct key_error *redis_own_error(struct redis_group *group, const char *text);
+/* Makes the attempt fail, so that the next one runs after the remedy. */
+void redis_fail_for(struct redis_group *group, enum redis_remedy remedy);
 /* Returns whether the group has memory for `bytes` more. If not, its attempt has failed. */
 bool redis_has_room(struct redis_group *group, size_t bytes);
 /* Returns false, with the attempt failed, if it has failed before or the client was killed. */
@@ -255,6 +294,8 @@ struct redis_entry *redis_entry_for(struct redis_group *group, const struct redi
 void redis_find_keys(struct redis_group *group);
 /* (fiber) Sends the pending writes, and reads the entries. */
 void redis_load(struct redis_group *group, struct redis_entry *const *entries, uint32_t count);
+/* (fiber) Runs reads that succeed or fail together. Returns false if the attempt has failed. */
+bool redis_read(struct redis_group *group, const struct redis_operations *reads);
 /* (fiber) Writes the dirty entries, and commits. */
 void redis_commit(struct redis_group *group);
 /* Returns the cluster time, by which keys expire (X21). */
@@ -282,9 +323,44 @@ void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry);
 bool redis_keyspace_is_missing(const struct key_operation *operation);
 /* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */
 bool redis_keyspace_look_again(struct redis_group *group);
-/* (fiber) Creates the table, or replaces group->error by the reason why that has failed. */
-bool redis_keyspace_create(struct redis_group *group);
-const struct key_error *redis_keyspace_altered(struct redis_group *group);
+
+/* ---- tables.c ---- */
+
+/* Returns a table of the database `redis` or NULL. It is valid until the fiber waits. */
+const struct table *redis_find_table(const struct sql_server *server, const char *name);
+/* Returns whether the account has all these privileges on a table of that database, or on the whole
+ * database if `table` is empty. */
+bool redis_may(struct session *session, uint64_t privileges, const char *table);
+const struct key_error *redis_table_altered(struct redis_group *group, const char *table);
+/* (fiber) These create tables, or replace group->error by the reason why that has failed. */
+bool redis_create_keyspace(struct redis_group *group);
+bool redis_create_split_tables(struct redis_group *group);
+
+/* ---- split_hash.c ---- */
+
+/* Gives the entry the hash that its value describes. It gets none if the header is not valid. */
+void redis_split_take(struct redis_group *group, struct redis_entry *entry);
+struct slice redis_split_header(struct redis_group *group, const struct redis_entry *entry);
+/* Returns 0 if the header is not valid. */
+uint64_t redis_split_header_id(struct slice header);
+/* Returns the number that tells this cluster's hashes from those that it has replicated. */
+uint32_t redis_split_origin(const struct sql_server *server);
+/* (fiber) Reads the fields of split hashes that the calls name, unless they are in memory. */
+void redis_split_fetch(struct redis_group *group, const struct redis_call *calls, uint32_t count);
+/* (fiber) These two return a part of a split hash, or NULL if the attempt has failed. The first has
+ * about `count` fields from a cursor of HSCAN on, and sets the next cursor. The second has `count`
+ * consecutive fields from a random place on, or all if there are not more. */
+const struct redis_hash *redis_split_scan(struct redis_group *group, const struct redis_hash *hash,
+                                          uint64_t count, uint64_t *cursor_io);
+const struct redis_hash *redis_split_sample(struct redis_group *group,
+                                            const struct redis_hash *hash, uint64_t count);
+/* Splits the entry's hash, which must have been packed, if it is large. */
+void redis_split_if_large(struct redis_group *group, struct redis_entry *entry);
+/* (fiber) Gives an absent key a copy of a split hash. */
+void redis_split_copy(struct redis_group *group, const struct redis_hash *from,
+                      struct redis_entry *to);
+/* Adds the changes of all split hashes to the group's pending writes. */
+void redis_split_write_all(struct redis_group *group);
 
 /* ---- row.c ---- */
 
@@ -310,14 +386,19 @@ void redis_row_write(struct redis_group *group, struct redis_entry *entry);
 /* Returns the entry's hash, which is empty for an absent key. Returns NULL, and replies with the
  * error, if the key holds something else. */
 struct redis_hash *redis_hash_of(struct redis_group *group, struct redis_entry *entry);
-/* Returns NULL if the field is absent. */
+static inline bool redis_is_split(const struct redis_entry *entry) {
+    return entry->hash != NULL && entry->hash->split != NULL;
+}
+/* Adds an absent field and returns true, unless the hash has a place for that name already. */
+bool redis_hash_add_absent(struct redis_group *group, struct redis_hash *hash, struct slice name);
+/* Returns NULL if the field is absent. In a split hash, it must have been fetched. */
 struct redis_field *redis_hash_find(struct redis_group *group, struct redis_hash *hash,
                                     struct slice name);
 /* These two return whether they have changed the number of fields. */
 bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
                     struct slice value);
 bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, struct slice name);
-/* Brings entry->value up to date. The attempt fails if the hash is too large. */
+/* Brings entry->value up to date, unless the hash is split. */
 void redis_hash_pack(struct redis_group *group, struct redis_entry *entry);
 
 /* ---- reply.c ---- */

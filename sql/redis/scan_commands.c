@@ -11,8 +11,6 @@
 #define PAGE_KEYS_MAX     10000
 #define RANDOM_CHOICES    16
 
-#define STATEMENT(text, value_count) ((struct key_statement){SLICE_LITERAL(text), value_count})
-
 #define SELECT_KEYS "SELECT name, is_hash, position FROM " REDIS_KEYSPACE " WHERE db = ? "
 
 enum { NAME, IS_HASH, POSITION, WIDTH };
@@ -43,7 +41,7 @@ static struct page read_page(struct redis_group *group, struct key_statement sta
         if (row[NAME].kind == VALUE_STRING && row[IS_HASH].kind == VALUE_INT &&
             (row[POSITION].kind == VALUE_UINT || row[POSITION].kind == VALUE_INT))
             continue;
-        group->error = redis_keyspace_altered(group);
+        group->error = redis_table_altered(group, REDIS_KEYSPACE);
         return (struct page){0};
     }
     return (struct page){read->rows, read->row_count};
@@ -51,7 +49,8 @@ static struct page read_page(struct redis_group *group, struct key_statement sta
 
 static struct page read_from_position(struct redis_group *group, uint64_t position,
                                       uint64_t limit) {
-    return read_page(group, STATEMENT(SELECT_KEYS "AND position >= ? ORDER BY position LIMIT ?", 3),
+    return read_page(group,
+                     REDIS_STATEMENT(SELECT_KEYS "AND position >= ? ORDER BY position LIMIT ?", 3),
                      value_of_uint(position), limit);
 }
 
@@ -124,20 +123,26 @@ void redis_scan(struct redis_group *group, const struct redis_call *call) {
         while (page.count > 0 && page.rows[(page.count - 1) * WIDTH + POSITION].u == next)
             page.count--;
         if (page.count == 0)
-            page = read_page(group, STATEMENT(SELECT_KEYS "AND position = ?", 2),
+            page = read_page(group, REDIS_STATEMENT(SELECT_KEYS "AND position = ?", 2),
                              value_of_uint(next++), 0);
     }
     reply_names(group, page, &filter, reply_cursor(group, next));
 }
 
-/* A hash is one row, so the first call returns all of it, as Redis does for a small hash. */
+/* The first call returns all of a packed hash, as Redis does for a small one. */
 void redis_hscan(struct redis_group *group, const struct redis_call *call) {
     struct filter filter = {0};
     uint64_t cursor;
     if (!take_cursor(group, call->words[2], &cursor)) return;
     const struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
     if (hash == NULL || (hash->present_count > 0 && !take_filter(group, call, &filter))) return;
-    const uint32_t array = reply_cursor(group, 0);
+    if (hash->split != NULL)
+        hash = redis_split_scan(group, hash, (uint64_t)MAX(MIN(filter.count, PAGE_KEYS_MAX), 1),
+                                &cursor);
+    else
+        cursor = 0;
+    if (hash == NULL) return;
+    const uint32_t array = reply_cursor(group, cursor);
     for (uint32_t i = 0; i < hash->count; i++) {
         const struct redis_field *field = &hash->fields[i];
         waiter_count(group->waiter, REDIS_ITEM_WORK);
@@ -167,7 +172,7 @@ void redis_keys(struct redis_group *group, const struct redis_call *call) {
     struct slice from = prefix;
     for (uint64_t limit = 100;; limit = MIN(4 * limit, (uint64_t)PAGE_KEYS_MAX)) {
         struct page page =
-            read_page(group, STATEMENT(SELECT_KEYS "AND name >= ? ORDER BY name LIMIT ?", 3),
+            read_page(group, REDIS_STATEMENT(SELECT_KEYS "AND name >= ? ORDER BY name LIMIT ?", 3),
                       value_of_binary(from), limit + 1);
         reply_names(group, (struct page){page.rows, MIN(page.count, limit)}, &filter, array);
         if (page.count <= limit) return;
@@ -194,9 +199,9 @@ void redis_randomkey(struct redis_group *group, const struct redis_call *call) {
 void redis_dbsize(struct redis_group *group, const struct redis_call *call) {
     const struct value database = value_of_uint(group->client->database);
     (void)call;
-    const struct key_operation *read =
-        redis_query(group, STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ?", 1),
-                    &database, group->arena);
+    const struct key_operation *read = redis_query(
+        group, REDIS_STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ?", 1),
+        &database, group->arena);
     if (read != NULL) redis_reply_integer(group, read->row_count > 0 ? read->rows[0].i : 0);
 }
 
@@ -207,7 +212,7 @@ static void flush(struct redis_group *group, const struct redis_call *call, uint
     const struct value values[] = {value_of_uint(first), value_of_uint(last),
                                    value_of_uint(PAGE_KEYS_MAX)};
     const struct key_statement statement =
-        STATEMENT("DELETE FROM " REDIS_KEYSPACE " WHERE db >= ? AND db <= ? LIMIT ?", 3);
+        REDIS_STATEMENT("DELETE FROM " REDIS_KEYSPACE " WHERE db >= ? AND db <= ? LIMIT ?", 3);
     if (call->word_count > 2 || (call->word_count == 2 && !slice_is_word(call->words[1], "sync") &&
                                  !slice_is_word(call->words[1], "async"))) {
         redis_reply_error(group, REDIS_SYNTAX_ERROR);

@@ -101,7 +101,7 @@ void redis_info(struct redis_group *group, const struct redis_call *call) {
 
 static void config_get(struct redis_group *group, const struct redis_call *call) {
     const struct session *session = group->session;
-    const struct slice hash_bytes = redis_integer_text(group, REDIS_HASH_BYTES_MAX);
+    const struct slice hash_bytes = redis_integer_text(group, REDIS_PACKED_BYTES_MAX);
     const struct {
         const char *name;
         struct slice value;

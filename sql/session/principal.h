@@ -29,6 +29,9 @@ enum principal_kind {
     /* The server itself, for statements that it builds, such as the row copy of ALTER TABLE
      * (PRINCIPAL-2). */
     PRINCIPAL_SYSTEM,
+    /* The server, while it creates or cleans the tables of the Redis port. Its statements use names
+     * and are checked, and it has privileges only on the database `redis`. */
+    PRINCIPAL_REDIS,
 };
 
 struct principal {
@@ -62,8 +65,8 @@ static inline bool principal_is_system(const struct principal *principal) {
  * principal is the server itself, or a session whose account was dropped. */
 static inline bool principal_is_account(const struct principal *principal,
                                         const struct account_name *account) {
-    return !principal_is_system(principal) && !principal->is_dropped &&
-           account_name_equal(&principal->account, account);
+    return !principal_is_system(principal) && principal->kind != PRINCIPAL_REDIS &&
+           !principal->is_dropped && account_name_equal(&principal->account, account);
 }
 
 /* Returns the name of the account whose sessions the principal may see and kill as its own. For the

@@ -106,6 +106,9 @@ struct sql_server {
      * (sql/catalog/metadata_deadlock.c). */
     uint64_t deadlock_search_us;
     struct slice_map redis_leaders; /* The queues of writers (sql/redis/group_commit.c). */
+    /* The session of sql/redis/sweeper.c or NULL, and its memory. They outlive its fiber. */
+    struct session *sweeper_session;
+    struct arena sweeper_arena;
     struct info_schema *info;
     /* Whether any database is READ ONLY in that dictionary version (sql/catalog/dictionary.c). */
     uint32_t databases_version;

@@ -9,5 +9,9 @@ struct purger *purger_open(struct sql_server *server);
 void purger_close(struct purger *purger);
 /* Returns the id of the purger's session, which no client may get. */
 uint64_t purger_connection_id(const struct sql_server *server);
+/* Returns the one that is reserved for sql/redis/sweeper.c. */
+static inline uint64_t sweeper_connection_id(const struct sql_server *server) {
+    return purger_connection_id(server) - 1;
+}
 
 #endif

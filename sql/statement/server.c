@@ -88,6 +88,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     list_open(&server->channel_runs);
     map_open(&server->sessions_by_id, options->source);
     slice_map_open(&server->redis_leaders, options->source, options->seed);
+    arena_open(&server->sweeper_arena, options->source, 0);
     variable_store_open(&server->globals, &server->arena);
     server->persisted = persisted_list_open(&server->arena);
     server->table_locks = table_lock_list_open(&server->arena, options->source, options->seed);
@@ -124,6 +125,8 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
 
 void sql_server_close(struct sql_server *server) {
     purger_close(server->purger);
+    if (server->sweeper_session != NULL) session_close(server->sweeper_session);
+    arena_close(&server->sweeper_arena);
     CHECK(list_is_empty(&server->sessions));
     event_scheduler_close(server->events);
     channel_runs_close(server);
@@ -161,6 +164,7 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
 bool sql_server_has_connection(const struct sql_server *server, uint64_t connection_id) {
     return map_find(&server->sessions_by_id, connection_id) != NULL ||
            connection_id == purger_connection_id(server) ||
+           connection_id == sweeper_connection_id(server) ||
            channel_runs_have_id(server, connection_id);
 }
 

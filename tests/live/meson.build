@@ -26,6 +26,7 @@ live_tests = {
     'clients/redis': [],
     'clients/redis_differential': ['extended'],
     'clients/redis_group_commit': [],
+    'clients/redis_hashes': [],
     'clients/rest': [],
     'clients/rest_writes': [],
     'clients/sysbench': ['extended', 'alone'],

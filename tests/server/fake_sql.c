@@ -72,6 +72,10 @@ void sql_server_purge(struct sql_server *server, struct waiter *waiter) {
     sql_server_answer_sql_peers(server, waiter);
 }
 
+void sql_server_sweep_redis(struct sql_server *server, struct waiter *waiter) {
+    sql_server_answer_sql_peers(server, waiter);
+}
+
 bool sql_server_has_connection(const struct sql_server *server, uint64_t connection_id) {
     (void)server;
     (void)connection_id;

@@ -18,6 +18,7 @@ WORDS = {
     "field": ["f", "g", "F", "", b"\0", *map(str, range(3))],
     "value": ["", "x", "0", "7", "-3", "007", " 1", "1.5", "1e3", "9223372036854775807", "-9223372036854775808",
               b"\0\x80", "y" * 300],
+    "long": ["z" * 17000],  # It makes a hash split.
     "int": [0, 1, -1, 2, -2, 5, -9, 40, "x", "", "+1", "9223372036854775807", "-9223372036854775808"],
     "float": ["0.1", "-0.2", "3", "1e2", "0x10", "inf", "nan", "1e5000", "x", " 1"],
     "offset": [0, 1, 3, 20, -1, "x"],
@@ -34,6 +35,7 @@ SET key value PXAT ms;SET key value EXAT second GET;SET key value when when;SETN
 GETEX key PERSIST;GETEX key PXAT ms;GETEX key;MSET key value key value;MSETNX key value key value;APPEND key value
 STRLEN key;GETRANGE key int int;SUBSTR key int int;SETRANGE key offset value;INCR key;DECR key;INCRBY key int
 DECRBY key int;INCRBYFLOAT key float;HSET key field value;HSET key field value field value;HMSET key field value
+HSET key field long;HSET key field value field long
 HSETNX key field value;HGET key field;HMGET key field field field;HGETALL key;HKEYS key;HVALS key;HLEN key
 HEXISTS key field;HSTRLEN key field;HDEL key field field;HINCRBY key field int;HINCRBYFLOAT key field float
 HSCAN key 0 MATCH pattern COUNT 1000;HRANDFIELD key 99;DEL key key;UNLINK key;EXISTS key key;TOUCH key;TYPE key

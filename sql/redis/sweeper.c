@@ -1,0 +1,188 @@
+/* sweeper.c: deletes the fields of split hashes whose keys have gone, in the background.
+ *
+ * A SET does not read the old row, and the purge and SQL know nothing of fields. The sweeper
+ * therefore walks through keyspace_hashes, and looks for the header of each id. One SQL daemon does
+ * this. It stores nothing, because a pass can always start again, and two passes do no harm.
+ *
+ *   (SWEEPER-1) An id is garbage if, at one snapshot, the key that keyspace_hashes names has no
+ *       header with that id. It then stays garbage (SPLIT-HASH-3), so the sweeper needs no lock.
+ *   (SWEEPER-2) An expired header counts until the purge has deleted it. A renewal or a corrected
+ *       clock can bring it back until then (X17).
+ *   (SWEEPER-3) Like the purge, it leaves a read-only cluster and an unfinished restore alone.
+ *       While a channel runs, it also leaves the hashes of other clusters alone, because the
+ *       source's own deletions would fail.
+ *   (SWEEPER-4) Without the table keyspace_hashes, it sends no request and sets no timer.
+ */
+#include "cluster/cluster.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/table.h"
+#include "row/text/collation.h"
+#include "sql/catalog/persisted.h"
+#include "sql/redis/private.h"
+#include "sql/statement/backup.h"
+#include "sql/statement/purger.h"
+
+#define PAGE_HASHES      256
+#define PAGE_PAUSE_US    200000 /* The pause after a page without garbage. */
+#define PASS_PAUSE_US    1000000
+#define BATCH_FIELDS_MAX 1000
+
+enum { ID, ORIGIN, HEADER, WIDTH };
+
+struct sweeper {
+    struct sql_server *server;
+    struct waiter *waiter;
+    uint64_t last_id; /* The pass continues after this id. */
+    /* The fields that one transaction deletes. It shrinks after a failure, because they may be too
+     * long for one transaction. */
+    uint64_t batch_fields;
+};
+
+/* ---- the session ---- */
+
+static bool session_begin(const struct sweeper *sweeper) {
+    struct sql_server *server = sweeper->server;
+    const struct session_options options = {.waiter = sweeper->waiter,
+                                            .connection_id = sweeper_connection_id(server),
+                                            .user = SLICE_LITERAL("system user"),
+                                            .account_user = SLICE_LITERAL("system user"),
+                                            .collation_id = COLLATION_DEFAULT};
+    const struct {
+        enum variable variable;
+        int64_t value;
+    } settings[] = {{VARIABLE_tessera_show_expired_rows, 1}, /* SWEEPER-2 */
+                    {VARIABLE_transaction_read_only, 0},
+                    {VARIABLE_max_execution_time, 0},
+                    {VARIABLE_innodb_lock_wait_timeout, 1}};
+    struct session *session = server->sweeper_session = session_open(server, &options);
+    session->client.kind = PRINCIPAL_REDIS;
+    enum status status = STATUS_OK;
+    for (size_t i = 0; i < ARRAY_COUNT(settings) && status == STATUS_OK; i++) {
+        const struct value value = value_of_int(settings[i].value);
+        status = settings_put(session, settings[i].variable, &value);
+    }
+    return status == STATUS_OK;
+}
+
+static void session_end(struct sql_server *server) {
+    if (server->sweeper_session != NULL) session_close(server->sweeper_session);
+    server->sweeper_session = NULL;
+    arena_reset(&server->sweeper_arena);
+}
+
+/* Runs a statement as a transaction. Returns false if it has failed. */
+static bool run(const struct sweeper *sweeper, struct key_statement statement,
+                const struct value *values, struct key_operation *result_out) {
+    struct session *session = sweeper->server->sweeper_session;
+    *result_out =
+        (struct key_operation){.kind = KEY_STATEMENT, .statement = &statement, .values = values};
+    struct key_batch batch = {.operations = result_out,
+                              .count = 1,
+                              .arena = &sweeper->server->sweeper_arena,
+                              .description = SLICE_LITERAL("sweeping deleted hashes"),
+                              .is_atomic = true};
+    const bool is_done = !session_must_close(session) && sweeper->waiter->cancel == CANCEL_NOT &&
+                         session_run_keys(session, &batch);
+    result_out->statement = NULL;
+    return is_done;
+}
+
+/* ---- a pass ---- */
+
+static bool delete_hash(struct sweeper *sweeper, uint64_t id) {
+    struct key_operation deletion;
+    for (bool is_empty = false; !is_empty;) {
+        const struct value values[] = {value_of_uint(id), value_of_uint(sweeper->batch_fields)};
+        const bool is_done =
+            run(sweeper, REDIS_STATEMENT("DELETE FROM " REDIS_FIELDS " WHERE id = ? LIMIT ?", 2),
+                values, &deletion);
+        is_empty = deletion.row_count < sweeper->batch_fields;
+        sweeper->batch_fields = is_done ? MIN(2 * sweeper->batch_fields, (uint64_t)BATCH_FIELDS_MAX)
+                                        : (sweeper->batch_fields + 7) / 8;
+        if (!is_done) return false;
+    }
+    const struct value value = value_of_uint(id);
+    return run(sweeper, REDIS_STATEMENT("DELETE FROM " REDIS_HASHES " WHERE id = ?", 1), &value,
+               &deletion);
+}
+
+static bool is_garbage(const struct sql_server *server, const struct value *row) {
+    if (!list_is_empty(&server->channel_runs) && row[ORIGIN].u != redis_split_origin(server))
+        return false; /* SWEEPER-3 */
+    return value_is_null(&row[HEADER]) ||
+           (row[HEADER].kind == VALUE_STRING &&
+            redis_split_header_id(value_slice(&row[HEADER])) != row[ID].u);
+}
+
+/* Sweeps the next page, and returns the pause that follows it. */
+static uint64_t sweep_page(struct sweeper *sweeper) {
+    const struct key_statement statement =
+        REDIS_STATEMENT(/* SWEEPER-1 */
+                        "SELECT h.id, h.origin, LEFT(k.value, 100) FROM (SELECT * "
+                        "FROM " REDIS_HASHES
+                        " WHERE id > ? ORDER BY id LIMIT ?) h LEFT JOIN " REDIS_KEYSPACE
+                        " k FORCE INDEX (PRIMARY) "
+                        "ON k.db = h.db AND k.name = h.name AND k.is_hash = 2 ORDER BY h.id",
+                        2);
+    const struct value values[] = {value_of_uint(sweeper->last_id), value_of_uint(PAGE_HASHES)};
+    struct key_operation page;
+    uint64_t pause_us = PAGE_PAUSE_US;
+    if (!session_begin(sweeper) || !run(sweeper, statement, values, &page)) return PASS_PAUSE_US;
+    for (uint64_t i = 0; i < page.row_count; i++) {
+        const struct value *row = &page.rows[i * WIDTH];
+        if (row[ID].kind != VALUE_UINT) return PASS_PAUSE_US; /* SQL has altered the table. */
+        sweeper->last_id = row[ID].u;
+        if (!is_garbage(sweeper->server, row)) continue;
+        if (!delete_hash(sweeper, row[ID].u)) return PASS_PAUSE_US;
+        pause_us = 0;
+    }
+    if (page.row_count == PAGE_HASHES) return pause_us;
+    sweeper->last_id = 0;
+    return PASS_PAUSE_US;
+}
+
+/* ---- the task ---- */
+
+/* Returns whether this daemon purges the table's first shard. */
+static bool is_chosen(struct sql_server *server, const struct table *table) {
+    const struct cluster *cluster = server->options.cluster;
+    uint16_t *all, *own;
+    return cluster_purge_shards(cluster, table, SHARDS_ALL, &server->sweeper_arena, &all) > 0 &&
+           cluster_purge_shards(cluster, table, SHARDS_OWN, &server->sweeper_arena, &own) > 0 &&
+           own[0] == all[0];
+}
+
+static bool may_sweep(struct sql_server *server) { /* SWEEPER-3 */
+    static const char *const names[] = {REDIS_KEYSPACE_TABLE, REDIS_FIELDS_TABLE,
+                                        REDIS_HASHES_TABLE};
+    const struct schema *schema = schema_current(server->options.cluster);
+    const struct table *table = NULL;
+    persisted_renew(server, schema);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        table = redis_find_table(server, names[i]);
+        if (table == NULL || restore_owns(schema, table->definition)) return false;
+    }
+    return !server->is_read_only && persisted_is_loaded(server) && is_chosen(server, table);
+}
+
+void sql_server_sweep_redis(struct sql_server *server, struct waiter *waiter) {
+    struct cluster *cluster = server->options.cluster;
+    struct sweeper sweeper = {.server = server, .waiter = waiter, .batch_fields = BATCH_FIELDS_MAX};
+    uint64_t due_us = 0;
+    while (waiter->cancel != CANCEL_SHUTDOWN) {
+        waiter_clear_cancel(waiter);
+        const bool has_hashes =
+            cluster_is_ready(cluster) && redis_find_table(server, REDIS_HASHES_TABLE) != NULL;
+        if (has_hashes && waiter->now_us >= due_us) {
+            const uint64_t pause_us = may_sweep(server) ? sweep_page(&sweeper) : PASS_PAUSE_US;
+            /* A new session has neither the error nor the effects of a KILL. */
+            session_end(server);
+            due_us = waiter->now_us + pause_us;
+            waiter_yield(waiter);
+            continue;
+        }
+        const enum status status =
+            cluster_wait_change(cluster, waiter, WAIT_DEADLINE, has_hashes ? due_us : UINT64_MAX);
+        CHECK(status == STATUS_OK || waiter->cancel != CANCEL_NOT);
+    }
+}

@@ -1,0 +1,114 @@
+/* tables.c: the definitions of the tables in the database `redis`, and their creation.
+ *
+ *   (REDIS-TABLES-1) The server creates a missing table for any account that may insert into it.
+ *       The definitions are fixed, so the account gains nothing that it could choose.
+ */
+#include "cluster/dictionary.h"
+#include "sql/catalog/privilege.h"
+#include "sql/redis/private.h"
+
+/* `version` changes with every write, so that WATCH notices one that stores the same value again.
+ * `position` orders the keys for SCAN, whose cursor must be a number. */
+static const char *const keyspace_definitions[] = {
+    "CREATE DATABASE IF NOT EXISTS " REDIS_DATABASE,
+    "CREATE TABLE IF NOT EXISTS " REDIS_KEYSPACE " ("
+    "db TINYINT UNSIGNED NOT NULL DEFAULT 0, "
+    "name VARBINARY(3000) NOT NULL, "
+    "is_hash BOOLEAN NOT NULL DEFAULT FALSE, "
+    "value LONGBLOB NOT NULL, "
+    "expires_at DATETIME(3), "
+    "version BIGINT NOT NULL DEFAULT 0, "
+    "position INT UNSIGNED AS (CRC32(name)) VIRTUAL INVISIBLE, "
+    "PRIMARY KEY (db, name), KEY by_position (db, position), KEY by_expiry (expires_at)"
+    ") COMMENT 'NDB_TABLE=TTL=0@expires_at'",
+    NULL,
+};
+static_assert(REDIS_KEY_BYTES_MAX == 3000, "the size of the columns `name`");
+
+/* A dump has the tables in the order of their names. When it is loaded, the headers must be there
+ * before keyspace_hashes, because the sweeper would delete their fields. */
+static const char *const split_definitions[] = {
+    "CREATE TABLE IF NOT EXISTS " REDIS_FIELDS " ("
+    "id BIGINT UNSIGNED NOT NULL, "
+    "digest BINARY(16) NOT NULL, "
+    "field LONGBLOB NOT NULL, "
+    "value LONGBLOB NOT NULL, "
+    "PRIMARY KEY (id, digest)"
+    ") SHARD_KEY = (id)",
+    "CREATE TABLE IF NOT EXISTS " REDIS_HASHES " ("
+    "id BIGINT UNSIGNED NOT NULL PRIMARY KEY, "
+    "db TINYINT UNSIGNED NOT NULL, "
+    "name VARBINARY(3000) NOT NULL, "
+    "origin INT UNSIGNED NOT NULL)",
+    NULL,
+};
+
+const struct table *redis_find_table(const struct sql_server *server, const char *name) {
+    const struct schema *schema = schema_current(server->options.cluster);
+    return schema == NULL
+               ? NULL
+               : schema_table(schema, SLICE_LITERAL(REDIS_DATABASE), slice_of_text(name));
+}
+
+bool redis_may(struct session *session, uint64_t privileges, const char *table) {
+    struct schema *const outer = session->schema;
+    session->schema = schema_hold(session_cluster(session));
+    const uint64_t held =
+        privilege_table(session, SLICE_LITERAL(REDIS_DATABASE), slice_of_text(table));
+    schema_release(session_cluster(session), session->schema);
+    session->schema = outer;
+    return (held & privileges) == privileges;
+}
+
+const struct key_error *redis_table_altered(struct redis_group *group, const char *table) {
+    return redis_own_error(
+        group, arena_printf(group->arena,
+                            "ERR the columns of the table %s have other types than the Redis port "
+                            "needs; change them back, or rename the table",
+                            table));
+}
+
+struct creation {
+    struct result_sink sink;
+    struct redis_group *group;
+    const char *table;
+    struct key_error *error;
+};
+
+static void on_ok(struct result_sink *sink, const struct result_ok *ok) { (void)sink, (void)ok; }
+
+static void on_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
+                     struct slice message) {
+    struct creation *creation = CONTAINER_OF(sink, struct creation, sink);
+    struct arena *arena = creation->group->arena;
+    (void)sqlstate;
+    creation->error = arena_new(arena, struct key_error);
+    creation->error->number = number;
+    creation->error->message = slice_of_text(
+        arena_printf(arena,
+                     "the table " REDIS_DATABASE ".%s is missing, and cannot be created: %s. The "
+                     "first write of an account that may insert into it creates it",
+                     creation->table, arena_text(arena, message)));
+}
+
+static bool create(struct redis_group *group, const char *table, const char *const *definitions) {
+    struct session *session = group->session;
+    struct creation creation = {
+        .sink = {.ok = on_ok, .error = on_error}, .group = group, .table = table};
+    /* An administrator acts as such, because read_only does not apply to all accounts. */
+    if (redis_may(session, PRIVILEGE(INSERT), table) && !redis_may(session, PRIVILEGE(CREATE), ""))
+        session->client.kind = PRINCIPAL_REDIS; /* REDIS-TABLES-1 */
+    for (; *definitions != NULL && creation.error == NULL; definitions++)
+        session_query(session, slice_of_text(*definitions), &creation.sink);
+    session->client.kind = PRINCIPAL_CLIENT;
+    if (creation.error != NULL) group->error = creation.error;
+    return creation.error == NULL;
+}
+
+bool redis_create_keyspace(struct redis_group *group) {
+    return create(group, REDIS_KEYSPACE_TABLE, keyspace_definitions);
+}
+
+bool redis_create_split_tables(struct redis_group *group) {
+    return create(group, REDIS_FIELDS_TABLE, split_definitions);
+}
