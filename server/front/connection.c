@@ -384,6 +384,19 @@ static void connection_on_ready(struct loop_watch *watch, enum loop_interest wha
 
 /* ---- opening, timeouts and closing ---- */
 
+/* Returns whether the dialect tries to log in a client that has not asked for it. */
+static bool connection_log_in_late(struct connection *connection, uint64_t now_us) {
+    if (connection->machine.state != IDLE || connection->dialect->log_in_late == NULL ||
+        (connection->tls != NULL && !tls_is_established(connection->tls)) ||
+        !connection->dialect->log_in_late(connection))
+        return false;
+    connection->active_us = now_us;
+    connection->limit_us = now_us + connection_timeout_us(connection);
+    deadline_arm(&connection->front->deadlines, &connection->deadline, connection->limit_us);
+    connection_proceed(connection);
+    return true;
+}
+
 void connection_on_deadline(struct connection *connection, uint64_t now_us) {
     /* The client may have been active since the timer was armed (FRONT-CONNECTION-3). */
     uint64_t until_us =
@@ -395,7 +408,7 @@ void connection_on_deadline(struct connection *connection, uint64_t now_us) {
         return;
     }
     if (connection->session == NULL) {
-        connection_displace(connection);
+        if (!connection_log_in_late(connection, now_us)) connection_displace(connection);
         return;
     }
     connection->dialect->end(connection, ER_CLIENT_INTERACTION_TIMEOUT);

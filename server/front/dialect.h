@@ -56,6 +56,9 @@ struct dialect {
     /* Tells the client why the server is closing the connection, if the protocol can. `error` is
      * ER_CLIENT_INTERACTION_TIMEOUT (4031), ER_SERVER_SHUTDOWN (1053) or ER_NONE. */
     void (*end)(struct connection *connection, enum mysql_error error);
+    /* Is called when an idle connection without a session reaches connect_timeout. Returns true if
+     * `next` now has work that either logs the client in or closes it. It may be NULL. */
+    bool (*log_in_late)(struct connection *connection);
     /* Frees the state that belongs to connection->session, which closes next. It may be NULL. */
     void (*forget_session)(struct connection *connection);
 };

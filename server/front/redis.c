@@ -3,7 +3,8 @@
  *   (FRONT-REDIS-1) The default account is `default`, or `root` if no such account matches the
  *       client's host. If it has no password, a client is logged in to it without AUTH, as it is in
  *       Redis. That happens before the first command is decoded, because the login lifts the limits
- *       on the size of commands.
+ *       on the size of commands. The first bytes may begin TLS, so the login waits for them, but
+ *       only until connect_timeout.
  *   (FRONT-REDIS-2) The memory of a connection without a session is charged to no account. Such a
  *       connection therefore holds little, and ends after connect_timeout whatever it sends.
  */
@@ -19,6 +20,7 @@
 enum stage {
     SILENT,   /* The client has sent nothing yet. */
     ARRIVING, /* The login of FRONT-REDIS-1 is due. */
+    OVERDUE,  /* It is due although the client is silent, and nothing else can follow. */
     SERVING,
     CLOSING,
 };
@@ -137,9 +139,11 @@ static_assert(PROTOCOL_FLUSH_BYTES <= RESP_FLUSH_BYTES, "a drain lets resp_write
 static void on_work(struct connection *connection, struct task *task) {
     struct conversation *conversation = conversation_of(connection);
     conversation->arena = &task->arena;
-    if (conversation->stage == ARRIVING) {
+    if (conversation->stage == ARRIVING || conversation->stage == OVERDUE) {
+        const bool is_overdue = conversation->stage == OVERDUE;
         conversation->stage = SERVING;
         log_in_by_default(conversation);
+        if (is_overdue && connection->session == NULL) connection_displace(connection);
         return;
     }
     const struct resp_batch batch = conversation->batch;
@@ -156,7 +160,8 @@ static enum dialect_step on_next(struct connection *connection) {
     struct conversation *conversation = conversation_of(connection);
     switch (conversation->stage) {
     case SILENT: return DIALECT_WAIT;
-    case ARRIVING: return DIALECT_WORK;
+    case ARRIVING:
+    case OVERDUE: return DIALECT_WORK;
     case CLOSING: return DIALECT_CLOSE;
     case SERVING: break;
     }
@@ -230,6 +235,13 @@ static void on_end(struct connection *connection, enum mysql_error error) {
     conversation_of(connection)->stage = CLOSING;
 }
 
+static bool on_log_in_late(struct connection *connection) { /* FRONT-REDIS-1 */
+    struct conversation *conversation = conversation_of(connection);
+    if (conversation->stage != SILENT) return false;
+    conversation->stage = OVERDUE;
+    return true;
+}
+
 const struct dialect redis_dialect = {
     .name = "redis",
     .client_speaks_first = true,
@@ -243,4 +255,5 @@ const struct dialect redis_dialect = {
     .next = on_next,
     .work = on_work,
     .end = on_end,
+    .log_in_late = on_log_in_late,
 };

@@ -259,6 +259,24 @@ def test_a_default_account_with_a_password_needs_auth(cluster, root):
         run(root, "DROP USER `default`")
 
 
+def test_a_silent_client_is_closed_only_if_it_needs_a_password(cluster, root):
+    def count():
+        return rows(root, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'default'")[0][0]
+
+    run(root, "CREATE USER `default`")
+    run(root, "SET GLOBAL connect_timeout = 2")
+    try:
+        with Client(cluster.redis) as silent:
+            assert wait_until(count)
+            assert silent("PING") == "PONG"
+        run(root, "ALTER USER `default` IDENTIFIED BY 'pw'")
+        with Client(cluster.redis) as silent, pytest.raises(ConnectionError):
+            silent.read()
+    finally:
+        run(root, "SET GLOBAL connect_timeout = DEFAULT")
+        run(root, "DROP USER `default`")
+
+
 def test_each_command_counts_once_against_the_quota(cluster, redis, root):
     run(root, "CREATE USER bob IDENTIFIED BY 'pw' WITH MAX_QUERIES_PER_HOUR 5")
     run(root, "GRANT ALL ON redis.* TO bob")
