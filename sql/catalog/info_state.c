@@ -58,7 +58,7 @@ enum status info_global_variables(struct info_row *row) {
 
 /* ---- status counters ---- */
 
-enum { COUNTERS_MAX = TALLY_COUNT + 90 };
+enum { COUNTERS_MAX = TALLY_COUNT + 100 };
 
 enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* per session */ };
 struct counter {
@@ -179,6 +179,17 @@ static uint32_t put_expiry(const struct sql_server *server, struct counter *out)
     return ARRAY_COUNT(list);
 }
 
+static uint32_t put_redis(const struct redis_counts *counts, struct counter *out) {
+    const struct counter list[] = {
+        {"Tessera_redis_commands", counts->commands, COUNTER_ADDS},
+        {"Tessera_redis_expired_keys", counts->expired_keys, COUNTER_ADDS},
+        {"Tessera_redis_keyspace_hits", counts->hits, COUNTER_ADDS},
+        {"Tessera_redis_keyspace_misses", counts->misses, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
 /* A wait is a finished statement that has waited for row locks, and the times are in milliseconds.
  */
 static uint32_t put_row_locks(const struct sql_server *server, struct counter *out) {
@@ -232,6 +243,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     count += put_logs(server, out + count);
     out[count++] = (struct counter){"Ssl_accepts", server->counters.tls_accepts, COUNTER_ADDS};
     count += put_rows(work, out + count);
+    count += put_redis(&server->redis_counts, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

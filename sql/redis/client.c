@@ -52,12 +52,14 @@ static uint32_t run_next(struct redis_client *client, struct redis_call *calls, 
     struct redis_host *host = client->options.host;
     const uint8_t flags = calls[0].definition->flags;
     uint32_t size = 1;
-    if (host->session(host) == NULL && (flags & REDIS_BEFORE_LOGIN) == 0)
+    const struct session *session = host->session(host);
+    if (session == NULL && (flags & REDIS_BEFORE_LOGIN) == 0)
         calls[0].definition = &redis_no_login;
     else if (client->multi.is_open && (flags & REDIS_NEVER_QUEUED) == 0)
         calls[0].definition = redis_multi_queue(client, &calls[0]);
     else
         size = group_size(calls, count);
+    if (session != NULL) session->server->redis_counts.commands += size;
     redis_run_pipeline(client, calls, size);
     if (client->scratch.used_bytes > ARENA_CHUNK_BYTES) arena_reset(&client->scratch);
     return size;

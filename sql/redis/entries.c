@@ -212,12 +212,10 @@ void redis_commit(struct redis_group *group) {
     send_writes(group, TRANSACTION_COMMITS);
 }
 
-const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,
-                                        const struct value *values, struct arena *arena) {
-    collect_writes(group);
-    if (!send_writes(group, TRANSACTION_STAYS)) return NULL;
-    struct key_operation *operation = arena_new(arena, struct key_operation);
-    if (group->lacks_keyspace) return operation;
+const struct key_operation *redis_run_statement(struct redis_group *group,
+                                                struct key_statement statement,
+                                                const struct value *values, struct arena *arena) {
+    struct key_operation *operation = arena_alloc(arena, sizeof *operation);
     *operation =
         (struct key_operation){.kind = KEY_STATEMENT, .statement = &statement, .values = values};
     struct key_batch batch = {.operations = operation,
@@ -228,4 +226,12 @@ const struct key_operation *redis_query(struct redis_group *group, struct key_st
     const bool is_done = submit(group, &batch);
     operation->statement = NULL;
     return is_done ? operation : NULL;
+}
+
+const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,
+                                        const struct value *values, struct arena *arena) {
+    collect_writes(group);
+    if (!send_writes(group, TRANSACTION_STAYS)) return NULL;
+    return group->lacks_keyspace ? arena_new(arena, struct key_operation)
+                                 : redis_run_statement(group, statement, values, arena);
 }

@@ -155,6 +155,17 @@ static const struct key_error *first_error(struct redis_entry *const *entries, u
     return NULL;
 }
 
+/* Counts the keys whose values the call returns or tests, as Redis does. */
+static void count_lookups(struct redis_group *group, const struct redis_call *call) {
+    redis_handler *const run = call->definition->run;
+    if (call->definition->access == REDIS_READS
+            ? run == redis_watch || run == redis_memory
+            : run != redis_getdel && run != redis_getex && run != redis_getset)
+        return;
+    for (uint32_t i = 0; i < call->key_count; i++)
+        (*(call->keys[i]->type == REDIS_ABSENT ? &group->miss_count : &group->hit_count))++;
+}
+
 static void run_call(struct redis_group *group, const struct redis_call *call) {
     for (uint32_t i = 0; group->has_written_rows && i < call->key_count; i++) {
         if (!redis_row_is_stale(group, call->keys[i])) continue;
@@ -172,6 +183,7 @@ static void run_call(struct redis_group *group, const struct redis_call *call) {
         redis_reply_error(group, redis_error_text(group, error));
         return;
     }
+    count_lookups(group, call);
     call->definition->run(group, call);
     for (uint32_t i = 0; group->locks && i < call->key_count; i++)
         if (call->keys[i]->row != NULL && call->keys[i]->is_dirty)
@@ -271,6 +283,10 @@ static void send_replies(struct redis_group *group) {
     struct session *session = host->session(host);
     struct waiter *waiter = group->waiter;
     if (session != NULL) statement_show(session, COMMAND_SLEEPS, SLICE_EMPTY);
+    if (session != NULL && group->error == NULL) {
+        session->server->redis_counts.hits += group->hit_count;
+        session->server->redis_counts.misses += group->miss_count;
+    }
     /* KILL QUERY ends the running group, and not the rest of the pipeline. */
     if (waiter->cancel == CANCEL_QUERY || waiter->cancel == CANCEL_TIMEOUT)
         waiter_clear_cancel(waiter);

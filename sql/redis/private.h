@@ -237,6 +237,8 @@ struct redis_group {
     struct redis_split *splits; /* The split hashes that the group has read or made. */
     uint64_t dropped_bytes;     /* The stored_bytes of those whose rows it has deleted. */
 
+    uint64_t hit_count, miss_count; /* They count only if the attempt succeeds. */
+
     struct redis_item *items; /* The replies. */
     uint32_t item_count, item_capacity;
     const struct key_error *error; /* Why the attempt has failed, or NULL. */
@@ -304,6 +306,10 @@ int64_t redis_time_ms(const struct sql_server *server);
  * `arena`, or NULL if the attempt has failed. It has no rows if the group lacks the keyspace. */
 const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,
                                         const struct value *values, struct arena *arena);
+/* (fiber) Runs a statement that does not depend on the keyspace, and is otherwise the same. */
+const struct key_operation *redis_run_statement(struct redis_group *group,
+                                                struct key_statement statement,
+                                                const struct value *values, struct arena *arena);
 struct key_operation *redis_add_operation(struct redis_group *group, struct redis_operations *list);
 /* Makes the entry an absent key, which the table does not know yet. */
 void redis_entry_delete(struct redis_entry *entry);
@@ -331,6 +337,8 @@ const struct table *redis_find_table(const struct sql_server *server, const char
 /* Returns whether the account has all these privileges on a table of that database, or on the whole
  * database if `table` is empty. */
 bool redis_may(struct session *session, uint64_t privileges, const char *table);
+/* (fiber) Sets server->redis_stored_bytes, unless a shard does not answer. */
+void redis_measure_tables(struct session *session, struct arena *arena);
 const struct key_error *redis_table_altered(struct redis_group *group, const char *table);
 /* (fiber) These create tables, or replace group->error by the reason why that has failed. */
 bool redis_create_keyspace(struct redis_group *group);

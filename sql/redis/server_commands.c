@@ -16,9 +16,47 @@ static void print_server(struct redis_group *group, struct buffer *text) {
                   group->client->options.port, (server->wall_us - started_us) / 1000000);
 }
 
+/* A field of INFO, and the status variable that has its sum over all SQL daemons. */
+struct counter_field {
+    const char *name, *variable;
+};
+
+/* Clients that share a port reach any daemon, so one daemon's counters would seem to jump. */
+static void print_counters(struct redis_group *group, const struct counter_field *fields,
+                           size_t count, struct buffer *text) {
+    const struct key_operation *read = redis_run_statement(
+        group,
+        REDIS_STATEMENT(
+            "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.global_status "
+            "WHERE VARIABLE_NAME LIKE 'Tessera_redis%' OR VARIABLE_NAME IN "
+            "('Threads_connected', 'Connections', 'Bytes_received', 'Bytes_sent')",
+            0),
+        NULL, group->arena);
+    for (size_t i = 0; read != NULL && i < count; i++)
+        for (uint64_t row = 0; row < read->row_count; row++)
+            if (slice_is_word(value_slice(&read->rows[2 * row]), fields[i].variable))
+                buffer_printf(text, "%s:%s\r\n", fields[i].name,
+                              arena_text(group->arena, value_slice(&read->rows[2 * row + 1])));
+}
+
 static void print_clients(struct redis_group *group, struct buffer *text) {
-    buffer_printf(text, "connected_clients:%u\r\n",
-                  group->session->server->counters.threads_connected);
+    print_counters(group, &(struct counter_field){"connected_clients", "Threads_connected"}, 1,
+                   text);
+}
+
+static void print_bytes(const char *name, uint64_t bytes, struct buffer *text) {
+    static const char units[] = "BKMGT";
+    double number = (double)bytes;
+    size_t unit = 0;
+    for (; number >= 1024 && units[unit + 1] != '\0'; unit++) number /= 1024;
+    buffer_printf(text, "%s:%" PRIu64 "\r\n%s_human:%.*f%c\r\n", name, bytes, name,
+                  unit == 0 ? 0 : 2, number, units[unit]);
+}
+
+static void print_memory(struct redis_group *group, struct buffer *text) {
+    if (!redis_may(group->session, PRIVILEGE(SELECT), REDIS_KEYSPACE_TABLE)) return;
+    redis_measure_tables(group->session, group->arena);
+    print_bytes("used_memory", group->session->server->redis_stored_bytes, text);
 }
 
 /* The port accepts no client before the daemon is ready. */
@@ -28,11 +66,16 @@ static void print_persistence(struct redis_group *group, struct buffer *text) {
 }
 
 static void print_stats(struct redis_group *group, struct buffer *text) {
-    const struct sql_counters *counters = &group->session->server->counters;
-    buffer_printf(text,
-                  "total_connections_received:%" PRIu64 "\r\ntotal_net_input_bytes:%" PRIu64
-                  "\r\ntotal_net_output_bytes:%" PRIu64 "\r\n",
-                  counters->connections, counters->bytes_received, counters->bytes_sent);
+    static const struct counter_field fields[] = {
+        {"total_connections_received", "Connections"},
+        {"total_commands_processed", "Tessera_redis_commands"},
+        {"total_net_input_bytes", "Bytes_received"},
+        {"total_net_output_bytes", "Bytes_sent"},
+        {"expired_keys", "Tessera_redis_expired_keys"},
+        {"keyspace_hits", "Tessera_redis_keyspace_hits"},
+        {"keyspace_misses", "Tessera_redis_keyspace_misses"},
+    };
+    print_counters(group, fields, ARRAY_COUNT(fields), text);
 }
 
 static void print_replication(struct redis_group *group, struct buffer *text) {
@@ -47,9 +90,11 @@ static void print_cluster(struct redis_group *group, struct buffer *text) {
 
 static void print_keyspace(struct redis_group *group, struct buffer *text) {
     const struct key_statement statement = {
-        .text =
-            SLICE_LITERAL("SELECT CONCAT('db', db, ':keys=', COUNT(*), ',expires=', "
-                          "COUNT(expires_at)) FROM " REDIS_KEYSPACE " GROUP BY db ORDER BY db")};
+        .text = SLICE_LITERAL(
+            "SELECT CONCAT('db', db, ':keys=', COUNT(*), ',expires=', "
+            "COUNT(expires_at), ',avg_ttl=', GREATEST(IFNULL(AVG(TIMESTAMPDIFF(SECOND, "
+            "UTC_TIMESTAMP(), expires_at)) * 1000 DIV 1, 0), 0)) FROM " REDIS_KEYSPACE
+            " GROUP BY db ORDER BY db")};
     const struct key_operation *read = redis_query(group, statement, NULL, group->arena);
     for (uint64_t i = 0; read != NULL && i < read->row_count; i++) {
         buffer_append(
@@ -65,6 +110,7 @@ static const struct section {
 } sections[] = {
     {"Server", print_server, true},
     {"Clients", print_clients, true},
+    {"Memory", print_memory, true},
     {"Persistence", print_persistence, true},
     {"Stats", print_stats, true},
     {"Replication", print_replication, true},

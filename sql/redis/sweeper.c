@@ -11,7 +11,9 @@
  *   (SWEEPER-3) Like the purge, it leaves a read-only cluster and an unfinished restore alone.
  *       While a channel runs, it also leaves the hashes of other clusters alone, because the
  *       source's own deletions would fail.
- *   (SWEEPER-4) Without the table keyspace_hashes, it sends no request and sets no timer.
+ *   (SWEEPER-4) Without the tables, it sends no request and sets no timer.
+ *
+ * The same task measures the size of the tables for the metrics, on every SQL daemon.
  */
 #include "cluster/cluster.h"
 #include "cluster/expiry/expiry.h"
@@ -25,6 +27,7 @@
 #define PAGE_HASHES      256
 #define PAGE_PAUSE_US    200000 /* The pause after a page without garbage. */
 #define PASS_PAUSE_US    1000000
+#define MEASURE_PAUSE_US 10000000
 #define BATCH_FIELDS_MAX 1000
 
 enum { ID, ORIGIN, HEADER, WIDTH };
@@ -32,6 +35,7 @@ enum { ID, ORIGIN, HEADER, WIDTH };
 struct sweeper {
     struct sql_server *server;
     struct waiter *waiter;
+    uint64_t sweep_due_us, measure_due_us;
     uint64_t last_id; /* The pass continues after this id. */
     /* The fields that one transaction deletes. It shrinks after a failure, because they may be too
      * long for one transaction. */
@@ -165,24 +169,42 @@ static bool may_sweep(struct sql_server *server) { /* SWEEPER-3 */
     return !server->is_read_only && persisted_is_loaded(server) && is_chosen(server, table);
 }
 
+/* Does one piece of work if any is due, and returns the time at which to call it again. */
+static uint64_t step(struct sweeper *sweeper) {
+    struct sql_server *server = sweeper->server;
+    const struct waiter *waiter = sweeper->waiter;
+    if (!cluster_is_ready(server->options.cluster)) return UINT64_MAX;
+    if (redis_find_table(server, REDIS_KEYSPACE_TABLE) == NULL) { /* SWEEPER-4 */
+        server->redis_stored_bytes = 0;
+        return UINT64_MAX;
+    }
+    if (waiter->now_us >= sweeper->measure_due_us) {
+        if (session_begin(sweeper))
+            redis_measure_tables(server->sweeper_session, &server->sweeper_arena);
+        sweeper->measure_due_us = waiter->now_us + MEASURE_PAUSE_US;
+        return 0;
+    }
+    if (redis_find_table(server, REDIS_HASHES_TABLE) == NULL) return sweeper->measure_due_us;
+    if (waiter->now_us < sweeper->sweep_due_us)
+        return MIN(sweeper->sweep_due_us, sweeper->measure_due_us);
+    const uint64_t pause_us = may_sweep(server) ? sweep_page(sweeper) : PASS_PAUSE_US;
+    sweeper->sweep_due_us = waiter->now_us + pause_us;
+    return 0;
+}
+
 void sql_server_sweep_redis(struct sql_server *server, struct waiter *waiter) {
-    struct cluster *cluster = server->options.cluster;
     struct sweeper sweeper = {.server = server, .waiter = waiter, .batch_fields = BATCH_FIELDS_MAX};
-    uint64_t due_us = 0;
     while (waiter->cancel != CANCEL_SHUTDOWN) {
         waiter_clear_cancel(waiter);
-        const bool has_hashes =
-            cluster_is_ready(cluster) && redis_find_table(server, REDIS_HASHES_TABLE) != NULL;
-        if (has_hashes && waiter->now_us >= due_us) {
-            const uint64_t pause_us = may_sweep(server) ? sweep_page(&sweeper) : PASS_PAUSE_US;
-            /* A new session has neither the error nor the effects of a KILL. */
-            session_end(server);
-            due_us = waiter->now_us + pause_us;
+        const uint64_t due_us = step(&sweeper);
+        /* A new session has neither the error nor the effects of a KILL. */
+        session_end(server);
+        if (due_us == 0) {
             waiter_yield(waiter);
             continue;
         }
         const enum status status =
-            cluster_wait_change(cluster, waiter, WAIT_DEADLINE, has_hashes ? due_us : UINT64_MAX);
+            cluster_wait_change(server->options.cluster, waiter, WAIT_DEADLINE, due_us);
         CHECK(status == STATUS_OK || waiter->cancel != CANCEL_NOT);
     }
 }

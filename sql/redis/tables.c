@@ -3,8 +3,8 @@
  *   (REDIS-TABLES-1) The server creates a missing table for any account that may insert into it.
  *       The definitions are fixed, so the account gains nothing that it could choose.
  */
+#include "cluster/monitor/tables.h"
 #include "cluster/dictionary.h"
-#include "sql/catalog/privilege.h"
 #include "sql/redis/private.h"
 
 /* `version` changes with every write, so that WATCH notices one that stores the same value again.
@@ -58,6 +58,38 @@ bool redis_may(struct session *session, uint64_t privileges, const char *table) 
     schema_release(session_cluster(session), session->schema);
     session->schema = outer;
     return (held & privileges) == privileges;
+}
+
+/* Returns false if a shard has not answered. */
+static bool add_size(const struct table_size *size, uint64_t *bytes_io) {
+    for (uint32_t shard = 0; shard < size->shard_count; shard++) {
+        if (!size->has_answered[shard]) return false;
+        for (uint32_t partition = 0; partition < size->partition_count; partition++)
+            for (uint32_t index = 0; index < size->index_count; index++)
+                *bytes_io += table_size_cell(size, partition, index, shard)->bytes;
+    }
+    return true;
+}
+
+void redis_measure_tables(struct session *session, struct arena *arena) {
+    static const char *const names[] = {REDIS_KEYSPACE_TABLE, REDIS_FIELDS_TABLE,
+                                        REDIS_HASHES_TABLE};
+    struct cluster *cluster = session_cluster(session);
+    struct table_size sizes[ARRAY_COUNT(names)] = {0};
+    uint32_t count = 0;
+    uint64_t bytes = 0;
+    CHECK(session->schema == NULL);
+    session->schema = schema_hold(cluster);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        sizes[count].table = redis_find_table(session->server, names[i]);
+        count += sizes[count].table != NULL;
+    }
+    bool is_known = count == 0 ||
+                    cluster_table_sizes(cluster, session->waiter, sizes, count, arena) == STATUS_OK;
+    for (uint32_t i = 0; i < count && is_known; i++) is_known = add_size(&sizes[i], &bytes);
+    schema_release(cluster, session->schema);
+    session->schema = NULL;
+    if (is_known) session->server->redis_stored_bytes = bytes;
 }
 
 const struct key_error *redis_table_altered(struct redis_group *group, const char *table) {

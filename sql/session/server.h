@@ -58,6 +58,13 @@ struct purge_counts {
     uint64_t rows, passes, failed_batches;
 };
 
+/* The work of this daemon's Redis port, for SHOW STATUS and INFO. */
+struct redis_counts {
+    uint64_t commands;
+    uint64_t hits, misses; /* The keys that reads have found, and those that were absent. */
+    uint64_t expired_keys; /* The keys that this daemon has purged. */
+};
+
 /* The memory for rows of all live storage daemons, when they last answered (resources.c). */
 struct row_memory {
     uint64_t used_bytes, limit_bytes; /* They are 0 until then. */
@@ -109,6 +116,8 @@ struct sql_server {
     /* The session of sql/redis/sweeper.c or NULL, and its memory. They outlive its fiber. */
     struct session *sweeper_session;
     struct arena sweeper_arena;
+    struct redis_counts redis_counts;
+    uint64_t redis_stored_bytes; /* The size of the Redis port's tables at the last measurement. */
     struct info_schema *info;
     /* Whether any database is READ ONLY in that dictionary version (sql/catalog/dictionary.c). */
     uint32_t databases_version;

@@ -30,6 +30,16 @@ static void logs_describe(const struct sql_server *server, struct json_builder *
     json_add(json, "dropped_log_entries", &dropped.value);
 }
 
+static void redis_describe(const struct sql_server *server, struct json_builder *json) {
+    struct json_builder redis = json_build_object(json->arena);
+    json_add_number(&redis, "commands", server->redis_counts.commands);
+    json_add_number(&redis, "hits", server->redis_counts.hits);
+    json_add_number(&redis, "misses", server->redis_counts.misses);
+    json_add_number(&redis, "expired_keys", server->redis_counts.expired_keys);
+    json_add_number(&redis, "stored_bytes", server->redis_stored_bytes);
+    json_add(json, "redis", &redis.value);
+}
+
 void sql_server_describe(const struct sql_server *server, struct json_builder *json) {
     const struct sql_counters *counters = &server->counters;
     const struct plan_cache_counts plans = plan_cache_counts(server->plans);
@@ -48,5 +58,6 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     statement_metrics_describe(server->metrics, json);
     waits_describe(server, json);
     logs_describe(server, json);
+    redis_describe(server, json);
     channel_runs_describe(server, json);
 }

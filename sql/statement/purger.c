@@ -206,6 +206,8 @@ static enum status table_run_batch(const struct purger *purger, struct purged_ta
     struct sql_server *server = purger->server;
     struct session *session = purger->session;
     const struct ast_name name = catalog_name_of(definition, session->frame->arena);
+    const bool has_redis_keys = slice_equal(definition->database, SLICE_LITERAL("redis")) &&
+                                slice_equal(definition->name, SLICE_LITERAL("keyspace"));
     struct purge_batch batch = {
         .kind = PURGE_IN_BACKGROUND,
         .shard = table->shard,
@@ -221,6 +223,7 @@ static enum status table_run_batch(const struct purger *purger, struct purged_ta
     server->purge_counts.failed_batches += status != STATUS_OK;
     if (status != STATUS_OK) return status;
     server->purge_counts.rows += batch.deleted_count;
+    if (has_redis_keys) server->redis_counts.expired_keys += batch.deleted_count;
     const struct purge_work work = {batch.deleted_count, batch.request_count, 1, batch.is_full};
     const uint64_t rows_per_s = purge_pace_add_batch(&table->pace, &work, purger->waiter->now_us);
     if (rows_per_s > 0) limit_inserts(purger, table, share, rows_per_s);

@@ -113,6 +113,25 @@ def test_limits_get_errors_and_leave_the_key_alone(redis):
     assert "does not support lists" in redis("LPUSH", "l", 1)
 
 
+def info(client, *sections):
+    return dict(line.split(":", 1) for line in client("INFO", *sections).decode().split("\r\n") if ":" in line)
+
+
+def test_info_counts_for_the_whole_cluster(cluster, redis):
+    before = info(redis)
+    redis.pipeline([("SET", "a", "v" * 100000, "EX", 1000), "SET b 1 PX 1"])
+    for _ in range(6):  # The connections go to both SQL daemons.
+        with Client(cluster.redis) as other:
+            other.pipeline(["MGET a a nosuch", "INCR n", "MULTI", "HGET nosuch f", "EXEC"])
+    after = info(redis)
+    growth = {name: int(after[name]) - int(before[name]) for name in ("keyspace_hits", "keyspace_misses", "total_commands_processed")}
+    assert growth == {"keyspace_hits": 12, "keyspace_misses": 12, "total_commands_processed": 33}
+    assert int(after["used_memory"]) > 100000
+    assert wait_until(lambda: int(info(redis, "stats")["expired_keys"]) > int(before["expired_keys"]))
+    keys, ttl = info(redis, "keyspace")["db0"].split(",avg_ttl=")
+    assert keys == "keys=2,expires=1" and 0 < int(ttl) <= 1000000
+
+
 # ---- rows of tables ----
 
 def test_a_row_is_a_hash(redis, root):
