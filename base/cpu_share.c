@@ -12,7 +12,8 @@ uint64_t cpu_share_debt_us(const struct cpu_share *share, uint64_t now_us) {
 }
 
 void cpu_demand_note(struct cpu_demand *demand, const struct cpu_share *share, uint64_t now_us) {
-    if (share != NULL && cpu_share_debt_us(share, now_us) > 0) return; /* CPU-SHARE-2 */
+    /* A share that has just paid its debt is still at its limit (CPU-SHARE-2). */
+    if (share != NULL && share->paid_until_ns / 1000 > now_us + CPU_SHARE_BURST_US / 2) return;
     if (share != demand->latest) demand->other_until_us = demand->latest_until_us;
     demand->latest = share;
     demand->latest_until_us = now_us + CPU_SHARE_DEMAND_US;

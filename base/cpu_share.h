@@ -5,7 +5,7 @@
  * more than CPU_SHARE_BURST_US ahead. The SQL daemons and the storage daemons use the same rules.
  *
  *   (CPU-SHARE-1) Work waits only while its share is in debt and other work has run recently.
- *   (CPU-SHARE-2) Work of a share in debt does not count as other work. Two such shares would
+ *   (CPU-SHARE-2) Work of a share at its limit does not count as other work. Two such shares would
  *       otherwise make each other wait on an idle daemon.
  *   (CPU-SHARE-3) Time that no other work wanted leaves almost no debt.
  */

@@ -40,6 +40,8 @@ def test_the_page_on_monitoring_explains_each_alert():
 
 def test_a_known_workload_is_counted_exactly(scene):
     first, second, target = scene.connect(0), scene.connect(1), target_of(scene.cluster)
+    run(first, "CREATE DATABASE limited MAX_STORED_BYTES = 1G")
+    scrape_after(target, lambda samples: len(samples.values("tessera_database_stored_bytes")) == 2)
     run(first, "CREATE TABLE canary_table (id INT PRIMARY KEY, n INT)")
     run(first, "INSERT INTO canary_table VALUES " + ", ".join(f"({key}, 0)" for key in range(40)))
     before = scrape_after(target, lambda samples: samples.sum("tessera_statement_rows_total", use="affected") >= 40)
