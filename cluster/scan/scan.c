@@ -56,7 +56,9 @@
 #include "row/format/stub.h"
 #include "row/program/program.h"
 
-#define ANSWER_BYTES_MAX 65536
+/* The usual size of a reply, and the size for a long read whose requests are large themselves. */
+#define ANSWER_BYTES     65536
+#define ANSWER_BYTES_MAX (256 * KIB)
 /* The assumed size of a row, which converts a batch size in rows to the size of a reply. */
 #define SHORT_ROW_BYTES 16
 
@@ -200,6 +202,15 @@ static void part_fill_lock(const struct scan_part *part, struct read *read) {
     if (part->scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, read);
 }
 
+/* Every request repeats the keys and the Bloom filters, so large ones get larger replies. */
+static uint32_t part_byte_limit(const struct scan_part *part) {
+    const struct scan_spec *spec = &part->scan->spec;
+    const size_t repeated = spec->has_long_reads ? part->positions.size + spec->parameters.size : 0;
+    const uint32_t bytes =
+        (uint32_t)MAX((size_t)ANSWER_BYTES, MIN(4 * repeated, (size_t)ANSWER_BYTES_MAX));
+    return SHORT_ROW_BYTES * cluster_batch_rows(part->scan->txn->cluster, bytes / SHORT_ROW_BYTES);
+}
+
 static void part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
                            struct message *message) {
     const struct scan *scan = part->scan;
@@ -229,8 +240,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->lock_flags = scan->lock_flags;
     read->may_yield = spec->has_long_reads;
     read->position_kind = (uint8_t)spec->position_kind;
-    read->byte_limit =
-        SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
+    read->byte_limit = part_byte_limit(part);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
     read->expiry_kind = scan->expiry.kind;

@@ -118,10 +118,11 @@ program_operand program_emit_in(struct program_builder *builder, program_operand
 }
 
 program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
-                                             program_operand bloom_filter) {
+                                             program_operand bloom_filter, uint16_t collation) {
     note_operand(builder, bloom_filter);
     return emit_result(
-        builder, (struct program_code){.op = PROGRAM_IN_BLOOM_FILTER, .a = a, .b = bloom_filter});
+        builder, (struct program_code){
+                     .op = PROGRAM_IN_BLOOM_FILTER, .a = a, .b = bloom_filter, .c = collation});
 }
 
 program_operand program_emit_like(struct program_builder *builder, program_operand a,

@@ -120,11 +120,11 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_GE:
     case PROGRAM_NULL_SAFE_EQ:
     case PROGRAM_LIKE:
+    case PROGRAM_IN_BLOOM_FILTER:
         return a_legal && b_legal && dst_legal(program, code) && collation_legal(code->c);
     case PROGRAM_AND:
     case PROGRAM_OR:
-    case PROGRAM_XOR:
-    case PROGRAM_IN_BLOOM_FILTER: return a_legal && b_legal && dst_legal(program, code);
+    case PROGRAM_XOR: return a_legal && b_legal && dst_legal(program, code);
     case PROGRAM_ARITHMETIC:
         return a_legal && b_legal && dst_legal(program, code) && code->aux < ARITHMETIC_OP_COUNT;
     case PROGRAM_MOVE:

@@ -168,7 +168,7 @@ program_operand program_emit_in(struct program_builder *builder, program_operand
 program_operand program_emit_like(struct program_builder *builder, program_operand a,
                                   program_operand pattern, uint16_t collation, uint16_t escape);
 program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
-                                             program_operand bloom_filter);
+                                             program_operand bloom_filter, uint16_t collation);
 /* A call of LEFT, RIGHT, SUBSTRING, LOWER or UPPER on the string `a`. `b` and `d` are the further
  * arguments, or OPERAND_NONE where the call has none. */
 struct program_text {

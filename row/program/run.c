@@ -216,11 +216,13 @@ static enum status store(struct program_run *run, const struct program_code *cod
     return STATUS_OK;
 }
 
-static struct value in_bloom_filter(const struct value *a, const struct value *bloom_filter) {
+static struct value in_bloom_filter(const struct program_code *code, const struct value *a,
+                                    const struct value *bloom_filter) {
     if (a->kind == VALUE_NULL) return value_null();
-    bool can_probe =
-        (a->kind == VALUE_INT || a->kind == VALUE_UINT) && bloom_filter->kind == VALUE_STRING;
-    return truth(!can_probe || bloom_filter_may_contain(value_slice(bloom_filter), a));
+    if (a->kind == VALUE_JSON || bloom_filter->kind != VALUE_STRING || bloom_filter->size == 0)
+        return truth(true);
+    return truth(bloom_filter_may_contain(value_slice(bloom_filter),
+                                          bloom_filter_hash(a, known_collation(code))));
 }
 
 /* --- string functions --- */
@@ -380,7 +382,7 @@ static enum status operate(struct program_run *run, const struct program_code *c
     case PROGRAM_IN: return in_list(run, code, a, dst);
     case PROGRAM_IN_BLOOM_FILTER:
         b = program_operand_value(run, code->b, &b_place);
-        *dst = in_bloom_filter(a, b);
+        *dst = in_bloom_filter(code, a, b);
         return STATUS_OK;
     case PROGRAM_LEFT:
     case PROGRAM_RIGHT:

@@ -192,6 +192,11 @@ struct scan_run {
 /* Appends LIMIT plus OFFSET as the last parameter of a top-N scan (plan_scan.is_top). */
 MUST_USE enum status exec_top_parameter(struct execution *execution, const struct plan_scan *scan,
                                         struct buffer *encoded);
+/* Empties the scan's large Bloom filters as far as their total size exceeds bytes_max, so that they
+ * accept every row. Returns the remaining size. */
+#define SCAN_BLOOM_BYTES_MAX (MIB + 256 * KIB)
+size_t exec_limit_bloom_filters(struct execution *execution, const struct plan_scan *plan,
+                                size_t bytes_max);
 /* Returns false if the joins are too small to be pushed down on this cluster. */
 bool exec_pushes_joins(const struct execution *execution, const struct plan_shard_join *plan);
 /* Finds the partitions that a scan or change must read: those that pruning leaves (`plan`, which

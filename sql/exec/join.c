@@ -28,8 +28,13 @@ struct kept_join_stage {
     /* NULL until the inner rows exceed memory; then the block nested loop join that replaces this
      * one (EXEC-JOIN-3) */
     struct block_join *block;
-    struct value *values; /* scratch space for the current row */
-    uint32_t match;       /* the next inner row to test */
+    /* For each key, the bits of its Bloom filter or NULL, and their size. */
+    uint8_t **bloom_filters;
+    struct arena *bloom_arena; /* NULL if no key has a filter */
+    uint32_t bloom_filter_bytes;
+    uint64_t spilled_count; /* the inner rows in the spill file */
+    struct value *values;   /* scratch space for the current row */
+    uint32_t match;         /* the next inner row to test */
     /* Keeps the current outer row's temporary values from being freed. NULL if there is no such
      * row. */
     struct holds *outer;
@@ -77,11 +82,56 @@ static void inner_forget(struct kept_join_stage *self, struct execution *executi
     value_table_set_waiter(&self->rows, execution->context->waiter);
 }
 
+/* Makes empty Bloom filters for the keys that need one (sql/plan/bloom_filter.c). */
+static void bloom_filters_open(struct kept_join_stage *self, uint32_t bytes) {
+    const uint32_t *slots = self->stage.node->join->bloom_filter_slots;
+    self->bloom_filter_bytes = bytes;
+    for (uint32_t i = 0; slots != NULL && i < self->key_count; i++)
+        self->bloom_filters[i] =
+            slots[i] == UINT32_MAX ? NULL : arena_alloc_zeroed(self->bloom_arena, bytes);
+}
+
+static void bloom_filters_add(struct kept_join_stage *self, struct execution *execution,
+                              const struct value *keys) {
+    const uint16_t *collations = self->stage.node->join->key_collations;
+    for (uint32_t i = 0; i < self->key_count; i++) {
+        if (self->bloom_filters[i] == NULL) continue;
+        waiter_count(execution->context->waiter, keys[i].size);
+        bloom_filter_add(self->bloom_filters[i], self->bloom_filter_bytes,
+                         bloom_filter_hash(&keys[i], collations[i]));
+    }
+}
+
+/* Completes the Bloom filters, and stores them in their slots. If there are too many rows, each is
+ * an empty string, which filters nothing. */
+static enum status bloom_filters_finish(struct kept_join_stage *self, struct execution *execution) {
+    const uint32_t *slots = self->stage.node->join->bloom_filter_slots;
+    const uint64_t count = self->rows.count + self->spilled_count;
+    const uint32_t bytes = bloom_filter_bytes(count);
+    enum status status = STATUS_OK;
+    if (self->block == NULL) bloom_filters_open(self, bytes);
+    for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
+        bloom_filters_add(self, execution, self->rows.rows[row]);
+        status = exec_yield(execution);
+    }
+    for (uint32_t i = 0; i < self->key_count; i++) {
+        if (self->bloom_filters[i] == NULL) continue;
+        bloom_filter_shrink(self->bloom_filters[i], self->bloom_filter_bytes, bytes);
+        execution->slots[slots[i]] = value_of_binary(
+            slice_of(self->bloom_filters[i], count <= BLOOM_FILTER_KEYS_MAX ? bytes : 0));
+    }
+    return status;
+}
+
 /* Moves all inner rows from memory to a spill file, and switches to the block join (EXEC-JOIN-3).
  */
 static enum status inner_to_file(struct kept_join_stage *self, struct execution *execution) {
     enum status status = block_join_open(execution, self->stage.node, &self->block);
+    /* The number of keys is not known yet, so the filters start at their largest size. */
+    bloom_filters_open(self, BLOOM_FILTER_BYTES_MAX);
+    self->spilled_count = self->rows.count;
     for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
+        bloom_filters_add(self, execution, self->rows.rows[row]);
         inner_load(self, execution, row);
         status = block_join_keep(self->block, execution,
                                  value_table_hash(&self->rows, self->rows.rows[row]));
@@ -101,35 +151,17 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
         exec_join_keys(execution, node, node->join->inner_keys, self->values, &is_whole);
     if (status != STATUS_OK || !is_whole) return status;
     uint64_t hash = value_table_hash(&self->rows, self->values);
-    if (self->block != NULL) return block_join_keep(self->block, execution, hash);
+    if (self->block != NULL) {
+        self->spilled_count++;
+        bloom_filters_add(self, execution, self->values);
+        return block_join_keep(self->block, execution, hash);
+    }
     for (uint32_t i = 0; i < inner->slot_count; i++) {
         self->values[self->key_count + i] = execution->slots[inner->slots[i]];
     }
     value_table_add(&self->rows, hash, self->values, self->key_count + inner->slot_count);
     bool is_full = exec_is_full(execution, self->arena);
     return is_full ? inner_to_file(self, execution) : STATUS_OK;
-}
-
-/* Builds the Bloom filter of one join key (sql/plan/bloom_filter.c). If there are too many rows, it
- * returns an empty string, which filters nothing. */
-static struct value bloom_filter_make(const struct kept_join_stage *self, uint32_t key) {
-    const struct value_table *rows = &self->rows;
-    struct slice bloom_filter = SLICE_EMPTY;
-    if (self->block == NULL && rows->count <= BLOOM_FILTER_KEYS_MAX) {
-        uint32_t bytes = bloom_filter_bytes(rows->count);
-        uint8_t *bits = arena_alloc_zeroed(self->arena, bytes);
-        for (uint32_t i = 0; i < rows->count; i++)
-            bloom_filter_add(bits, bytes, &rows->rows[i][key]);
-        bloom_filter = slice_of(bits, bytes);
-    }
-    return value_of_binary(bloom_filter);
-}
-
-static void bloom_filters_leave(const struct kept_join_stage *self, struct execution *execution) {
-    const struct plan_join *join = self->stage.node->join;
-    for (uint32_t i = 0; join->bloom_filter_slots != NULL && i < self->key_count; i++)
-        if (join->bloom_filter_slots[i] != UINT32_MAX)
-            execution->slots[join->bloom_filter_slots[i]] = bloom_filter_make(self, i);
 }
 
 /* Reads and stores the whole inner side. It then builds the Bloom filters of the join keys, which
@@ -147,7 +179,8 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     if (status == STATUS_OK && self->block != NULL) {
         status = block_join_begin(self->block, execution);
     }
-    bloom_filters_leave(self, execution);
+    if (status == STATUS_OK && self->bloom_arena != NULL)
+        status = bloom_filters_finish(self, execution);
     self->is_read = status == STATUS_OK;
     return status;
 }
@@ -243,6 +276,8 @@ static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     }
     if (self->block != NULL) block_join_close(self->block, execution);
     self->block = NULL;
+    self->spilled_count = 0;
+    if (self->bloom_arena != NULL) arena_reset(self->bloom_arena);
     inner_forget(self, execution);
     self->is_read = false;
     stage->inner->rewind(stage->inner, execution);
@@ -256,6 +291,9 @@ struct stage *exec_hash_open(struct execution *execution, const struct plan_node
     self->key_count = key_count_of(node);
     self->values =
         arena_array(execution->arena, struct value, self->key_count + node->inner->slot_count + 1);
+    self->bloom_filters =
+        arena_alloc_zeroed(execution->arena, (self->key_count + 1) * sizeof *self->bloom_filters);
+    if (plan_join_has_bloom_filter(node->join)) self->bloom_arena = exec_arena_open(execution);
     self->stage.node = node;
     inner_forget(self, execution);
     return &self->stage;

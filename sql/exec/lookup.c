@@ -12,7 +12,8 @@
  *       is looked up by itself. A join that need not keep the order does this only for its first
  *       rows. Later rows are returned as the inner rows arrive, which avoids copying them.
  *   (LOOKUP-5) If all rows will be read and none is locked or changed, the next batch is requested
- *       before the current one is joined, so that the shards work in the meantime.
+ *       before the current one is joined, so that the shards work in the meantime. Its requests are
+ *       long reads (T13), and the batches grow unless their rows must be stored and reordered.
  *   (LOOKUP-6) Under READ COMMITTED, the lock on an inner row is released if it matches no outer
  *       row of the batch.
  *   (LOOKUP-7) When an UPDATE under READ COMMITTED meets a locked outer row, InnoDB joins the row's
@@ -20,12 +21,15 @@
  *       the same to keep that lock order, but returns nothing for this version. The scan then waits
  *       for the row, and delivers it again.
  */
+#include "cluster/cluster.h"
 #include "row/text/collation.h"
 #include "sql/exec/lookup_batch.h"
 
 /* The matches of this many outer rows are returned in outer order, if they fit into memory, even
  * where the plan does not require it (LOOKUP-4). */
 #define ORDERED_OUTERS_MAX 1024
+/* The size to which batches grow (LOOKUP-5). Larger ones would no longer fit into a CPU's cache. */
+#define LONG_BATCH_ROWS 4096
 /* most bytes of inner rows that are stored to be reordered */
 #define ORDERED_BYTES_MAX (256u << 10)
 /* replaces ORDERED_BYTES_MAX for a join that must keep the order of its outer rows */
@@ -50,6 +54,7 @@ struct batch {
     struct lookup_keys lookup_keys;
     struct scan *scan; /* NULL if no scan is open */
     bool is_ordered;   /* its rows should be returned in outer order (LOOKUP-4) */
+    bool is_full;      /* it has as many outer rows as were wanted */
 };
 
 struct lookup_stage {
@@ -156,6 +161,11 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
     bool keeps_order = self->stage.node->join->keeps_order;
     batch->is_ordered = keeps_order || self->outer_count < ORDERED_OUTERS_MAX;
     self->outer_count += outer_batch->rows.count;
+    const bool reads_all = exec_may_read_ahead(execution, self->stage.node, plan->bound);
+    if (reads_all && plan->has_long_reads && !keeps_order &&
+        self->outer_count >= ORDERED_OUTERS_MAX)
+        outer_batch->size_max = cluster_batch_rows(execution->context->cluster, LONG_BATCH_ROWS);
+    batch->is_full = outer_batch->rows.count == outer_batch->size;
     outer_batch->size =
         access_is_batched(plan->path) ? MIN(outer_batch->size * 2, outer_batch->size_max) : 1;
     if (batch->lookup_keys.request_count == 0) return STATUS_OK;
@@ -165,6 +175,7 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
     const struct scan_run run = {.positions = &positions,
                                  .order = keeps_order ? SCAN_USUAL_ORDER : order,
                                  .arena = outer_batch->arena,
+                                 .reads_ahead = reads_all,
                                  .rejects_rows = self->releases_rows};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
@@ -176,7 +187,7 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
  * such batch would double the memory. */
 static bool may_prefetch(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
-    return self->batch.outer_batch.rows.count == self->batch.outer_batch.size_max &&
+    return self->batch.is_full && self->batch.outer_batch.size > 1 &&
            exec_may_read_ahead(execution, node, node->inner->scan->bound);
 }
 

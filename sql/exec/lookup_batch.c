@@ -166,6 +166,8 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
                 (struct lookup_key){*position, prefix_of(position->lower), row};
         }
         exec_free_temporaries(execution);
+        status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
     }
     lookup_keys_sort(lookup_keys, outer_batch->arena);
     return STATUS_OK;

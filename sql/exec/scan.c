@@ -11,6 +11,7 @@
 #include "sql/exec/execution.h"
 
 #include "row/format/stub.h"
+#include "row/program/bloom_filter.h"
 #include "row/text/collation.h"
 
 struct scan_stage {
@@ -125,6 +126,27 @@ static bool is_updated(const struct execution *execution, const struct plan_scan
     return false;
 }
 
+size_t exec_limit_bloom_filters(struct execution *execution, const struct plan_scan *plan,
+                                size_t bytes_max) {
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < plan->bloom_filter_count; i++) {
+        struct value *filter = &execution->slots[plan->bloom_filters[i].bloom_filter->slot];
+        if (filter->size > BLOOM_FILTER_BYTES_SMALL && bytes + filter->size > bytes_max)
+            *filter = value_of_binary(SLICE_EMPTY);
+        bytes += filter->size;
+    }
+    return bytes;
+}
+
+/* Returns whether the scan's requests should last many steps (T13). */
+static bool scan_is_long(const struct plan_scan *plan, const struct scan_spec *spec) {
+    /* A few keys need only one step, which is cheaper without the state of a long read. */
+    if (plan->path->kind == ACCESS_POINT &&
+        (spec->index != 0 || spec->position_count <= STEP_ROWS_MAX))
+        return false;
+    return plan->has_long_reads && (spec->reads_ahead || spec->is_collected);
+}
+
 enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                             const struct scan_run *run, struct scan **scan_out) {
     struct buffer parameters = buffer_of(run->arena);
@@ -150,7 +172,8 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .counting = scan_counting_of(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
-    spec.has_long_reads = plan->has_long_reads && (spec.reads_ahead || spec.is_collected);
+    spec.has_long_reads = scan_is_long(plan, &spec);
+    exec_limit_bloom_filters(execution, plan, spec.has_long_reads ? SCAN_BLOOM_BYTES_MAX : 0);
     if (plan->is_whole_statement && execution->context->statement_extent && run->join == NULL) {
         spec.extent = SCAN_WHOLE_STATEMENT;
     }

@@ -7,6 +7,9 @@
  * The chain's operators stay in the plan as this operator's input (sql/plan/shard_join.c). They
  * run at most once, after the scan, and read the stored rows in place of their own scan. If an
  * execution cannot push the joins down, the operator only passes their rows on.
+ *
+ * A scan that looks up the keys of a broadcast join has several passes (sql/exec/broadcast.h). A
+ * pass whose tables cannot be sent returns all its rows unjoined.
  */
 #include "sql/plan/shard_join.h"
 #include "cluster/join.h"
@@ -36,8 +39,10 @@ struct unjoined_stage {
 struct shard_join_stage {
     struct stage stage;
     enum shard_join_state state;
-    struct arena *arena; /* It holds the scan. */
-    struct scan *scan;   /* NULL unless it is open. */
+    struct arena *arena; /* It holds `broadcast`. */
+    struct broadcast broadcast;
+    struct arena *pass_arena; /* It holds the scan, and the table that only this pass sends. */
+    struct scan *scan;        /* NULL unless it is open. */
     struct scan_batch batch;
     uint32_t at;
     struct unjoined_stage unjoined;
@@ -99,6 +104,10 @@ static bool parameters_encode(const struct plan_scan *joined, struct execution *
                               struct buffer *out) {
     struct diagnostics discarded;
     struct eval_context eval = *execution->eval;
+    const size_t bytes_max =
+        PARAMETER_BYTES_MAX +
+        exec_limit_bloom_filters(execution, joined,
+                                 joined->has_long_reads ? SCAN_BLOOM_BYTES_MAX : 0);
     diagnostics_open(&discarded, out->arena, 0);
     eval.diagnostics = &discarded;
     for (uint32_t i = 0; i < joined->parameter_count; i++) {
@@ -106,7 +115,7 @@ static bool parameters_encode(const struct plan_scan *joined, struct execution *
         const struct expr *expr = joined->parameters[i];
         if (!expr_is_joined_parameter(expr) && expr_eval(expr, &eval, &value) != STATUS_OK)
             return false;
-        if (value_holds_bytes(&value) && out->size + value.size > PARAMETER_BYTES_MAX) return false;
+        if (value_holds_bytes(&value) && out->size + value.size > bytes_max) return false;
         value_encode(&value, out);
     }
     return discarded.warning_count == 0 && discarded.error.number == 0;
@@ -147,36 +156,62 @@ bool exec_pushes_joins(const struct execution *execution, const struct plan_shar
     return outer->path->rows > SHARD_JOIN_ORDERED_ROWS_MAX * shard_count;
 }
 
-static enum status shard_join_start(struct shard_join_stage *self, struct execution *execution) {
+/* Returns the scan whose rows the shards join. */
+static const struct plan_scan *outer_scan(const struct shard_join_stage *self) {
     const struct plan_shard_join *plan = self->stage.node->shard_join;
-    const struct plan_scan *outer = plan->outer->scan;
-    self->state = SHARD_JOIN_PASSING;
-    exec_null_slots(execution, self->stage.node);
-    if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
-        return STATUS_OK;
-    struct slice tables[PUSHED_JOIN_COUNT_MAX];
-    bool is_built;
-    enum status status = broadcast_build(plan, execution, self->arena, tables, &is_built);
-    exec_null_slots(execution, self->stage.node); /* The inner rows have passed through them. */
-    if (status != STATUS_OK || !is_built) return status;
-    struct scan_join *join = arena_new(self->arena, struct scan_join);
-    status = joins_encode(plan, execution, tables, self->arena, join);
-    if (status != STATUS_OK) return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
-    struct access_positions positions;
-    self->state = SHARD_JOIN_DONE;
-    status = access_positions(outer->path, execution->eval, self->arena, &positions);
-    if (status != STATUS_OK || positions.count == 0) return status;
-    const struct scan_run run = {.positions = &positions,
+    return self->broadcast.is_probed ? &plan->probe->scan : plan->outer->scan;
+}
+
+static enum status scan_start(struct shard_join_stage *self, struct execution *execution,
+                              const struct access_positions *positions,
+                              const struct scan_join *join) {
+    const struct scan_run run = {.positions = positions,
                                  .order = SCAN_ANY_ORDER,
-                                 .arena = self->arena,
+                                 .arena = self->pass_arena,
                                  .reads_ahead = true,
                                  .join = join};
-    status = exec_scan_start(execution, outer, &run, &self->scan);
+    const enum status status = exec_scan_start(execution, outer_scan(self), &run, &self->scan);
     if (status == STATUS_OK)
         self->state = SHARD_JOIN_SCANNING;
     else
         self->scan = NULL;
     return status;
+}
+
+/* Starts the scan for the next keys of the broadcast join. Returns END if there are none. */
+static enum status pass_start(struct shard_join_stage *self, struct execution *execution) {
+    struct broadcast *broadcast = &self->broadcast;
+    struct access_positions keys;
+    bool fits;
+    arena_reset(self->pass_arena);
+    enum status status = broadcast_next_pass(broadcast, execution, self->pass_arena, &keys, &fits);
+    if (status != STATUS_OK) return status;
+    struct scan_join *join = arena_new(self->pass_arena, struct scan_join);
+    status =
+        fits ? joins_encode(broadcast->plan, execution, broadcast->tables, self->pass_arena, join)
+             : STATUS_UNSUPPORTED;
+    if (status != STATUS_OK && status != STATUS_UNSUPPORTED) return status;
+    return scan_start(self, execution, &keys, status == STATUS_OK ? join : NULL);
+}
+
+static enum status shard_join_start(struct shard_join_stage *self, struct execution *execution) {
+    const struct plan_shard_join *plan = self->stage.node->shard_join;
+    self->state = SHARD_JOIN_PASSING;
+    exec_null_slots(execution, self->stage.node);
+    if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
+        return STATUS_OK;
+    enum status status = broadcast_open(plan, execution, self->arena, &self->broadcast);
+    exec_null_slots(execution, self->stage.node); /* The inner rows have passed through them. */
+    if (status == STATUS_OK && self->broadcast.is_probed) return pass_start(self, execution);
+    if (status != STATUS_OK || !self->broadcast.fits) return status;
+    struct scan_join *join = arena_new(self->pass_arena, struct scan_join);
+    status = joins_encode(plan, execution, self->broadcast.tables, self->pass_arena, join);
+    if (status != STATUS_OK) return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+    struct access_positions positions;
+    status =
+        access_positions(outer_scan(self)->path, execution->eval, self->pass_arena, &positions);
+    if (status != STATUS_OK) return status;
+    return positions.count == 0 ? STATUS_END : scan_start(self, execution, &positions, join);
 }
 
 /* ---- rows ---- */
@@ -188,10 +223,9 @@ static void shard_join_close(struct stage *stage, struct execution *execution) {
     self->scan = NULL;
 }
 
-/* Ends the scan, and lets the chain's operators join the rows that are left. */
+/* Lets the chain's operators join the rows that are left after the last pass. */
 static enum status scan_finish(struct shard_join_stage *self, struct execution *execution) {
     struct unjoined_stage *unjoined = &self->unjoined;
-    shard_join_close(&self->stage, execution);
     const bool has_rows = unjoined->rows.count > 0 || unjoined->spill != NULL;
     self->state = has_rows ? SHARD_JOIN_PASSING : SHARD_JOIN_DONE;
     exec_null_slots(execution, self->stage.node);
@@ -214,7 +248,7 @@ static enum status joined_next(struct shard_join_stage *self, struct execution *
             if (status != STATUS_OK) return exec_report_failure(execution, status);
         }
         const struct slice row = self->batch.rows[self->at++].bytes;
-        const struct plan_scan *scan = self->batch.is_joined ? &plan->joined : plan->outer->scan;
+        const struct plan_scan *scan = self->batch.is_joined ? &plan->joined : outer_scan(self);
         row_scatter(scan->output, row, scan->output_slots, execution->eval->arena,
                     execution->slots);
         if (self->batch.is_joined && plan->joined.is_grouped)
@@ -232,11 +266,13 @@ static enum status shard_join_next(struct stage *stage, struct execution *execut
     struct shard_join_stage *self = (struct shard_join_stage *)stage;
     enum status status = STATUS_OK;
     if (self->state == SHARD_JOIN_NEW) status = shard_join_start(self, execution);
-    if (status == STATUS_OK && self->state == SHARD_JOIN_SCANNING) {
+    while (status == STATUS_OK && self->state == SHARD_JOIN_SCANNING) {
         status = joined_next(self, execution);
         if (status != STATUS_END) return status;
-        status = scan_finish(self, execution);
+        shard_join_close(stage, execution);
+        if (self->broadcast.is_probed) status = pass_start(self, execution);
     }
+    if (status == STATUS_END) status = scan_finish(self, execution);
     if (status != STATUS_OK) return status;
     return self->state == SHARD_JOIN_DONE ? STATUS_END : stage_step(stage->input, execution);
 }
@@ -245,6 +281,7 @@ static void shard_join_rewind(struct stage *stage, struct execution *execution) 
     struct shard_join_stage *self = (struct shard_join_stage *)stage;
     shard_join_close(stage, execution);
     arena_reset(self->arena);
+    arena_reset(self->pass_arena);
     unjoined_clear(&self->unjoined, execution);
     self->state = SHARD_JOIN_NEW;
     self->at = self->batch.count = 0;
@@ -258,6 +295,7 @@ struct stage *exec_shard_join_open(struct execution *execution, const struct pla
     self->stage.rewind = shard_join_rewind;
     self->stage.close = shard_join_close;
     self->arena = exec_arena_open(execution);
+    self->pass_arena = exec_arena_open(execution);
     self->unjoined.stage = (struct stage){.node = node->shard_join->outer, .next = unjoined_next};
     self->unjoined.arena = exec_arena_open(execution);
     unjoined_clear(&self->unjoined, execution);

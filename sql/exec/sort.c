@@ -171,10 +171,14 @@ static void sort_rewind(struct stage *stage, struct execution *execution) {
     stage->input->rewind(stage->input, execution);
 }
 
+static enum status presorted_next(struct stage *stage, struct execution *execution) {
+    return stage_step(stage->input, execution);
+}
+
 struct stage *exec_sort_open(struct execution *execution, const struct plan_node *node) {
-    (void)node;
+    const bool is_presorted = node->sort.is_presorted && !txn_reads_lock(execution->context->txn);
     struct sort_stage *self = arena_new(execution->arena, struct sort_stage);
-    self->stage.next = sort_next;
+    self->stage.next = is_presorted ? presorted_next : sort_next;
     self->stage.rewind = sort_rewind;
     return &self->stage;
 }

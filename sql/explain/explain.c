@@ -227,11 +227,17 @@ static void print_window(struct tree *tree, const struct plan_node *node) {
 }
 
 static void print_shard_join(struct tree *tree, const struct plan_node *node) {
-    if (tree->joins != node->shard_join)
+    if (tree->joins != node->shard_join) {
         buffer_printf(&tree->out, "Join in the SQL daemon");
-    else
-        buffer_printf(&tree->out, "Join in the shards, with pushed %s",
-                      node->shard_join->joined.is_top ? "order and limit" : "aggregates");
+        return;
+    }
+    buffer_printf(&tree->out, "Join in the shards, with pushed %s",
+                  node->shard_join->joined.is_top ? "order and limit" : "aggregates");
+    if (node->shard_join->probe == NULL) return;
+    const struct access_path *path = node->shard_join->probe->scan.path;
+    const struct slice index = path->table->definition->indexes[path->index].name;
+    buffer_printf(&tree->out, ", looking up the broadcast keys in %.*s if few", (int)index.size,
+                  (const char *)index.data);
 }
 
 static void print_line(struct tree *tree, const struct plan_node *node) {
@@ -302,7 +308,7 @@ static void print_node(struct tree *tree, const struct plan_node *node, uint32_t
     const struct plan_shard_join *joins = explain_shard_join(tree->execution, node);
     if (joins != NULL) tree->joins = joins;
     /* An operator that only passes its rows on gets no line of its own. */
-    if (node->kind == PLAN_PROJECT ||
+    if (node->kind == PLAN_PROJECT || (node->kind == PLAN_SORT && node->sort.is_presorted) ||
         (node->kind == PLAN_SHARD_JOIN && joins == NULL && node->gate.count == 0)) {
         print_node(tree, node->input, depth);
         return;

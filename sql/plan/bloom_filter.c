@@ -15,7 +15,8 @@
  *       rows without a match. Between the scan and the join there may be other joins and filters,
  *       but no operator that counts, sorts or limits rows.
  *   (PLAN-BLOOM-FILTER-2) The scan must be large, and the inner side must have fewer than half of
- *       the column's distinct values. Otherwise the filter costs more than it saves.
+ *       the column's distinct values. Otherwise the filter costs more than it saves. A large filter
+ *       must also have fewer keys than the scan has rows.
  */
 #include "row/program/bloom_filter.h"
 #include "cluster/statistics.h"
@@ -74,17 +75,25 @@ static bool pays(struct planner *planner, const struct plan_scan *scan, const st
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
     if (scan->path->rows <= ASSUMED_TABLE_ROWS || keys > BLOOM_FILTER_KEYS_MAX) return false;
+    if (keys > BLOOM_FILTER_BYTES_SMALL && keys > scan->path->rows) return false;
     double values = values_of(planner, outer);
     if (is_column) values = MIN(values, values_of(planner, inner));
     return keys * COST_MARGIN < values;
 }
 
-/* Returns whether both keys are integers of the same signedness and the outer one is a stored
- * column of a base table. The Bloom filter supports only such keys (BLOOM-FILTER-2). */
-static bool is_number(const struct expr *outer, const struct expr *inner) {
+bool plan_keys_hash_alike(const struct column_type *a, const struct column_type *b) {
+    const bool is_exact_a = column_kind_is_integer(a->kind) || a->kind == COLUMN_DECIMAL;
+    if (is_exact_a) return column_kind_is_integer(b->kind) || b->kind == COLUMN_DECIMAL;
+    if (column_kind_is_real(a->kind)) return column_kind_is_real(b->kind);
+    if (column_kind_is_string(a->kind)) return column_kind_is_string(b->kind);
+    return column_kind_is_temporal(a->kind) && a->kind == b->kind;
+}
+
+/* Returns whether the shards can hash the outer key as the SQL daemon hashes the inner one
+ * (BLOOM-FILTER-2). They cannot convert a TIMESTAMP to the session's time zone. */
+static bool is_hashable(const struct expr *outer, const struct expr *inner) {
     return outer->kind == EXPR_COLUMN && outer->table->kind == BOUND_BASE && !outer->is_computed &&
-           column_kind_is_integer(outer->type.kind) && column_kind_is_integer(inner->type.kind) &&
-           column_type_value_kind(&outer->type) == column_type_value_kind(&inner->type);
+           outer->type.kind != COLUMN_TIMESTAMP && plan_keys_hash_alike(&outer->type, &inner->type);
 }
 
 static struct expr *slot_for_bloom_filter(struct planner *planner,
@@ -102,24 +111,24 @@ static struct expr *slot_for_bloom_filter(struct planner *planner,
     return slot;
 }
 
-static bool bloom_filter_push(struct planner *planner, struct plan_scan *scan, uint32_t column,
-                              uint32_t *slot_out) {
+static void bloom_filter_push(struct planner *planner, struct plan_scan *scan,
+                              struct plan_join *join, uint32_t key) {
     struct expr *slot = slot_for_bloom_filter(planner, scan->bound);
-    if (slot == NULL) return false;
+    if (slot == NULL) return;
     const struct plan_scan before = *scan;
     scan->bloom_filters =
         arena_array(planner->arena, struct plan_bloom_filter, before.bloom_filter_count + 1);
     if (before.bloom_filter_count > 0)
         memcpy(scan->bloom_filters, before.bloom_filters,
                before.bloom_filter_count * sizeof *scan->bloom_filters);
-    scan->bloom_filters[scan->bloom_filter_count++] = (struct plan_bloom_filter){column, slot};
+    scan->bloom_filters[scan->bloom_filter_count++] =
+        (struct plan_bloom_filter){join->outer_keys[key]->column, join->key_collations[key], slot};
     if (plan_scan_push(planner, scan, NULL) != STATUS_OK) {
         *scan = before;
-        return false;
+        return;
     }
-    *slot_out = slot->slot;
+    join->bloom_filter_slots[key] = slot->slot;
     rule_fired(planner, RULE_JOIN_BLOOM_FILTERS);
-    return true;
 }
 
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
@@ -131,9 +140,9 @@ void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
     for (uint32_t i = 0; i < join->key_count; i++) {
         const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];
         join->bloom_filter_slots[i] = UINT32_MAX;
-        if (!is_number(outer, inner) || join->is_null_safe[i]) continue;
+        if (!is_hashable(outer, inner) || join->is_null_safe[i]) continue;
         struct plan_scan *scan = scan_below(node->input, outer->table);
         if (scan != NULL && pays(planner, scan, outer, inner, node->inner->rows))
-            (void)bloom_filter_push(planner, scan, outer->column, &join->bloom_filter_slots[i]);
+            bloom_filter_push(planner, scan, join, i);
     }
 }

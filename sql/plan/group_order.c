@@ -336,3 +336,37 @@ void plan_push_top_groups(struct planner *planner, const struct plan_node *sort,
     scan->order = SCAN_ANY_ORDER;
     grouped->group->is_ordered = 0;
 }
+
+/* ---- ORDER BY ---- */
+
+/* Returns the group key whose value the expression reads, or NULL. */
+static const struct expr *key_read_by(const struct plan_node *grouped, const struct expr *expr) {
+    const uint32_t place = output_of(grouped, expr);
+    if (place >= grouped->group->key_count) return NULL;
+    const struct expr *key = grouped->group->keys[place];
+    return expr->type.collation == key->type.collation ? key : NULL;
+}
+
+bool plan_groups_are_sorted(struct planner *planner, const struct plan_node *sort,
+                            const struct bound_select *select) {
+    if (select == NULL || !select->is_grouped || sort->sort.limit != NULL ||
+        sort->sort.order_count > PLAN_KEYS_COMPARED_MAX ||
+        !rule_is_on(planner, RULE_NEEDLESS_ORDER))
+        return false;
+    const struct plan_node *node = sort->input;
+    while (node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER) node = node->input;
+    if (node->kind != PLAN_GROUP || !node->group->is_ordered) return false;
+    const struct plan_scan *scan = node->input->scan;
+    if (plan_may_lock(planner, scan->bound)) return false;
+    for (uint32_t i = 0, part = 0; i < sort->sort.order_count; i++) {
+        const struct bound_order *order = &sort->sort.order[i];
+        const struct expr *key = key_read_by(node, plan_order_expr(planner, select, order->expr));
+        if (key == NULL) return false;
+        if (plan_path_fixes_column(scan->path, key->column)) continue;
+        const enum path_order wanted = order->is_descending ? PATH_DESCENDING : PATH_ASCENDING;
+        if (plan_path_order(scan->path, key->column, &part) != wanted) return false;
+        part++;
+    }
+    rule_fired(planner, RULE_NEEDLESS_ORDER);
+    return true;
+}

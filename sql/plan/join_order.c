@@ -32,8 +32,7 @@
 
 #include "base/work_budget.h"
 #include "cluster/statistics.h"
-#include "sql/plan/cost.h"
-#include "sql/plan/join.h"
+#include "sql/plan/join_order.h"
 
 #define EXHAUSTIVE_RELATIONS_MAX 10
 #define GREEDY_STARTS_MAX        8
@@ -86,6 +85,7 @@ struct found_lookup {
     bool is_constant; /* an index can be used, but its keys need no outer row */
     bool is_index_merge;
     struct lookup_cost cost;
+    double rows; /* for one key */
 };
 
 struct relation_estimate {
@@ -111,16 +111,7 @@ struct search {
     /* Choose an order that stops early at the LIMIT even if it costs more, because it locks fewer
      * rows (FIRST-ROWS-5). */
     bool needs_leader;
-};
-
-/* The cheapest plan found so far for one set of relations. */
-struct join_path {
-    double rows, cost;
-    struct join_step last;
-    /* For a bushy tree, the set of relations that is joined last, in place of `last`. Otherwise 0.
-     */
-    uint64_t inner;
-    bool is_found;
+    const struct join_path *best; /* after an exhaustive search, the best plan for each set */
 };
 
 /* ---- the join graph ---- */
@@ -349,6 +340,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
     if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
+    found.rows = path->rows;
     const enum plan_join_kind kind = search->relations->items[relation].kind;
     bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
                      (uint32_t)__builtin_popcountll(path->covered) == want.conjunct_count;
@@ -590,6 +582,7 @@ static struct join_path search_exhaustive(struct search *search, struct join_ste
             if (!best->is_found || join_path.cost < best->cost) *best = join_path;
         }
     }
+    search->best = join_paths;
     (void)steps_fill(join_paths, all, steps, count);
     return join_paths[all];
 }
@@ -694,6 +687,49 @@ static bool search_with_leader(struct search *search, uint64_t leaders,
     return true;
 }
 
+/* ---- for the search of shard_join_order.c ---- */
+
+struct join_path join_orders_inner(const struct join_orders *orders, uint64_t set) {
+    if ((set & (set - 1)) != 0) return orders->best[set];
+    return join_path_begin(orders->search, (uint32_t)__builtin_ctzll(set));
+}
+
+uint64_t join_orders_next(const struct join_orders *orders, uint64_t set) {
+    return candidates(orders->search, set);
+}
+
+double join_orders_rows(const struct join_orders *orders, uint64_t outer, double outer_rows,
+                        uint64_t inner) {
+    const uint32_t first = (uint32_t)__builtin_ctzll(inner);
+    const struct join_relation *relation = &orders->relations->items[first];
+    const struct pairing pairing =
+        pairing_of(orders->search, outer, inner, relation->on != NULL ? first : UINT32_MAX);
+    const double pairs = outer_rows * join_orders_inner(orders, inner).rows * pairing.selectivity;
+    return pairing.has_key ? rows_left(relation->kind, outer_rows, MAX(1.0, pairs)) : 0;
+}
+
+double join_orders_lookup_rows(const struct join_orders *orders, uint32_t relation, uint64_t set) {
+    const struct found_lookup *lookup = lookup_find(orders->search, relation, set);
+    return lookup->is_possible ? lookup->rows : -1;
+}
+
+uint32_t join_orders_fill(const struct join_orders *orders, uint64_t set, struct join_step *steps,
+                          uint32_t end) {
+    return steps_fill(orders->best, set, steps, end);
+}
+
+static void search_for_shards(struct search *search, struct join_step *steps) {
+    const struct join_orders orders = {.planner = search->planner,
+                                       .relations = search->relations,
+                                       .where = search->where,
+                                       .known = search->known,
+                                       .search = search,
+                                       .best = search->best,
+                                       .bushy = relations_for_bushy_join(search)};
+    if (search->best != NULL && join_order_for_shards(&orders, steps))
+        rule_fired(search->planner, RULE_SHARD_JOIN_ORDER);
+}
+
 void join_order_find(struct planner *planner, const struct join_relations *relations,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out) {
     steps_out[0] = (struct join_step){0};
@@ -707,6 +743,7 @@ void join_order_find(struct planner *planner, const struct join_relations *relat
     uint64_t leaders = is_much ? plan_first_rows_leaders(planner, where, known, relations) : 0;
     where->has_leader = leaders != 0 && search_with_leader(&search, leaders, &whole, steps_out);
     if (where->has_leader) rule_fired(planner, RULE_EARLY_LIMIT);
+    if (leaders == 0) search_for_shards(&search, steps_out);
     plan_release(planner, &mark);
 }
 

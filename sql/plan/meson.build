@@ -46,6 +46,8 @@ sources = files(
     'shard_advice.c',
     'shard_join.c',
     'shard_join_consumer.c',
+    'shard_join_order.c',
+    'shard_join_probe.c',
     'size.c',
     'skip.c',
     'source_buffer.c',

@@ -270,6 +270,7 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *ro
     if (is_distinct) return sort;
     plan_push_top(planner, sort, select);
     plan_push_top_groups(planner, sort, select);
+    sort->sort.is_presorted = plan_groups_are_sorted(planner, sort, select);
     return sort;
 }
 

@@ -308,6 +308,17 @@ static const struct bound_aggregate *merged_aggregates(struct planner *planner,
     return merged;
 }
 
+struct plan_group plan_group_of(struct planner *planner, const struct bound_select *select) {
+    return (struct plan_group){.keys = merged_list(planner, select->group, select->group_count),
+                               .key_slots = select->group_slots,
+                               .key_count = select->group_count,
+                               .aggregates = merged_aggregates(planner, select),
+                               .aggregate_count = select->aggregate_count,
+                               .has_rollup = select->has_rollup,
+                               .has_level = select->has_level,
+                               .level_slot = select->level_slot};
+}
+
 static void plan_grouping(struct planner *planner, const struct bound_select *select,
                           struct plan_node **node) {
     if (!select->is_grouped) return;
@@ -315,14 +326,7 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
      * computes the views' columns is not needed. */
     if (planner->merged != NULL && (*node)->kind == PLAN_PROJECT) *node = (*node)->input;
     struct plan_group *group = arena_new(planner->arena, struct plan_group);
-    *group = (struct plan_group){.keys = merged_list(planner, select->group, select->group_count),
-                                 .key_slots = select->group_slots,
-                                 .key_count = select->group_count,
-                                 .aggregates = merged_aggregates(planner, select),
-                                 .aggregate_count = select->aggregate_count,
-                                 .has_rollup = select->has_rollup,
-                                 .has_level = select->has_level,
-                                 .level_slot = select->level_slot};
+    *group = plan_group_of(planner, select);
     struct plan_node *grouped = node_new(planner, PLAN_GROUP, *node);
     grouped->group = group;
     uint64_t *slots = slots_new(planner);

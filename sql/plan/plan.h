@@ -53,6 +53,7 @@ enum plan_kind {
  * certainly not among the join's keys. */
 struct plan_bloom_filter {
     uint32_t column;
+    uint16_t collation; /* that in which the join compares strings */
     /* Refers to the slot (an element of the execution's array of values) in which the join stores
      * the filter before the scan begins. */
     struct expr *bloom_filter;
@@ -178,6 +179,12 @@ struct plan_join {
     uint8_t is_automatic_index;
 };
 
+static inline bool plan_join_has_bloom_filter(const struct plan_join *join) {
+    for (uint32_t i = 0; join->bloom_filter_slots != NULL && i < join->key_count; i++)
+        if (join->bloom_filter_slots[i] != UINT32_MAX) return true;
+    return false;
+}
+
 struct group_finisher;
 struct plan_shard_join;
 struct plan_group {
@@ -278,6 +285,9 @@ struct plan_node {
             uint32_t order_count;
             struct expr *limit, *offset; /* for a top-N sort; NULL keeps all rows */
             uint8_t is_distinct;         /* keep only the first of rows with equal sort keys */
+            /* The GROUP below returns its rows in this order, so the sort runs only if a stored
+             * program makes the statement's reads lock (plan_group.is_ordered). */
+            uint8_t is_presorted;
             /* If not NULL, the slot through which this sort limits an ordered scan below it. The
              * sort raises the limit and runs its input again if too few rows come out
              * (plan_scan.trial). */

@@ -417,6 +417,9 @@ MUST_USE enum status plan_apply_item(struct planner *planner, const struct plan_
 /* Returns whether the statement changes rows, or one of the tables of `from` is read with locks. */
 bool plan_locks_rows(const struct planner *planner, const struct bound_from *from);
 
+/* Returns the keys and aggregates of a grouped block, with the columns of merged views replaced. */
+struct plan_group plan_group_of(struct planner *planner, const struct bound_select *select);
+
 /* Plans one SELECT up to its select list and DISTINCT, without ORDER BY and LIMIT. */
 MUST_USE enum status plan_select(struct planner *planner, const struct bound_select *select,
                                  const uint64_t *known, struct plan_node **out);
@@ -561,6 +564,9 @@ void plan_push_having(struct planner *planner, struct plan_node *grouped,
                       const struct bound_select *select);
 void plan_push_top_groups(struct planner *planner, const struct plan_node *sort,
                           const struct bound_select *select);
+/* Returns whether a GROUP in index order below the sort already returns the sort's order. */
+bool plan_groups_are_sorted(struct planner *planner, const struct plan_node *sort,
+                            const struct bound_select *select);
 
 /* Makes MIN and MAX over a single scan read only the ends of indexes (sql/plan/rewrite/min_max.c).
  * Returns false if no index is suitable. */
@@ -632,6 +638,8 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
 /* Passes Bloom filters of a hash join's keys to the scans of its outer side
  * (sql/plan/bloom_filter.c). */
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *node);
+/* Returns whether value_hash agrees on the values of two types that compare equal. */
+bool plan_keys_hash_alike(const struct column_type *a, const struct column_type *b);
 
 /* ---- plan/push.c ---- */
 
@@ -643,6 +651,10 @@ bool plan_push_joined_group(struct planner *planner, struct plan_scan *scan,
                             struct plan_group *group);
 bool plan_push_joined_top(struct planner *planner, struct plan_scan *scan,
                           const struct scan_push *push);
+/* Returns whether the shards could aggregate rows that they join to those of `table`. The caller
+ * has set planner->joins_program. */
+bool plan_may_push_joined_group(struct planner *planner, const struct bound_table *table,
+                                const struct plan_group *group);
 /* Pushes partial aggregation into the shards, if the GROUP stands directly above a suitable scan.
  */
 void plan_push_group(struct planner *planner, struct plan_node *grouped);

@@ -290,11 +290,18 @@ void plan_push_group(struct planner *planner, struct plan_node *grouped) {
     for (uint32_t i = 0; i < node->slot_count; i++) node->slots[i] = node->scan->columns[i]->slot;
 }
 
+bool plan_may_push_joined_group(struct planner *planner, const struct bound_table *table,
+                                const struct plan_group *group) {
+    const struct plan_scan scan = {.bound = table};
+    const struct scan_push push = {
+        .group = group, .keys = group->keys, .key_count = group->key_count};
+    return !group_has_distinct(group) && group_may_push(planner, &push, &scan);
+}
+
 bool plan_push_joined_group(struct planner *planner, struct plan_scan *scan,
                             struct plan_group *group) {
     struct scan_push push = {.group = group};
-    if (group_has_distinct(group) || !push_list_keys(planner, &push) ||
-        !group_may_push(planner, &push, scan))
+    if (!plan_may_push_joined_group(planner, scan->bound, group) || !push_list_keys(planner, &push))
         return false;
     group->partials = arena_array(planner->arena, struct plan_partial, group->aggregate_count + 1);
     if (plan_scan_push(planner, scan, &push) != STATUS_OK) return false;

@@ -196,7 +196,7 @@ void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan
         CHECK(status == STATUS_OK);
         filter_add(&code, program_emit_in_bloom_filter(
                               program->builder, operand_column(scan->bloom_filters[i].column),
-                              bloom_filter));
+                              bloom_filter, scan->bloom_filters[i].collation));
     }
     filter_add_some(&code, program, scan->pushed, scan->pushed_count, HEAVY);
 }
@@ -539,7 +539,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_goal *want
     scan->path = path;
     scan->partitions = plan_partitions_of(planner, path, want);
     scan->row_slot = want->row_slot;
-    scan->has_long_reads = path->kind != ACCESS_POINT && rule_is_on(planner, RULE_LONG_READS);
+    scan->has_long_reads = rule_is_on(planner, RULE_LONG_READS);
     scan_columns(planner, scan);
     scan_split(planner, scan, want);
     planner->scan_count++;

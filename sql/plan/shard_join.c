@@ -4,7 +4,8 @@
  *
  * The pass runs on the finished plan, and changes neither the order nor the operators of the joins.
  * They remain for the rows that a shard cannot join, and for executions that push nothing down
- * (sql/exec/shard_join.c). shard_join_consumer.c decides about the GROUP or SORT.
+ * (sql/exec/shard_join.c). shard_join_consumer.c decides about the GROUP or SORT, and
+ * shard_join_order.c has chosen an order that can be pushed down if that costs less.
  *
  *   (SHARD-JOIN-1) All joins between the scan and the consumer are pushed down, or none. The shards
  *       must be able to evaluate all of their conditions.
@@ -21,16 +22,12 @@
 /* Larger statements are left alone, because this pass never yields. */
 #define NODE_COUNT_MAX     512
 #define OPERATOR_COUNT_MAX 4096
-/* With more rows for each key, many outer rows would exceed the work budget of a step. */
-#define ROWS_PER_KEY_MAX 128.0
 /* A shard tests about this many candidates in the time that it takes to fetch one row from it. */
 #define CANDIDATES_PER_FETCHED_ROW 4.0
 /* Testing this many candidates takes about a millisecond. */
 #define CANDIDATES_NEGLIGIBLE 16000.0
 /* A shard waits for each cold inner row by itself, whereas a batched lookup overlaps the reads. */
 #define COLD_SHARE_MAX 0.1
-/* No more rows than this fit into the hash table of a request, even if the estimate is too high. */
-#define BROADCAST_ROWS_MAX 150000.0
 
 struct expr_list {
     struct expr **items;
@@ -48,14 +45,16 @@ static void list_add(struct planner *planner, struct expr_list *list, struct exp
 
 /* ---- the chain ---- */
 
+bool plan_table_is_in_shards(const struct table *table) {
+    return !table_is_temporary(table) && !table_is_replicated(table->definition);
+}
+
 /* Returns whether the scan returns all rows that pass its conditions, and takes no locks. */
 static bool scan_is_plain(const struct planner *planner, const struct plan_scan *scan) {
     const struct access_path *path = scan->path;
-    const struct table *table = scan->bound->base;
     return plan_scan_may_push(planner, scan) && scan->loose == NULL && !path->skips &&
            !access_is_inverted(path) && path->match == NULL && scan->order != SCAN_INDEX_ORDER &&
-           !scan->is_descending && !table_is_temporary(table) &&
-           !table_is_replicated(table->definition);
+           !scan->is_descending && plan_table_is_in_shards(scan->bound->base);
 }
 
 /* Lists the joins from `top` down to their scan. Returns false if there is another operator. */
@@ -210,25 +209,32 @@ static double rows_per_key(const struct table *table, const struct table_statist
     return rows / values;
 }
 
-/* Returns a cautious estimate of the rows for one key. The sample of a table may show no repeated
- * value although each has hundreds of rows. Such a column is assumed to have the values of the
- * unique column that it is equated with, or else only DISTINCT_UNKNOWN_MIN values. */
+/* The sample of a table may show no repeated value although each has hundreds of rows. Such a
+ * column is assumed to have the values of the unique column that it is equated with, or else only
+ * DISTINCT_UNKNOWN_MIN values. */
+double plan_rows_per_value_max(struct planner *planner, const struct table *table, uint32_t column,
+                               const struct expr *other) {
+    const struct table_statistics *statistics = plan_statistics(planner, table);
+    const struct table *parent = other->table == NULL ? NULL : other->table->base;
+    const double rows = rows_in(statistics);
+    double values = distinct_values(table, statistics, column, MAX(rows, 1.0));
+    if (distinct_is_unknown(table, statistics, column))
+        values = parent != NULL && column_is_unique(parent, other->column)
+                     ? MIN(values, rows_in(plan_statistics(planner, parent)))
+                     : DISTINCT_UNKNOWN_MIN;
+    return rows / MAX(values, 1.0);
+}
+
 static double rows_per_key_max(struct planner *planner, const struct table *table,
                                const struct index_keys *keys) {
-    const struct table_statistics *statistics = plan_statistics(planner, table);
-    double values = 1;
+    const struct key_part *parts = table->index_keys[keys->index]->parts;
+    double rows = rows_in(plan_statistics(planner, table));
     for (uint32_t i = 0; i < keys->count; i++) {
-        const struct expr *other = keys->columns[i];
-        const struct table *parent = other->table == NULL ? NULL : other->table->base;
-        const uint32_t column = table->index_keys[keys->index]->parts[i].column;
-        double own = distinct_values(table, statistics, column, MAX(rows_in(statistics), 1.0));
-        if (distinct_is_unknown(table, statistics, column))
-            own = parent != NULL && column_is_unique(parent, other->column)
-                      ? MIN(own, rows_in(plan_statistics(planner, parent)))
-                      : DISTINCT_UNKNOWN_MIN;
-        values = MAX(values, own);
+        const double own =
+            plan_rows_per_value_max(planner, table, parts[i].column, keys->columns[i]);
+        rows = MIN(rows, own);
     }
-    return rows_in(statistics) / values;
+    return rows;
 }
 
 /* Returns whether the searches cost at most about twice as much as the operator that they replace.
@@ -256,8 +262,7 @@ static bool index_choose(const struct join_chain *chain, uint32_t place, struct 
     const struct table *table = scan->bound->base;
     const struct table_statistics *statistics = plan_statistics(chain->planner, table);
     const struct access_input input = {.base = table, .table = scan->bound};
-    *out = (struct index_keys){.rows = ROWS_PER_KEY_MAX};
-    if (cost_cold_share(statistics) > COLD_SHARE_MAX) return false;
+    *out = (struct index_keys){.rows = SHARD_JOIN_ROWS_PER_KEY_MAX};
     for (uint32_t i = 0; i < table->definition->index_count; i++) {
         struct index_keys keys = {.index = i};
         const struct index_definition *index = &table->definition->indexes[i];
@@ -271,10 +276,10 @@ static bool index_choose(const struct join_chain *chain, uint32_t place, struct 
     return out->count > 0 && search_is_affordable(chain->planner, node, out);
 }
 
-static bool has_bloom_filter(const struct plan_join *join) {
-    for (uint32_t i = 0; join->bloom_filter_slots != NULL && i < join->key_count; i++)
-        if (join->bloom_filter_slots[i] != UINT32_MAX) return true;
-    return false;
+bool plan_may_search_in_shards(struct planner *planner, const struct bound_table *table) {
+    return rule_is_on(planner, RULE_COLOCATED_JOINS) && table->partitions == NULL &&
+           plan_table_is_in_shards(table->base) && table_is_one_fragment(table->base) &&
+           cost_cold_share(plan_statistics(planner, table->base)) <= COLD_SHARE_MAX;
 }
 
 /* Makes the step a co-located join, and lists the conditions on its inner table alone. */
@@ -282,15 +287,16 @@ static bool step_colocate(struct join_chain *chain, uint32_t place, struct expr_
     struct planner *planner = chain->planner;
     struct plan_shard_step *step = &chain->plan->steps[place];
     const struct plan_node *inner = step->node->inner;
-    if (!rule_is_on(planner, RULE_COLOCATED_JOINS) || inner->kind != PLAN_SCAN) return false;
+    if (inner->kind != PLAN_SCAN) return false;
     const struct plan_scan *scan = inner->scan;
-    if (inner->gate.count > 0 || !scan_is_plain(planner, scan) || scan->bound->partitions != NULL ||
-        !table_is_one_fragment(scan->bound->base) ||
+    if (inner->gate.count > 0 || !scan_is_plain(planner, scan) ||
+        !plan_may_search_in_shards(planner, scan->bound) ||
         !tables_are_colocated(chain->program.table->base, scan->bound->base))
         return false;
     /* A Bloom filter is cheaper than a search for every outer row. */
     const bool is_hash = step->node->kind == PLAN_HASH;
-    if (is_hash && (scan->want == NULL || has_bloom_filter(step->node->join))) return false;
+    if (is_hash && (scan->want == NULL || plan_join_has_bloom_filter(step->node->join)))
+        return false;
     struct index_keys keys;
     if (!index_choose(chain, place, &keys)) return false;
     /* The search replaces the scan's key ranges, so it needs the conditions that they enforce. */
@@ -309,27 +315,19 @@ static bool step_colocate(struct join_chain *chain, uint32_t place, struct expr_
 
 /* ---- broadcast joins ---- */
 
-/* Returns whether value_hash agrees on the values of two types that compare equal. */
-static bool keys_hash_alike(const struct column_type *a, const struct column_type *b) {
-    const bool is_exact_a = column_kind_is_integer(a->kind) || a->kind == COLUMN_DECIMAL;
-    if (is_exact_a) return column_kind_is_integer(b->kind) || b->kind == COLUMN_DECIMAL;
-    if (column_kind_is_string(a->kind)) return column_kind_is_string(b->kind);
-    return column_kind_is_temporal(a->kind) && a->kind == b->kind;
-}
-
 /* Makes the step a broadcast join. The keys that it leaves out are still among its conditions. */
 static bool step_broadcast(struct join_chain *chain, uint32_t place) {
     struct plan_shard_step *step = &chain->plan->steps[place];
     const struct plan_node *node = step->node;
     const struct plan_join *join = node->join;
     if (!rule_is_on(chain->planner, RULE_BROADCAST_JOINS) || node->kind != PLAN_HASH ||
-        node->inner->rows > BROADCAST_ROWS_MAX)
+        node->inner->rows > SHARD_JOIN_BROADCAST_ROWS_MAX)
         return false;
     uint32_t count = 0;
     for (uint32_t i = 0; i < join->key_count && count < PUSHED_JOIN_KEY_COUNT_MAX; i++) {
         const struct expr *outer = join->outer_keys[i];
         if (join->is_null_safe[i] || outer->kind != EXPR_COLUMN ||
-            !keys_hash_alike(&outer->type, &join->inner_keys[i]->type))
+            !plan_keys_hash_alike(&outer->type, &join->inner_keys[i]->type))
             continue;
         chain->keys[count] = outer;
         step->join.collations[count] = join->key_collations[i];
@@ -405,6 +403,9 @@ bool join_chain_compile(struct join_chain *chain, const struct scan_push *top) {
     planner->joins_program = &chain->program;
     bool is_pushed = true;
     for (uint32_t i = 0; i < plan->step_count && is_pushed; i++) is_pushed = step_compile(chain, i);
+    planner->joins_program = NULL; /* The probe's own program has no joins. */
+    if (is_pushed) join_chain_add_probe(chain);
+    planner->joins_program = &chain->program;
     if (is_pushed)
         is_pushed = top != NULL ? plan_push_joined_top(planner, &plan->joined, top)
                                 : plan_push_joined_group(planner, &plan->joined, &plan->group);
@@ -431,6 +432,7 @@ struct plan_node *join_chain_finish(const struct join_chain *chain) {
     for (uint32_t i = 0; i < plan->step_count; i++)
         rule_fired(planner, plan->steps[i].inner.table != NULL ? RULE_COLOCATED_JOINS
                                                                : RULE_BROADCAST_JOINS);
+    if (plan->probe != NULL) rule_fired(planner, RULE_JOIN_KEY_LOOKUPS);
     return node;
 }
 

@@ -17,10 +17,18 @@ struct plan_shard_step {
     uint32_t key_places[PUSHED_JOIN_KEY_COUNT_MAX];
 };
 
+/* A second way to read the scanned table, by the keys of a broadcast join (shard_join_probe.c). */
+struct plan_shard_probe {
+    struct plan_scan scan; /* Its path reads the slots of that join's inner side. */
+    uint32_t place;        /* The position of the join in `steps`. */
+    bool asks_all_shards;  /* The index does not begin with the shard key. */
+};
+
 struct plan_shard_join {
     const struct plan_node *outer;                       /* The scan at the bottom of the chain. */
     struct plan_shard_step steps[PUSHED_JOIN_COUNT_MAX]; /* The lowest join comes first. */
     uint32_t step_count;
+    struct plan_shard_probe *probe; /* NULL if the scan has no such alternative. */
     /* That scan with the program that aggregates or sorts the joined rows. A parameter that is a
      * column belongs to an inner table, and gets its values in the shard. */
     struct plan_scan joined;
@@ -31,5 +39,10 @@ struct plan_shard_join {
     /* The result depends on the order of the joined rows, so only a large join is pushed down. */
     bool shows_order;
 };
+
+/* These two return the shards' cost of reading all rows of a path, and of looking keys up. */
+double plan_scan_cost_in_shards(const struct access_path *path);
+double plan_probe_cost(const struct plan_shard_probe *probe, double key_count,
+                       uint32_t shard_count);
 
 #endif

@@ -1,10 +1,14 @@
-/* sql/plan/shard_join_private.h: the interface between shard_join.c, which compiles a chain of
- * joins, and shard_join_consumer.c, which handles the operator above the chain. */
+/* sql/plan/shard_join_private.h: the interface between the files that push joins down. */
 #ifndef SQL_PLAN_SHARD_JOIN_PRIVATE_H
 #define SQL_PLAN_SHARD_JOIN_PRIVATE_H
 
 #include "sql/plan/private.h"
 #include "sql/plan/shard_join.h"
+
+/* With more rows for each key, many outer rows would exceed the work budget of a step. */
+#define SHARD_JOIN_ROWS_PER_KEY_MAX 128.0
+/* No more rows than this fit into the hash table of a request, even if the estimate is too high. */
+#define SHARD_JOIN_BROADCAST_ROWS_MAX 150000.0
 
 /* The state of pushing one chain of joins down. */
 struct join_chain {
@@ -28,6 +32,8 @@ bool join_chain_open(struct join_chain *chain, struct planner *planner, struct p
 /* Compiles the joins, and then plan->joined with `top`, or with plan->group if that is NULL. The
  * caller has set plan->joined to a copy of the scan. Returns false if the shards cannot run it. */
 bool join_chain_compile(struct join_chain *chain, const struct scan_push *top);
+/* Sets plan->probe if the compiled joins give keys for an index of the scanned table. */
+void join_chain_add_probe(struct join_chain *chain);
 /* Returns the SHARD_JOIN node, whose input is the chain. */
 struct plan_node *join_chain_finish(const struct join_chain *chain);
 
@@ -35,6 +41,21 @@ struct plan_node *join_chain_finish(const struct join_chain *chain);
  * alike, returns that other column. Otherwise it returns NULL. */
 const struct expr *plan_equated_column(const struct expr *condition,
                                        const struct bound_table *table, uint32_t column);
+
+/* Returns a cautious estimate of the rows that have one value in a column that equals `other`. */
+double plan_rows_per_value_max(struct planner *planner, const struct table *table, uint32_t column,
+                               const struct expr *other);
+
+bool plan_table_is_in_shards(const struct table *table);
+/* Returns whether the table can be the inner side of a co-located join. */
+bool plan_may_search_in_shards(struct planner *planner, const struct bound_table *table);
+
+/* Returns whether the condition equates a column of `table` with a column among inner_slots. */
+bool plan_is_probe_key(const struct expr *condition, const struct bound_table *table,
+                       const uint64_t *inner_slots);
+/* Sets the probe's path and asks_all_shards. Returns false if no index serves the equalities. */
+bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities,
+                     struct plan_shard_probe *probe_io);
 
 /* Pushes the joins below a GROUP or SORT down if it can. It ignores other nodes. */
 void plan_push_joins_below(struct planner *planner, struct plan_node *node);

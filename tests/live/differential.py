@@ -7,6 +7,7 @@ them.
     rules    queries with and without the planner's rules
     large    queries over thousands of rows, without each rule that shaped their plan
     joins    joins in the shards, compared with the same joins in the SQL daemon
+    probes   joins of thousands of rows with keys of all types, with and without the shards' help
     windows  window functions, compared with SQLite
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
@@ -35,7 +36,8 @@ from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
-                                           shard_joins.ShardJoins, windows.Windows, arrays.Arrays, features.Features)}
+                                           shard_joins.ShardJoins, shard_joins.Probes,
+                                           windows.Windows, arrays.Arrays, features.Features)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.

@@ -138,3 +138,70 @@ class ShardJoins:
         client.execute("ROLLBACK")
         if is_plain and fired != set(RULES):
             raise Difference(["a case in which some rules have no part"], sorted(fired), sorted(RULES))
+
+
+class Probes:
+    """Joins that are large enough for Bloom filters, for lookups of broadcast keys, and for another join order."""
+    name = "probes"
+    settings = ("SET NAMES utf8mb4",)
+    RULES = ("join_bloom_filters", "join_key_lookups", "shard_join_order")
+    ROWS = {"t": 300, "u": 4000, "v": 9000}
+    # For each list of values in KEY_FAMILIES, an expression that makes a key of a number.
+    KEYS = {NUMBERS: "{}", TEXTS: "IF(i % 2, HEX({0}), LOWER(HEX({0})))", DAYS: "'2024-01-01' + INTERVAL {} DAY"}
+    EQUALITIES = ("{x}.id = {y}.id", "{x}.id = {y}.k", "{x}.k = {y}.id", "{x}.k = {y}.k", "{x}.k = {y}.k AND {x}.a = {y}.n")
+    CONDITIONS = ("{x}.a > 1", "{x}.a IS NULL", "{x}.n < {y}.n", "{x}.a <> {y}.a", "{x}.price < 3", "{x}.price BETWEEN 2 AND 70")
+
+    def __init__(self, options, known):
+        self.seed, self.asked = options.seed, 0
+
+    def tables(self, client, rng, is_plain):
+        values, types = KEY_FAMILIES[0] if is_plain else rng.choice(KEY_FAMILIES)
+        usual = types[0] if is_plain else rng.choice(types)
+        statements = [f"DROP TABLE IF EXISTS {', '.join(TABLES)}", "SET cte_max_recursion_depth = 9000"]
+        for table, count in self.ROWS.items():
+            # A comparison of a string with a number warns for each pair, and can use no index.
+            kinds = [usual if is_plain or rng.random() < 0.6 or "VARCHAR(9)" == usual else rng.choice(types[:5]) for _ in range(2)]
+            shape = SHAPES[0] if table == "t" else SHAPES[1] if is_plain else rng.choice(SHAPES)
+            key, other = (self.KEYS[values].format(number) for number in ("i % 3001", "i * 7 % 2003"))
+            statements += [f"CREATE TABLE {table} (id {kinds[0]} NOT NULL, n INT NOT NULL, k {kinds[1]} NULL, a INT, price DECIMAL(9, 2), "
+                           f"KEY (k, a), KEY (price), {shape}",
+                           f"INSERT IGNORE INTO {table} WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {count}) "
+                           f"SELECT {key}, i % 4, IF(i % 50, {other}, NULL), NULLIF(i % 5, 4), i % 997 / 10 FROM s"]
+        statements.append(f"ANALYZE TABLE {', '.join(TABLES)}")
+        for statement in statements:
+            client.execute(statement)
+        return statements
+
+    def query(self, rng):
+        names, text, where = ["x0"], f"{rng.choice(TABLES[1:])} x0", []
+        for at in range(1, rng.choice((2, 3, 3, 4))):
+            name, kind = f"x{at}", rng.choice(("JOIN", "JOIN", "JOIN", "STRAIGHT_JOIN", "LEFT JOIN", "EXISTS", "NOT EXISTS"))
+            parts = [rng.choice(self.EQUALITIES), *rng.sample(self.CONDITIONS, rng.randrange(3))]
+            table, on = rng.choice(TABLES), " AND ".join(parts).format(x=name, y=rng.choice(names))
+            if kind.endswith("EXISTS"):
+                where.append(f"{kind} (SELECT * FROM {table} {name} WHERE {on})")
+            else:
+                text += f" {kind} {table} {name} ON {on}"
+                names.append(name)
+        where += [rng.choice(self.CONDITIONS).format(x="x0", y=rng.choice(names)) for _ in range(rng.randrange(2))]
+        text += f" WHERE {' AND '.join(where)}" if where else ""
+        return f"SELECT {rng.choice(names)}.n, COUNT(*), SUM({rng.choice(names)}.price * x0.a) FROM {text} GROUP BY 1 ORDER BY 1"
+
+    def case(self, client, number):
+        rng = random.Random(f"{self.seed} probes {number}")
+        is_plain = number % 4 == 0
+        statements, fired = self.tables(client, rng, is_plain), set()
+        off = f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in RULES + self.RULES)},long_reads=off'"
+        for _ in range(QUERIES):
+            query = self.query(rng)
+            client.execute(off)
+            expected = outcome(client, query)
+            client.execute(ON)
+            got = outcome(client, query)
+            self.asked += 1
+            if got != expected:
+                raise Difference([*statements, query, f"the same after {off}"], got, expected)
+            plan = str(outcome(client, f"EXPLAIN FORMAT=TREE {query}"))
+            fired.update(rule for rule in self.RULES if rule in plan)
+        if is_plain and fired != set(self.RULES):
+            raise Difference(["a case in which some rules have no part"], sorted(fired), sorted(self.RULES))

@@ -106,6 +106,30 @@ def test_the_shards_group_like_the_sql_daemon(connection, query, rules):
     assert answer(connection, query, "long_reads=off") == expected
 
 
+@pytest.mark.parametrize("query, sorts", (
+    ("SELECT o, SUM(q) s FROM spread GROUP BY o HAVING s > 9", False),
+    ("SELECT o AS x, n, SUM(q) FROM parted GROUP BY n, o ORDER BY x, n", False),
+    ("SELECT q, COUNT(*) FROM line FORCE INDEX (tq) WHERE tag = 't20' GROUP BY q ORDER BY q DESC", False),
+    ("SELECT q, COUNT(*) FROM line FORCE INDEX (tq) WHERE tag = 't20' GROUP BY q ORDER BY q", True),
+    ("SELECT o, n, SUM(q) FROM spread GROUP BY o, n ORDER BY n, o", True),
+    ("SELECT o, SUM(q) AS n FROM spread GROUP BY o ORDER BY n, o", True),
+    ("SELECT o, SUM(q) FROM by_line GROUP BY o ORDER BY o", True),
+))
+def test_groups_in_the_wanted_order_are_not_sorted(connection, query, sorts):
+    assert ("Sort" in plan_of(connection, query)) == sorts
+    got = run(connection, query)
+    run(connection, f"SET tessera_switch = '{OFF}'")
+    assert got == run(connection, query)
+
+
+def test_groups_are_sorted_if_a_writing_statement_makes_their_scan_lock(connection):
+    run(connection, """CREATE FUNCTION keys_in_order() RETURNS TEXT READS SQL DATA RETURN
+        (SELECT GROUP_CONCAT(o) FROM (SELECT o, SUM(q) s FROM spread WHERE o < 900 GROUP BY o HAVING s > 0 ORDER BY o) g)""")
+    run(connection, "CREATE TABLE lists (list TEXT)")
+    run(connection, "INSERT INTO lists VALUES (keys_in_order())")
+    assert run(connection, "SELECT list FROM lists") == run(connection, "SELECT keys_in_order()")
+
+
 def test_scans_that_lock_or_ask_no_shard_give_the_same_groups(connection):
     queries = ("SELECT o, SUM(q) s FROM {} GROUP BY o HAVING s > 200", "SELECT COUNT(DISTINCT o) FROM {}",
                "SELECT o, SUM(q) s FROM {} GROUP BY o ORDER BY s DESC, o LIMIT 5")

@@ -76,6 +76,70 @@ def test_only_the_results_of_a_join_leave_the_shards(connection, query):
     assert pushed_bytes * 25 < bytes_of(connection, query)
 
 
+def requests_of(connection, query):
+    return int(re.search(r"requests=(\d+)", value(connection, "EXPLAIN ANALYZE " + query))[1])
+
+
+@pytest.fixture(scope="module")
+def sales(cluster):
+    cluster.mysql("""USE d;
+    CREATE TABLE sales (id INT PRIMARY KEY, orders INT, code VARCHAR(9), day DATE, price DECIMAL(9, 2), weight DOUBLE, KEY (orders))
+        STORAGE MEMORY;
+    INSERT INTO sales SELECT i, i DIV 2, CONCAT('c', i), '1900-01-01' + INTERVAL i DAY, i, i / 4
+        FROM (SELECT id * 5 - n AS i FROM orders, (SELECT id - 1 AS n FROM orders WHERE id <= 5) n) numbers;
+    ANALYZE TABLE sales""")
+
+
+def test_the_join_order_lets_the_shards_join(connection, sales):
+    query = "SELECT SUM(t.price) FROM orders o JOIN sales s ON s.orders = o.id JOIN sales t ON t.id = s.id WHERE o.total <= 3000"
+    pushed_outcome(connection, query)
+    pushed_bytes = bytes_of(connection, query)
+    run(connection, "SET tessera_switch = 'shard_join_order=off'")
+    assert pushed_bytes * 2 < bytes_of(connection, query)
+
+
+def rows_examined(connection, query):
+    count = "SELECT COUNT_FETCH FROM performance_schema.table_io_waits_summary_by_table WHERE OBJECT_NAME = 'sales'"
+    before = value(connection, count)
+    run(connection, query)
+    return value(connection, count) - before
+
+
+def test_the_shards_look_up_few_broadcast_keys_and_scan_for_many(connection, sales):
+    query = "SELECT COUNT(*), SUM(price * total) FROM sales s JOIN orders o IGNORE INDEX (PRIMARY) ON s.orders = o.id WHERE o.shop < {} AND s.id > 900"
+    for shops, is_looked_up in ((10, True), (50, False)):
+        text = query.format(shops).replace(" JOIN", " STRAIGHT_JOIN")
+        pushed_outcome(connection, text)
+        assert (rows_examined(connection, text) < 50000) == is_looked_up
+
+
+@pytest.mark.parametrize("inner", ("SELECT DISTINCT id, REPEAT(state, 300) AS text FROM orders WHERE shop < 10",
+                                   "SELECT DISTINCT IF(id < 600, 7, id) AS id, CONCAT(id, REPEAT(state, 300)) AS text FROM orders WHERE id < 2500"))
+def test_a_large_hash_table_is_sent_in_passes(connection, sales, inner):
+    """The key 7 of the second table has too many rows, so the SQL daemon joins the rows of the first pass."""
+    query = f"SELECT COUNT(*), SUM(price) FROM sales s STRAIGHT_JOIN ({inner}) d ON s.orders = d.id WHERE d.text > s.code OR s.id % 2"
+    pushed_outcome(connection, query)
+    assert rows_examined(connection, query) < 50000
+
+
+@pytest.mark.parametrize("key, memory", (("UPPER(code)", "DEFAULT"), ("day", 100000), ("price", "DEFAULT"), ("weight", "DEFAULT")))
+def test_a_bloom_filter_takes_many_keys_of_any_type(connection, sales, key, memory):
+    run(connection, f"SET tmp_table_size = {memory}")
+    column = re.search("[a-z]+", key)[0]
+    query = f"SELECT COUNT(*), BIT_XOR(s.id) FROM sales s STRAIGHT_JOIN (SELECT {key} AS k FROM sales WHERE id <= 40000 LIMIT 40000) d ON s.{column} = d.k"
+    assert run(connection, query) == ((40000, 40000),)
+    (scan,) = (line for line in value(connection, "EXPLAIN ANALYZE " + query).split("\n") if "with Bloom filter" in line)
+    assert int(re.search(r"actual.*? rows=(\d+)", scan)[1]) < 42000
+
+
+def test_a_large_lookup_join_needs_few_requests(connection, sales):
+    query = "SELECT BIT_XOR(s.id) FROM orders o STRAIGHT_JOIN sales s ON s.orders = o.id WHERE o.shop < 50"
+    assert "Batched" in plan_of(connection, query)
+    expected, requests = run(connection, query), requests_of(connection, query)
+    run(connection, "SET tessera_switch = 'long_reads=off'")
+    assert run(connection, query) == expected and requests * 2 < requests_of(connection, query)
+
+
 def test_explain_shows_where_each_join_runs(connection):
     query = "SELECT COUNT(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id"
     assert "in the shards: co-located, using PRIMARY" in plan_of(connection, query)

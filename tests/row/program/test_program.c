@@ -207,12 +207,13 @@ Test(program, a_bloom_filter_has_all_added_keys_and_few_others) {
     cr_assert_eq(bytes, sizeof bits);
     for (int64_t i = 0; i < 1000; i++) {
         const struct value key = value_of_int(i * 7);
-        bloom_filter_add(bits, bytes, &key);
+        bloom_filter_add(bits, bytes, bloom_filter_hash(&key, COLLATION_BINARY));
     }
     bench_open(&b);
     program_begin(&b.builder, SECTION_FILTER);
-    program_set_filter(
-        &b.builder, program_emit_in_bloom_filter(&b.builder, operand_column(ID), operand_param(0)));
+    program_set_filter(&b.builder,
+                       program_emit_in_bloom_filter(&b.builder, operand_column(ID),
+                                                    operand_param(0), COLLATION_BINARY));
     b.params[0] = value_of_string(slice_of(bits, bytes), COLLATION_BINARY);
     bench_start(&b);
     uint32_t others = 0;
