@@ -182,6 +182,7 @@ static uint32_t put_expiry(const struct sql_server *server, struct counter *out)
 static uint32_t put_redis(const struct redis_counts *counts, struct counter *out) {
     const struct counter list[] = {
         {"Tessera_redis_commands", counts->commands, COUNTER_ADDS},
+        {"Tessera_redis_evicted_keys", counts->evicted_keys, COUNTER_ADDS},
         {"Tessera_redis_expired_keys", counts->expired_keys, COUNTER_ADDS},
         {"Tessera_redis_keyspace_hits", counts->hits, COUNTER_ADDS},
         {"Tessera_redis_keyspace_misses", counts->misses, COUNTER_ADDS},

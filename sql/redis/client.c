@@ -22,6 +22,7 @@ struct redis_client *redis_open(const struct redis_options *options) {
 void redis_close(struct redis_client *client) {
     struct chunk_source *source = client->options.source;
     redis_leave_queue(&client->ticket);
+    if (list_holds(&client->room.link)) list_remove(&client->room.link);
     arena_close(&client->multi.arena);
     arena_close(&client->scratch);
     arena_close(&client->arena);

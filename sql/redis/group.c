@@ -126,6 +126,7 @@ static void attempt_open(struct redis_group *group) {
                                   .uncounted = group->uncounted,
                                   .is_exec = group->is_exec,
                                   .lacks_keyspace = group->lacks_keyspace,
+                                  .room_until_us = group->room_until_us,
                                   .needs_snapshot = group->needs_snapshot};
     group->description = describe(group);
     choose_mode(group);
@@ -251,6 +252,7 @@ static bool prepares_repeat(struct redis_group *group) {
     case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;
     }
+    if (group->error->number == ER_RECORD_FILE_FULL) return redis_await_room(group);
     return group->error->is_transient &&
            query_wait_before_repeat(group->session, WAIT_RETRY) == STATUS_OK;
 }
@@ -261,6 +263,7 @@ static void run_attempts(struct redis_group *group) {
     const struct arena_mark mark = arena_mark(&client->arena);
     const uint8_t database = client->database;
     group->lacks_keyspace = group->needs_snapshot = false;
+    group->room_until_us = 0;
     for (uint32_t attempt = 1;; attempt++) {
         attempt_open(group);
         if (attempt == 1 && !redis_await_turn(group)) return;
@@ -272,6 +275,8 @@ static void run_attempts(struct redis_group *group) {
         group->item_count = 0;
         if (group->session == NULL) return;
         session_roll_back_keys(group->session);
+        /* Other writers may take the room that eviction has made, so time bounds those attempts. */
+        if (group->room_until_us != 0 && group->error->number == ER_RECORD_FILE_FULL) attempt--;
         if (attempt == ATTEMPTS_MAX || !prepares_repeat(group)) return;
         arena_release(&client->arena, &mark);
     }

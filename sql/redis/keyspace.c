@@ -76,14 +76,17 @@ static int64_t store_hash(struct redis_group *group, struct redis_entry *entry) 
 }
 static_assert(REDIS_HASH_BYTES_MAX == 16 * MIB, "the error message states the limit");
 
+struct key_operation redis_keyspace_delete(const struct value *key) {
+    return (struct key_operation){.kind = KEY_DELETE, .target = &target, .key = key};
+}
+
 void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry) {
     const bool was_stored = entry->is_stored;
     entry->is_dirty = false;
     entry->is_stored = entry->type != REDIS_ABSENT;
     if (!was_stored && !entry->is_stored) return;
     struct key_operation *write = redis_add_operation(group, &group->writes);
-    *write =
-        (struct key_operation){.kind = KEY_DELETE, .target = &target, .key = key_of(group, entry)};
+    *write = redis_keyspace_delete(key_of(group, entry));
     if (!entry->is_stored) return;
     struct value *values = arena_alloc(group->arena, COLUMN_COUNT * sizeof *values);
     values[IS_HASH] =
@@ -93,6 +96,7 @@ void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry) 
     values[VERSION] = value_of_int((int64_t)(random_u64(&group->session->random) >> 1));
     write->kind = KEY_UPSERT;
     write->values = values;
+    group->write_bytes += redis_key_bytes(entry->name, entry->value.size);
 }
 
 /* ---- a missing table ---- */

@@ -3,6 +3,7 @@ sources = files(
     'command_table.c',
     'connection_commands.c',
     'entries.c',
+    'eviction.c',
     'expiry_commands.c',
     'group.c',
     'group_commit.c',

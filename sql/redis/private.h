@@ -184,12 +184,20 @@ struct redis_ticket {
     uint32_t first_item, end_item;
 };
 
+/* A client's place among the writers that wait for an eviction (eviction.c). */
+struct redis_room_request {
+    struct list_link link;
+    uint64_t bytes;
+    bool is_granted;
+};
+
 struct redis_client {
     struct redis_options options;
     struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
     struct arena scratch; /* Holds one page of a scan. */
     struct redis_multi multi;
     struct redis_ticket ticket;
+    struct redis_room_request room;
     uint8_t database, protocol;
     bool must_close;
     struct redis_label name, library, library_version;
@@ -234,6 +242,9 @@ struct redis_group {
     struct slice_map by_name;
     struct redis_operations writes; /* The writes that the next batch begins with. */
     bool has_written_rows;
+    uint64_t write_bytes; /* A generous estimate of what its writes to the keyspace store. */
+    uint64_t
+        room_until_us; /* The end of all attempts' waits for eviction, or 0 before the first. */
     struct redis_split *splits; /* The split hashes that the group has read or made. */
     uint64_t dropped_bytes;     /* The stored_bytes of those whose rows it has deleted. */
 
@@ -325,6 +336,12 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
                          const struct key_operation *read);
 /* Adds the write of a dirty entry to the group's pending writes. */
 void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry);
+/* Returns the deletion of a key, whose two values are its database and its name. */
+struct key_operation redis_keyspace_delete(const struct value *key);
+/* Estimates the size of a key's row and its index entries, each of which has the name. */
+static inline uint64_t redis_key_bytes(struct slice name, uint64_t value_bytes) {
+    return 4 * name.size + value_bytes + 64;
+}
 /* Returns whether the operation has failed because the keyspace's table is missing. */
 bool redis_keyspace_is_missing(const struct key_operation *operation);
 /* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */
@@ -340,6 +357,8 @@ bool redis_may(struct session *session, uint64_t privileges, const char *table);
 /* (fiber) Sets server->redis_stored_bytes, unless a shard does not answer. */
 void redis_measure_tables(struct session *session, struct arena *arena);
 const struct key_error *redis_table_altered(struct redis_group *group, const char *table);
+/* (fiber) Runs a statement without rows outside any transaction. Returns its error, or NULL. */
+const struct key_error *redis_run_sql(struct redis_group *group, const char *text);
 /* (fiber) These create tables, or replace group->error by the reason why that has failed. */
 bool redis_create_keyspace(struct redis_group *group);
 bool redis_create_split_tables(struct redis_group *group);
@@ -349,8 +368,19 @@ bool redis_create_split_tables(struct redis_group *group);
 /* Gives the entry the hash that its value describes. It gets none if the header is not valid. */
 void redis_split_take(struct redis_group *group, struct redis_entry *entry);
 struct slice redis_split_header(struct redis_group *group, const struct redis_entry *entry);
-/* Returns 0 if the header is not valid. */
-uint64_t redis_split_header_id(struct slice header);
+struct redis_header {
+    uint64_t id, bytes;
+    uint32_t field_count;
+};
+/* Returns false if the text is not a valid header of this key. */
+bool redis_split_parse(uint8_t database, struct slice name, struct slice text,
+                       struct redis_header *header_out);
+/* Returns 0 if the text is not the header of any key. */
+uint64_t redis_split_header_id(struct slice text);
+/* Estimates the size of the rows of fields whose packed form would have `bytes`. */
+static inline uint64_t redis_split_bytes(uint64_t bytes, uint32_t field_count) {
+    return bytes + (uint64_t)field_count * 80;
+}
 /* Returns the number that tells this cluster's hashes from those that it has replicated. */
 uint32_t redis_split_origin(const struct sql_server *server);
 /* (fiber) Reads the fields of split hashes that the calls name, unless they are in memory. */
@@ -369,6 +399,35 @@ void redis_split_copy(struct redis_group *group, const struct redis_hash *from,
                       struct redis_entry *to);
 /* Adds the changes of all split hashes to the group's pending writes. */
 void redis_split_write_all(struct redis_group *group);
+
+/* ---- sweeper.c ---- */
+
+/* The state of a daemon's background task, which sweeps and evicts. */
+struct redis_sweeper {
+    struct sql_server *server;
+    struct waiter *waiter;
+    uint64_t sweep_due_us, measure_due_us, eviction_due_us;
+    uint64_t last_id; /* The pass continues after this id. */
+    /* The fields that one transaction deletes. It shrinks after a failure, because they may be too
+     * long for one transaction. */
+    uint64_t batch_fields;
+    /* The last eviction's average size of a key, and distance between the positions of two keys. */
+    uint64_t key_bytes, key_spacing;
+};
+/* (fiber) Runs an atomic batch in the task's session. Returns false if it has failed. */
+bool redis_sweeper_submit(const struct redis_sweeper *sweeper, struct key_batch batch);
+/* (fiber) Deletes the rows of a split hash whose header has gone. Returns false after a failure. */
+bool redis_sweeper_delete_hash(struct redis_sweeper *sweeper, uint64_t id);
+
+/* ---- eviction.c ---- */
+
+/* (fiber) Is called after an attempt has failed with ER_RECORD_FILE_FULL (1114). Returns true if
+ * eviction has made room for another one. Otherwise it may replace group->error. */
+bool redis_await_room(struct redis_group *group);
+/* (fiber) Evicts some keys if the waiting writers lack room. Returns false after a failure. */
+bool redis_eviction_round(struct redis_sweeper *sweeper);
+/* (fiber) Wakes the waiting writers for which a long deletion has made room by now. */
+void redis_eviction_note_progress(const struct redis_sweeper *sweeper);
 
 /* ---- row.c ---- */
 

@@ -53,6 +53,7 @@ static const char *error_code(const struct key_error *error) {
     switch (error->number) {
     case ER_DBACCESS_DENIED_ERROR:
     case ER_TABLEACCESS_DENIED_ERROR:
+    case ER_SPECIFIC_ACCESS_DENIED_ERROR:
     case ER_COLUMNACCESS_DENIED_ERROR: return "NOPERM";
     case ER_OPTION_PREVENTS_STATEMENT: return "READONLY";
     case ER_RECORD_FILE_FULL: return "OOM";

@@ -2,7 +2,21 @@
 #include <inttypes.h>
 
 #include "base/version.h"
+#include "cluster/database_quota.h"
+#include "sql/catalog/persisted.h"
 #include "sql/redis/private.h"
+
+static uint64_t maxmemory(const struct session *session) {
+    const struct schema *schema = schema_current(session_cluster(session));
+    return database_quota_of(schema, SLICE_LITERAL(REDIS_DATABASE)).stored_bytes_max;
+}
+
+static const char *maxmemory_policy(struct redis_group *group) {
+    struct sql_server *server = group->session->server;
+    persisted_renew(server, schema_current(server->options.cluster));
+    const struct value policy = settings_global(server, VARIABLE_tessera_redis_maxmemory_policy);
+    return arena_text(group->arena, value_slice(&policy));
+}
 
 /* ---- INFO ---- */
 
@@ -57,6 +71,8 @@ static void print_memory(struct redis_group *group, struct buffer *text) {
     if (!redis_may(group->session, PRIVILEGE(SELECT), REDIS_KEYSPACE_TABLE)) return;
     redis_measure_tables(group->session, group->arena);
     print_bytes("used_memory", group->session->server->redis_stored_bytes, text);
+    print_bytes("maxmemory", maxmemory(group->session), text);
+    buffer_printf(text, "maxmemory_policy:%s\r\n", maxmemory_policy(group));
 }
 
 /* The port accepts no client before the daemon is ready. */
@@ -72,6 +88,7 @@ static void print_stats(struct redis_group *group, struct buffer *text) {
         {"total_net_input_bytes", "Bytes_received"},
         {"total_net_output_bytes", "Bytes_sent"},
         {"expired_keys", "Tessera_redis_expired_keys"},
+        {"evicted_keys", "Tessera_redis_evicted_keys"},
         {"keyspace_hits", "Tessera_redis_keyspace_hits"},
         {"keyspace_misses", "Tessera_redis_keyspace_misses"},
     };
@@ -158,7 +175,8 @@ static void config_get(struct redis_group *group, const struct redis_call *call)
         {"hash-max-listpack-value", hash_bytes},
         {"hash-max-ziplist-entries", hash_bytes},
         {"hash-max-ziplist-value", hash_bytes},
-        {"maxmemory-policy", SLICE_LITERAL("noeviction")},
+        {"maxmemory", redis_integer_text(group, (int64_t)maxmemory(session))},
+        {"maxmemory-policy", slice_of_text(maxmemory_policy(group))},
         {"port", redis_integer_text(group, group->client->options.port)},
         {"proto-max-bulk-len",
          redis_integer_text(group, (int64_t)session_packet_bytes_max(session))},
@@ -179,19 +197,44 @@ static void config_get(struct redis_group *group, const struct redis_call *call)
     }
 }
 
+/* Returns why CONFIG SET refuses the setting, or NULL. */
+static const char *refusal_of(struct redis_group *group, struct slice name, struct slice value) {
+    static const char *const policies[] = {"noeviction", "allkeys-random", "volatile-random",
+                                           "volatile-ttl"};
+    if (redis_glob_matches(SLICE_LITERAL(HASH_ENCODING_SETTINGS), name, group->waiter)) return NULL;
+    if (slice_is_word(name, "maxmemory"))
+        return "set it in SQL with ALTER DATABASE " REDIS_DATABASE " MAX_STORED_BYTES = N";
+    if (!slice_is_word(name, "maxmemory-policy"))
+        return "Tessera is configured by SET GLOBAL in SQL";
+    if (group->is_exec || group->has_transaction) return "it cannot be set inside a transaction";
+    for (size_t i = 0; i < ARRAY_COUNT(policies); i++)
+        if (slice_is_word(value, policies[i])) return NULL;
+    return "the policy must be noeviction, allkeys-random, volatile-random or volatile-ttl. "
+           "Tessera has no LRU or LFU, because a read writes nothing";
+}
+
 static void config_set(struct redis_group *group, const struct redis_call *call) {
+    const struct slice *policy = NULL;
     for (uint32_t i = 2; i < call->word_count; i += 2) {
-        if (redis_glob_matches(SLICE_LITERAL(HASH_ENCODING_SETTINGS), call->words[i],
-                               group->waiter))
-            continue;
-        redis_reply_error(group,
-                          arena_printf(group->arena,
-                                       "ERR CONFIG SET failed (possibly related to argument '%s') "
-                                       "- Tessera is configured by SET GLOBAL in SQL",
-                                       redis_shown(group, call->words[i])));
+        const char *refusal = refusal_of(group, call->words[i], call->words[i + 1]);
+        if (slice_is_word(call->words[i], "maxmemory-policy")) policy = &call->words[i + 1];
+        if (refusal == NULL) continue;
+        redis_reply_error(
+            group, arena_printf(group->arena,
+                                "ERR CONFIG SET failed (possibly related to argument '%s') - %s",
+                                redis_shown(group, call->words[i]), refusal));
         return;
     }
-    redis_reply_status(group, "OK");
+    const struct key_error *error =
+        policy == NULL
+            ? NULL
+            : redis_run_sql(group, arena_printf(group->arena,
+                                                "SET PERSIST tessera_redis_maxmemory_policy = '%s'",
+                                                redis_shown(group, *policy)));
+    if (error != NULL)
+        redis_reply_error(group, redis_error_text(group, error));
+    else
+        redis_reply_status(group, "OK");
 }
 
 void redis_config(struct redis_group *group, const struct redis_call *call) {

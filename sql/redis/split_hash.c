@@ -28,7 +28,6 @@
 #define CURSOR_BYTES 6
 /* A group deletes this much of the hashes that it drops, and leaves the others to the sweeper. */
 #define DROPPED_BYTES_MAX MIB
-#define FIELD_ROW_BYTES   100 /* What a row counts as, in addition to its name and value. */
 /* The memory that the write of a field takes, with the growth of the list of writes. */
 #define FIELD_WRITE_BYTES                                                                          \
     (4 * sizeof(struct key_operation) + 4 * sizeof(struct value) + DIGEST_SHA256_BYTES)
@@ -53,9 +52,9 @@ static const struct key_target fields_target = {.database = REDIS_NAME(REDIS_DAT
 /* ---- headers ---- */
 
 /* Ties a header to its key. If SQL copies the row, the two keys thus share no fields. */
-static uint32_t header_check(const struct redis_entry *entry) {
+static uint32_t header_check(uint8_t database, struct slice name) {
     uint8_t digest[DIGEST_SHA256_BYTES];
-    digest_sha256((struct slice[]){slice_of(&entry->database, 1), entry->name}, 2, digest);
+    digest_sha256((struct slice[]){slice_of(&database, 1), name}, 2, digest);
     struct reader reader = reader_of(slice_of(digest, sizeof digest));
     return reader_u32(&reader);
 }
@@ -74,16 +73,26 @@ static bool header_parse(struct slice text, uint64_t numbers_out[HEADER_WIDTH]) 
     return at > text.size && numbers_out[HEADER_FIELDS] <= UINT32_MAX;
 }
 
-uint64_t redis_split_header_id(struct slice header) {
+uint64_t redis_split_header_id(struct slice text) {
     uint64_t numbers[HEADER_WIDTH];
-    return header_parse(header, numbers) ? numbers[HEADER_ID] : 0;
+    return header_parse(text, numbers) ? numbers[HEADER_ID] : 0;
+}
+
+bool redis_split_parse(uint8_t database, struct slice name, struct slice text,
+                       struct redis_header *header_out) {
+    uint64_t numbers[HEADER_WIDTH];
+    if (!header_parse(text, numbers) || numbers[HEADER_CHECK] != header_check(database, name))
+        return false;
+    *header_out = (struct redis_header){numbers[HEADER_ID], numbers[HEADER_BYTES],
+                                        (uint32_t)numbers[HEADER_FIELDS]};
+    return true;
 }
 
 struct slice redis_split_header(struct redis_group *group, const struct redis_entry *entry) {
     const struct redis_split *split = entry->hash->split;
     return slice_of_text(arena_printf(group->arena, "%" PRIu64 " %" PRIu32 " %" PRIu64 " %" PRIu32,
                                       split->id, entry->hash->present_count, split->bytes,
-                                      header_check(entry)));
+                                      header_check(entry->database, entry->name)));
 }
 
 static struct redis_split *attach(struct redis_group *group, struct redis_entry *entry, uint64_t id,
@@ -95,16 +104,15 @@ static struct redis_split *attach(struct redis_group *group, struct redis_entry 
 }
 
 static void note_stored(struct redis_split *split) {
-    split->stored_bytes = split->bytes + (uint64_t)split->hash->present_count * FIELD_ROW_BYTES;
+    split->stored_bytes = redis_split_bytes(split->bytes, split->hash->present_count);
 }
 
 void redis_split_take(struct redis_group *group, struct redis_entry *entry) {
-    uint64_t numbers[HEADER_WIDTH];
-    if (!header_parse(entry->value, numbers) || numbers[HEADER_CHECK] != header_check(entry))
-        return;
+    struct redis_header header;
+    if (!redis_split_parse(entry->database, entry->name, entry->value, &header)) return;
     entry->hash = arena_new(group->arena, struct redis_hash);
-    entry->hash->present_count = (uint32_t)numbers[HEADER_FIELDS];
-    struct redis_split *split = attach(group, entry, numbers[HEADER_ID], numbers[HEADER_BYTES]);
+    entry->hash->present_count = header.field_count;
+    struct redis_split *split = attach(group, entry, header.id, header.bytes);
     split->stored_owner = entry;
     note_stored(split);
 }
@@ -316,6 +324,7 @@ void redis_split_copy(struct redis_group *group, const struct redis_hash *from,
         2};
     const uint64_t id = draw_id(group);
     const struct value values[] = {value_of_uint(id), value_of_uint(from->split->id)};
+    group->write_bytes += redis_split_bytes(from->split->bytes, from->present_count);
     if (redis_query(group, statement, values, group->arena) == NULL) return;
     to->type = REDIS_HASH_TYPE;
     to->is_dirty = true;
@@ -368,6 +377,8 @@ static void write_fields(struct redis_group *group, const struct redis_split *sp
                                    .key = field_key(group, split->id, field->name),
                                    .values = values};
         field->is_changed = false;
+        if (kind == KEY_UPSERT)
+            group->write_bytes += redis_split_bytes(field->name.size + field->value.size, 1);
     }
 }
 

@@ -13,9 +13,10 @@
  *       source's own deletions would fail.
  *   (SWEEPER-4) Without the tables, it sends no request and sets no timer.
  *
- * The same task measures the size of the tables for the metrics, on every SQL daemon.
+ * On every SQL daemon, the same task runs eviction.c and measures the tables for the metrics.
  */
 #include "cluster/cluster.h"
+#include "cluster/database_quota.h"
 #include "cluster/expiry/expiry.h"
 #include "cluster/table.h"
 #include "row/text/collation.h"
@@ -28,23 +29,14 @@
 #define PAGE_PAUSE_US    200000 /* The pause after a page without garbage. */
 #define PASS_PAUSE_US    1000000
 #define MEASURE_PAUSE_US 10000000
+#define FAILURE_PAUSE_US 50000 /* The pause after a round of eviction that has failed. */
 #define BATCH_FIELDS_MAX 1000
 
 enum { ID, ORIGIN, HEADER, WIDTH };
 
-struct sweeper {
-    struct sql_server *server;
-    struct waiter *waiter;
-    uint64_t sweep_due_us, measure_due_us;
-    uint64_t last_id; /* The pass continues after this id. */
-    /* The fields that one transaction deletes. It shrinks after a failure, because they may be too
-     * long for one transaction. */
-    uint64_t batch_fields;
-};
-
 /* ---- the session ---- */
 
-static bool session_begin(const struct sweeper *sweeper) {
+static bool session_begin(const struct redis_sweeper *sweeper) {
     struct sql_server *server = sweeper->server;
     const struct session_options options = {.waiter = sweeper->waiter,
                                             .connection_id = sweeper_connection_id(server),
@@ -74,26 +66,29 @@ static void session_end(struct sql_server *server) {
     arena_reset(&server->sweeper_arena);
 }
 
-/* Runs a statement as a transaction. Returns false if it has failed. */
-static bool run(const struct sweeper *sweeper, struct key_statement statement,
-                const struct value *values, struct key_operation *result_out) {
+bool redis_sweeper_submit(const struct redis_sweeper *sweeper, struct key_batch batch) {
     struct session *session = sweeper->server->sweeper_session;
+    batch.arena = &sweeper->server->sweeper_arena;
+    batch.description = SLICE_LITERAL("sweeping and evicting Redis keys");
+    batch.is_atomic = true;
+    return !session_must_close(session) && sweeper->waiter->cancel == CANCEL_NOT &&
+           session_run_keys(session, &batch);
+}
+
+/* Runs a statement as a transaction. Returns false if it has failed. */
+static bool run(const struct redis_sweeper *sweeper, struct key_statement statement,
+                const struct value *values, struct key_operation *result_out) {
     *result_out =
         (struct key_operation){.kind = KEY_STATEMENT, .statement = &statement, .values = values};
-    struct key_batch batch = {.operations = result_out,
-                              .count = 1,
-                              .arena = &sweeper->server->sweeper_arena,
-                              .description = SLICE_LITERAL("sweeping deleted hashes"),
-                              .is_atomic = true};
-    const bool is_done = !session_must_close(session) && sweeper->waiter->cancel == CANCEL_NOT &&
-                         session_run_keys(session, &batch);
+    const bool is_done =
+        redis_sweeper_submit(sweeper, (struct key_batch){.operations = result_out, .count = 1});
     result_out->statement = NULL;
     return is_done;
 }
 
 /* ---- a pass ---- */
 
-static bool delete_hash(struct sweeper *sweeper, uint64_t id) {
+bool redis_sweeper_delete_hash(struct redis_sweeper *sweeper, uint64_t id) {
     struct key_operation deletion;
     for (bool is_empty = false; !is_empty;) {
         const struct value values[] = {value_of_uint(id), value_of_uint(sweeper->batch_fields)};
@@ -104,6 +99,7 @@ static bool delete_hash(struct sweeper *sweeper, uint64_t id) {
         sweeper->batch_fields = is_done ? MIN(2 * sweeper->batch_fields, (uint64_t)BATCH_FIELDS_MAX)
                                         : (sweeper->batch_fields + 7) / 8;
         if (!is_done) return false;
+        redis_eviction_note_progress(sweeper);
     }
     const struct value value = value_of_uint(id);
     return run(sweeper, REDIS_STATEMENT("DELETE FROM " REDIS_HASHES " WHERE id = ?", 1), &value,
@@ -119,7 +115,7 @@ static bool is_garbage(const struct sql_server *server, const struct value *row)
 }
 
 /* Sweeps the next page, and returns the pause that follows it. */
-static uint64_t sweep_page(struct sweeper *sweeper) {
+static uint64_t sweep_page(struct redis_sweeper *sweeper) {
     const struct key_statement statement =
         REDIS_STATEMENT(/* SWEEPER-1 */
                         "SELECT h.id, h.origin, LEFT(k.value, 100) FROM (SELECT * "
@@ -137,7 +133,7 @@ static uint64_t sweep_page(struct sweeper *sweeper) {
         if (row[ID].kind != VALUE_UINT) return PASS_PAUSE_US; /* SQL has altered the table. */
         sweeper->last_id = row[ID].u;
         if (!is_garbage(sweeper->server, row)) continue;
-        if (!delete_hash(sweeper, row[ID].u)) return PASS_PAUSE_US;
+        if (!redis_sweeper_delete_hash(sweeper, row[ID].u)) return PASS_PAUSE_US;
         pause_us = 0;
     }
     if (page.row_count == PAGE_HASHES) return pause_us;
@@ -169,14 +165,28 @@ static bool may_sweep(struct sql_server *server) { /* SWEEPER-3 */
     return !server->is_read_only && persisted_is_loaded(server) && is_chosen(server, table);
 }
 
+static void sweep(struct redis_sweeper *sweeper) {
+    const uint64_t pause_us = may_sweep(sweeper->server) ? sweep_page(sweeper) : PASS_PAUSE_US;
+    sweeper->sweep_due_us = sweeper->waiter->now_us + pause_us;
+}
+
 /* Does one piece of work if any is due, and returns the time at which to call it again. */
-static uint64_t step(struct sweeper *sweeper) {
+static uint64_t step(struct redis_sweeper *sweeper) {
     struct sql_server *server = sweeper->server;
     const struct waiter *waiter = sweeper->waiter;
     if (!cluster_is_ready(server->options.cluster)) return UINT64_MAX;
     if (redis_find_table(server, REDIS_KEYSPACE_TABLE) == NULL) { /* SWEEPER-4 */
         server->redis_stored_bytes = 0;
         return UINT64_MAX;
+    }
+    if (!list_is_empty(&server->redis_room_requests)) {
+        if (waiter->now_us < sweeper->eviction_due_us) return sweeper->eviction_due_us;
+        /* Garbage goes first, if it is due, because deleting it loses no key. */
+        if (waiter->now_us >= sweeper->sweep_due_us) sweep(sweeper);
+        session_end(server);
+        if (!session_begin(sweeper) || !redis_eviction_round(sweeper))
+            sweeper->eviction_due_us = waiter->now_us + FAILURE_PAUSE_US;
+        return 0;
     }
     if (waiter->now_us >= sweeper->measure_due_us) {
         if (session_begin(sweeper))
@@ -187,24 +197,27 @@ static uint64_t step(struct sweeper *sweeper) {
     if (redis_find_table(server, REDIS_HASHES_TABLE) == NULL) return sweeper->measure_due_us;
     if (waiter->now_us < sweeper->sweep_due_us)
         return MIN(sweeper->sweep_due_us, sweeper->measure_due_us);
-    const uint64_t pause_us = may_sweep(server) ? sweep_page(sweeper) : PASS_PAUSE_US;
-    sweeper->sweep_due_us = waiter->now_us + pause_us;
+    sweep(sweeper);
     return 0;
 }
 
 void sql_server_sweep_redis(struct sql_server *server, struct waiter *waiter) {
-    struct sweeper sweeper = {.server = server, .waiter = waiter, .batch_fields = BATCH_FIELDS_MAX};
+    struct redis_sweeper sweeper = {
+        .server = server, .waiter = waiter, .batch_fields = BATCH_FIELDS_MAX};
     while (waiter->cancel != CANCEL_SHUTDOWN) {
         waiter_clear_cancel(waiter);
         const uint64_t due_us = step(&sweeper);
         /* A new session has neither the error nor the effects of a KILL. */
         session_end(server);
+        database_quota_forget(server->options.cluster, waiter);
         if (due_us == 0) {
             waiter_yield(waiter);
             continue;
         }
+        server->sweeper_waiter = waiter;
         const enum status status =
             cluster_wait_change(server->options.cluster, waiter, WAIT_DEADLINE, due_us);
+        server->sweeper_waiter = NULL;
         CHECK(status == STATUS_OK || waiter->cancel != CANCEL_NOT);
     }
 }

@@ -4,6 +4,7 @@
  *       The definitions are fixed, so the account gains nothing that it could choose.
  */
 #include "cluster/monitor/tables.h"
+#include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "sql/redis/private.h"
 
@@ -78,6 +79,12 @@ void redis_measure_tables(struct session *session, struct arena *arena) {
     struct table_size sizes[ARRAY_COUNT(names)] = {0};
     uint32_t count = 0;
     uint64_t bytes = 0;
+    struct database_use use;
+    /* A quota counts less overhead, and clients compare the figure with maxmemory. */
+    const enum status status =
+        database_quota_measure(cluster, session->waiter, SLICE_LITERAL(REDIS_DATABASE), &use);
+    if (status == STATUS_OK) session->server->redis_stored_bytes = use.stored_bytes;
+    if (status != STATUS_NOT_FOUND) return;
     CHECK(session->schema == NULL);
     session->schema = schema_hold(cluster);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -100,10 +107,9 @@ const struct key_error *redis_table_altered(struct redis_group *group, const cha
                             table));
 }
 
-struct creation {
+struct outcome {
     struct result_sink sink;
-    struct redis_group *group;
-    const char *table;
+    struct arena *arena;
     struct key_error *error;
 };
 
@@ -111,30 +117,38 @@ static void on_ok(struct result_sink *sink, const struct result_ok *ok) { (void)
 
 static void on_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                      struct slice message) {
-    struct creation *creation = CONTAINER_OF(sink, struct creation, sink);
-    struct arena *arena = creation->group->arena;
+    struct outcome *outcome = CONTAINER_OF(sink, struct outcome, sink);
     (void)sqlstate;
-    creation->error = arena_new(arena, struct key_error);
-    creation->error->number = number;
-    creation->error->message = slice_of_text(
-        arena_printf(arena,
-                     "the table " REDIS_DATABASE ".%s is missing, and cannot be created: %s. The "
-                     "first write of an account that may insert into it creates it",
-                     creation->table, arena_text(arena, message)));
+    outcome->error = arena_new(outcome->arena, struct key_error);
+    outcome->error->number = number;
+    outcome->error->message = arena_copy(outcome->arena, message);
+}
+
+const struct key_error *redis_run_sql(struct redis_group *group, const char *text) {
+    struct outcome outcome = {.sink = {.ok = on_ok, .error = on_error}, .arena = group->arena};
+    session_query(group->session, slice_of_text(text), &outcome.sink);
+    return outcome.error;
 }
 
 static bool create(struct redis_group *group, const char *table, const char *const *definitions) {
     struct session *session = group->session;
-    struct creation creation = {
-        .sink = {.ok = on_ok, .error = on_error}, .group = group, .table = table};
+    const struct key_error *cause = NULL;
     /* An administrator acts as such, because read_only does not apply to all accounts. */
     if (redis_may(session, PRIVILEGE(INSERT), table) && !redis_may(session, PRIVILEGE(CREATE), ""))
         session->client.kind = PRINCIPAL_REDIS; /* REDIS-TABLES-1 */
-    for (; *definitions != NULL && creation.error == NULL; definitions++)
-        session_query(session, slice_of_text(*definitions), &creation.sink);
+    for (; *definitions != NULL && cause == NULL; definitions++)
+        cause = redis_run_sql(group, *definitions);
     session->client.kind = PRINCIPAL_CLIENT;
-    if (creation.error != NULL) group->error = creation.error;
-    return creation.error == NULL;
+    if (cause == NULL) return true;
+    struct key_error *error = arena_new(group->arena, struct key_error);
+    error->number = cause->number;
+    error->message = slice_of_text(
+        arena_printf(group->arena,
+                     "the table " REDIS_DATABASE ".%s is missing, and cannot be created: %s. The "
+                     "first write of an account that may insert into it creates it",
+                     table, arena_text(group->arena, cause->message)));
+    group->error = error;
+    return false;
 }
 
 bool redis_create_keyspace(struct redis_group *group) {

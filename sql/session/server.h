@@ -62,7 +62,7 @@ struct purge_counts {
 struct redis_counts {
     uint64_t commands;
     uint64_t hits, misses; /* The keys that reads have found, and those that were absent. */
-    uint64_t expired_keys; /* The keys that this daemon has purged. */
+    uint64_t expired_keys, evicted_keys; /* The keys that this daemon has purged and evicted. */
 };
 
 /* The memory for rows of all live storage daemons, when they last answered (resources.c). */
@@ -116,6 +116,8 @@ struct sql_server {
     /* The session of sql/redis/sweeper.c or NULL, and its memory. They outlive its fiber. */
     struct session *sweeper_session;
     struct arena sweeper_arena;
+    struct waiter *sweeper_waiter;   /* Its waiter while it sleeps, and otherwise NULL. */
+    struct list redis_room_requests; /* The writers that wait for sql/redis/eviction.c. */
     struct redis_counts redis_counts;
     uint64_t redis_stored_bytes; /* The size of the Redis port's tables at the last measurement. */
     struct info_schema *info;

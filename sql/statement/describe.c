@@ -36,6 +36,7 @@ static void redis_describe(const struct sql_server *server, struct json_builder 
     json_add_number(&redis, "hits", server->redis_counts.hits);
     json_add_number(&redis, "misses", server->redis_counts.misses);
     json_add_number(&redis, "expired_keys", server->redis_counts.expired_keys);
+    json_add_number(&redis, "evicted_keys", server->redis_counts.evicted_keys);
     json_add_number(&redis, "stored_bytes", server->redis_stored_bytes);
     json_add(json, "redis", &redis.value);
 }

@@ -86,6 +86,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
                               << UUID_SHORT_COUNTER_BITS;
     list_open(&server->sessions);
     list_open(&server->channel_runs);
+    list_open(&server->redis_room_requests);
     map_open(&server->sessions_by_id, options->source);
     slice_map_open(&server->redis_leaders, options->source, options->seed);
     arena_open(&server->sweeper_arena, options->source, 0);

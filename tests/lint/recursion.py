@@ -44,6 +44,7 @@ OTHERS = {
     "it runs a SELECT, which is no UPDATE of a setup table": "sql/query/setup_update.c:setup_update_run",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "only a Redis client sends EXEC, and EXEC cannot itself be queued": "sql/redis/multi.c:redis_exec",
+    "only a Redis client sends CONFIG SET, and the statement that it runs is no Redis command": "sql/redis/server_commands.c:config_set",
     "it has the type of a statement's function, but only routine_steps calls it, which checks the stack":
         "sql/statement/statement.c:run_in_routine",
     "the pointer has the type of other functions, but only leads to the search for deadlocks": "cluster/dictionary/ddl.c:ddl_wait",

@@ -25,6 +25,7 @@ live_tests = {
     'clients/mysql_tools': ['extended'],
     'clients/redis': [],
     'clients/redis_differential': ['extended'],
+    'clients/redis_eviction': [],
     'clients/redis_group_commit': [],
     'clients/redis_hashes': [],
     'clients/rest': [],
