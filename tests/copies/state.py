@@ -115,6 +115,8 @@ class Reader:
             if catalog.others and self.is_tessera:
                 columns = ",".join([*catalog.portable.split(",")[:2], catalog.others])
                 self.state.update({Fact(*key, aspect, False): rows for key, rows in self.by_object(catalog.table, columns, condition).items()})
+        for database, _ in self.by_object("schemata", "schema_name, ''", condition) if self.is_tessera else ():
+            self.state[Fact(database, "", "options", False)] = [self.session.run(f"SHOW CREATE DATABASE {quoted(database)}")[0][1].partition(" /*T!")[2:]]
         indexes = self.by_object("statistics", "table_schema, table_name, index_name, seq_in_index, index_type, column_name, expression",
                                  f"{condition} AND is_visible = 'YES'")
         for key, [(table_type, counter)] in self.by_object("tables", "table_schema, table_name, table_type, auto_increment", condition).items():

@@ -1,6 +1,9 @@
 """Tests of the quotas of databases (docs/operating/quotas.md), on two SQL daemons and four shards."""
+import base64
 import contextlib
+import http.client
 import itertools
+import json
 import threading
 import time
 
@@ -13,13 +16,13 @@ from live import Cluster, free_port, wait_until
 from queries import error_of, run
 
 FULL, SPECIFIC_ACCESS_DENIED, WRONG_VALUE = 1114, 1227, 1525
-REDIS_PORT = free_port()
+REDIS_PORT, HTTP_PORT = free_port(), free_port()
 NUMBERS = itertools.count()
 
 
 @pytest.fixture(scope="module", name="cluster")
 def cluster_fixture():
-    with Cluster("--sql", "2", "--shards", "4", "--redis-port", str(REDIS_PORT)) as cluster:
+    with Cluster("--sql", "2", "--shards", "4", "--redis-port", str(REDIS_PORT), "--http-port", str(HTTP_PORT)) as cluster:
         cluster.ports = cluster.sql_ports()
         yield cluster
 
@@ -156,6 +159,17 @@ def test_the_redis_port_names_the_full_database(cluster):
         assert redis("SET", "first", "y" * 15000) == "OK"
         assert redis("DEL", "first") == 1
         assert wait_until(lambda: redis("SET", "second", "x" * 15000) == "OK")
+
+
+def test_the_http_port_names_the_full_database(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1")
+    write = {"filters": [{"column": "id", "value": 1}], "writeColumns": [{"column": "n", "value": 1}]}
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", HTTP_PORT)) as link:
+        link.request("POST", f"/0.1.0/{tenant.name}/t/pk-write", json.dumps(write),
+                     {"Authorization": "Basic " + base64.b64encode(f"{tenant.name}:".encode()).decode(), "Content-Type": "application/json"})
+        reply = link.getresponse()
+        text = reply.read().decode()
+    assert reply.status == 507 and f"The database '{tenant.name}' is full" in text, text
 
 
 def test_an_import_names_the_full_database(cluster, tmp_path):
