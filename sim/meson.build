@@ -56,6 +56,7 @@ sim_sources = files(
     'workload/cache_client.c',
     'workload/column_client.c',
     'workload/cycle_client.c',
+    'workload/quota_client.c',
     'workload/ddl_client.c',
     'workload/expiry_client.c',
     'workload/join_client.c',

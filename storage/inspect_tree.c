@@ -133,14 +133,19 @@ static const char *index_difference(struct tree_check *check) {
         return unreadable;
     check->work += space != 0 ? READ_WORK : 1;
     add_rows(check, ALL_ROWS);
-    uint64_t row_count = 0;
+    uint64_t row_count = 0, bytes = 0;
     for (uint32_t i = 0; i < stored.count; i++) {
         const struct lsm_version *newest = &stored.list[i].versions[0];
         subtract_entry(check, &stored.list[i], ALL_ROWS);
         row_count += check->index == 0 && !newest->is_tombstone && !row_is_part(newest->value);
+        if (!newest->is_tombstone)
+            bytes += stored.list[i].key.bytes.size + (check->index == 0 ? newest->value.size : 0);
     }
     if (check->sums[check->snapshot_count - 1] != 0) return "the newest versions differ";
     if (sums_differ(check)) return "a live snapshot sees other versions";
+    if ((check->index > 0 || !fragment->has_dropped_columns) &&
+        bytes != fragment->indexes[check->index].stored_bytes)
+        return "the count of stored bytes is wrong"; /* FRAGMENT-PERSIST-4 */
     return check->index == 0 && row_count != fragment->stored_count ? "the row count is wrong"
                                                                     : NULL;
 }

@@ -3,6 +3,7 @@
  * A batch is charged before it is sent, so that two writers of a daemon cannot take the same room.
  * Only deletes of the same batch offset its growth, because a savepoint could undo earlier ones.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/statistics.h"
 #include "cluster/transaction.h"
@@ -67,7 +68,7 @@ static struct write_cost cost_of(struct txn *txn, const struct write_spec *spec)
 /* ---- room ---- */
 
 static bool has_room(const struct limited_database *database, uint64_t bytes) {
-    const uint64_t open_bytes = database->open_bytes;
+    const uint64_t open_bytes = PLANTED(QUOTA_IGNORES_OPEN) ? 0 : database->open_bytes;
     return database->quota.stored_bytes_max == 0 || bytes == 0 ||
            (database->ended_count > 0 &&
             database->stored_bytes + open_bytes + database->ended_bytes + bytes <=

@@ -8,6 +8,7 @@
  * or a bulk load is filling. A shard that does not answer makes the sum a lower bound.
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
 
@@ -75,7 +76,8 @@ static void ids_append(const struct schema_entry *entry, struct arena *scratch,
     const struct table_definition *table =
         decoded != NULL ? decoded : entry->table->table.definition;
     for (struct physical_table physical = {0}; table_next_physical(table, &physical);)
-        pack_u32(ids, (uint32_t)physical.id);
+        if (physical.index == 0 || !PLANTED(QUOTA_OMITS_INDEX_TABLES))
+            pack_u32(ids, (uint32_t)physical.id);
     arena_release(scratch, &mark);
 }
 

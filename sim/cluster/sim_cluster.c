@@ -420,6 +420,7 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.has[FEATURE_MIGRATIONS] && !sim_cluster->migration_history.is_audited)
         return false;
     if (sim_cluster->options.has[FEATURE_EXPIRY] && !sim_cluster->is_expiry_audited) return false;
+    if (sim_cluster->options.has[FEATURE_QUOTAS] && !sim_cluster->is_quota_audited) return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
     bool is_bulk_audited =

@@ -56,7 +56,7 @@ struct sim_cluster {
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX], streams[SIM_CLUSTER_STREAMS_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
-    bool is_expiry_audited;
+    bool is_expiry_audited, is_quota_audited;
     struct {
         sim_observer *observe;
         void *context;

@@ -18,6 +18,7 @@
 #include "sim/workload/join_client.h"
 #include "sim/workload/lookup_client.h"
 #include "sim/workload/monitor_client.h"
+#include "sim/workload/quota_client.h"
 #include "sim/workload/replicated_client.h"
 #include "sim/workload/upgrade_client.h"
 
@@ -48,6 +49,7 @@ struct sql_node_machine {
     struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client join_clients[JOIN_CLIENT_COUNT];
+    struct quota_client quota_clients[QUOTA_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
     struct sql_client purger;
@@ -163,6 +165,13 @@ static void sql_node_open_plain_workloads(struct sql_node_machine *sql_node,
     if (has[FEATURE_LOOKUPS])
         sql_node_open_plain_clients(sql_node, common, sql_node->lookup_clients, LOOKUP_CLIENT_COUNT,
                                     lookup_client_open);
+    for (uint32_t i = 0; has[FEATURE_QUOTAS] && i < QUOTA_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct quota_client *client = &sql_node->quota_clients[i];
+        client->is_audited = &sql_node->node->sim_cluster->is_quota_audited;
+        quota_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
     if (has[FEATURE_JOINS])
         sql_node_open_plain_clients(sql_node, common, sql_node->join_clients, JOIN_CLIENT_COUNT,
                                     join_client_open);

@@ -14,6 +14,7 @@ const struct sim_world sim_worlds[] = {
     {"migrations", "migrations"},
     {"rebuild", "rebuild"},
     {"lookups", "lookups"},
+    {"quotas", "quotas"},
     {"joins", "joins"},
     {"cached", "cached"},
     {"monitor", "monitor"},

@@ -36,6 +36,8 @@ foreach seeds : [
     ['monitor', 903, 906, ['full']],
     ['lookups', 1001, 1004, []],
     ['lookups', 1005, 1010, ['full']],
+    ['quotas', 4, 5, []],
+    ['quotas', 6, 10, ['full']],
     ['joins', 1051, 1053, []],
     ['joins', 1054, 1060, ['full']],
     ['backups', 1101, 1102, []],
