@@ -651,7 +651,9 @@ static void run_faults(struct run *run, struct outage_counts *outages) {
     sim_stop_faults(run->sim);
     all_up(run);
     upgrades_finish(&run->upgrades);
-    buckets_await_cut_overs(&run->buckets, 1);
+    /* A host that an operator has stopped stays down until that operator finishes. */
+    const bool has_hosts = sim_cluster_options(run->sim_cluster)->has_host_records;
+    if (!has_hosts) buckets_await_cut_overs(&run->buckets, 1);
     if (run->has[FEATURE_ELASTIC])
         elastic_finish(&run->elastic);
     else if (run->has[FEATURE_UNEQUAL])
@@ -664,6 +666,7 @@ static void run_faults(struct run *run, struct outage_counts *outages) {
         sim_zones_finish(&run->zones);
     else if (!run->has[FEATURE_PLANNED])
         run_scripted_faults(run, outages);
+    if (has_hosts) buckets_await_cut_overs(&run->buckets, 1);
     if (sim_cluster_options(run->sim_cluster)->stream_count > 0)
         buckets_order_until(&run->buckets, sim_now(run->sim));
     binlogs_settle(&run->binlogs);
