@@ -5,6 +5,9 @@
 
 /* One step that the operating system has interrupted must not stop a database for long. */
 #define DEBT_US_MAX 2000000u
+/* Work counts as recent for this long. It must exceed the latency of a client that already suffers,
+ * because that client's requests would otherwise seem too rare to deserve protection. */
+#define RECENT_US 250000u
 
 uint64_t cpu_share_debt_us(const struct cpu_share *share, uint64_t now_us) {
     const uint64_t paid_until_us = share->paid_until_ns / 1000;
@@ -16,7 +19,7 @@ void cpu_demand_note(struct cpu_demand *demand, const struct cpu_share *share, u
     if (share != NULL && share->paid_until_ns / 1000 > now_us + CPU_SHARE_BURST_US / 2) return;
     if (share != demand->latest) demand->other_until_us = demand->latest_until_us;
     demand->latest = share;
-    demand->latest_until_us = now_us + CPU_SHARE_DEMAND_US;
+    demand->latest_until_us = now_us + RECENT_US;
 }
 
 static uint64_t others_until_us(const struct cpu_demand *demand, const struct cpu_share *share) {
@@ -42,7 +45,7 @@ void cpu_share_charge(struct cpu_share *share, const struct cpu_demand *demand, 
 uint64_t cpu_share_admit(struct cpu_share *share, const struct cpu_demand *demand,
                          uint64_t now_us) {
     uint64_t at_us = MIN(now_us + cpu_share_debt_us(share, now_us), others_until_us(demand, share));
-    at_us = MAX(at_us, MIN(share->held_until_us, now_us + CPU_SHARE_DEMAND_US));
+    at_us = MIN(MAX(at_us, share->held_until_us), now_us + CPU_SHARE_PAUSE_US);
     if (at_us <= now_us) return now_us; /* CPU-SHARE-1 */
     share->delay_us += at_us - MIN(at_us, MAX(now_us, share->delayed_until_us));
     share->delayed_until_us = MAX(share->delayed_until_us, at_us);

@@ -15,8 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CPU_SHARE_BURST_US  20000u
-#define CPU_SHARE_DEMAND_US 20000u /* Work counts as recent for this long. */
+#define CPU_SHARE_BURST_US 20000u
+#define CPU_SHARE_PAUSE_US 20000u /* The longest pause before the demand is checked again. */
 
 /* A zeroed struct with a percentage is a share without debt. */
 struct cpu_share {
@@ -44,7 +44,7 @@ void cpu_share_charge(struct cpu_share *share, const struct cpu_demand *demand, 
 /* Returns the time until the share is out of debt. */
 uint64_t cpu_share_debt_us(const struct cpu_share *share, uint64_t now_us);
 /* Returns now_us if work of the share may run. Otherwise it counts a delay, and returns when the
- * caller must ask again, which is at most CPU_SHARE_DEMAND_US later. */
+ * caller must ask again, which is at most CPU_SHARE_PAUSE_US later. */
 uint64_t cpu_share_admit(struct cpu_share *share, const struct cpu_demand *demand, uint64_t now_us);
 
 #endif

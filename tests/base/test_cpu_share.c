@@ -31,6 +31,12 @@ Test(cpu_share, a_share_gets_its_part_while_others_work) {
     cr_assert(share.delay_us > RUN_US / 2 && share.delay_us <= RUN_US);
 }
 
+Test(cpu_share, a_slow_client_is_protected_too) {
+    struct cpu_share share = {.percent = 20};
+    run(&share, 1, 100000, RUN_US);
+    cr_assert_leq(percent_of(&share), 22);
+}
+
 Test(cpu_share, a_share_alone_never_waits) {
     struct cpu_share share = {.percent = 5};
     run(&share, 1, 0, 0);
@@ -40,7 +46,7 @@ Test(cpu_share, a_share_alone_never_waits) {
 Test(cpu_share, a_share_runs_at_full_speed_after_the_others_have_stopped) {
     struct cpu_share share = {.percent = 10};
     run(&share, 1, 1000, RUN_US / 2);
-    cr_assert_eq(percent_of(&share), 55);
+    cr_assert_eq(percent_of(&share), 53);
 }
 
 Test(cpu_share, two_shares_in_debt_do_not_leave_the_loop_idle) {
