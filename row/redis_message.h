@@ -25,6 +25,9 @@ enum redis_item_kind {
     REDIS_ARRAY,      /* `number` elements follow. */
     REDIS_SET,        /* `number` elements follow. RESP 2 sends it as an array. */
     REDIS_MAP,        /* `number` keys follow, each with its value. RESP 2 sends an array. */
+    REDIS_BOOLEAN,    /* `number` is 0 or 1. RESP 2 sends it as an integer. */
+    REDIS_DOUBLE,     /* `text` is the number. RESP 2 sends it as a string. */
+    REDIS_BIG_NUMBER, /* Likewise. */
     REDIS_VERSION,    /* Nothing is sent. The later items use RESP `number`, which is 2 or 3. */
 };
 

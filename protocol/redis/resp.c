@@ -413,6 +413,17 @@ static inline bool write_item(struct resp *resp, const struct redis_item *item) 
     case REDIS_ARRAY: write_header(resp, '*', item->number); break;
     case REDIS_SET: write_header(resp, is_new ? '~' : '*', item->number); break;
     case REDIS_MAP: write_header(resp, is_new ? '%' : '*', item->number * (is_new ? 1 : 2)); break;
+    case REDIS_BOOLEAN:
+        if (is_new)
+            write_line(resp, '#', slice_of(item->number != 0 ? "t" : "f", 1));
+        else
+            write_header(resp, ':', item->number);
+        break;
+    case REDIS_DOUBLE:
+    case REDIS_BIG_NUMBER:
+        if (!is_new) return write_string(resp, item);
+        write_line(resp, item->kind == REDIS_DOUBLE ? ',' : '(', item->text);
+        break;
     case REDIS_VERSION: resp->version = (uint8_t)item->number; break;
     }
     return true;

@@ -10,6 +10,13 @@
 #define SPLITTING_BYTES   17000 /* A field of this size makes a hash split. */
 #define WORDS_MAX         (1 + 2 * ACCOUNT_COUNT)
 
+#define TRANSFER_SCRIPT "redis.call('DECRBY',ARGV[1],ARGV[3]);redis.call('INCRBY',ARGV[2],ARGV[3])"
+#define TRANSFER_NAME   "d01354f28e929eb183118019dae63f06c1eff116"
+/* It reads the accounts one at a time, so only a common snapshot gives the right sum. */
+#define AUDIT_SCRIPT                                                                               \
+    "return{redis.call('GET','a0'),redis.call('GET','a1'),"                                        \
+    "redis.call('GET','a2'),redis.call('GET','a3')}"
+
 /* One pipeline on a connection of its own. */
 struct exchange {
     struct redis_host host;
@@ -71,6 +78,18 @@ static void transfer(struct exchange *exchange) {
     add(exchange, "EXEC");
 }
 
+/* The script declares no key, so two transfers can deadlock, and one of them must run again. */
+static void transfer_by_script(struct exchange *exchange) {
+    struct sql_client *client = &exchange->client->sql_client;
+    const uint64_t amount = random_range(&client->random, 1, 100);
+    const uint64_t from = random_below(&client->random, ACCOUNT_COUNT);
+    add(exchange, arena_printf(&client->arena,
+                               "EVALSHA " TRANSFER_NAME " 0 a%" PRIu64 " a%" PRIu64 " %" PRIu64,
+                               from, random_below(&client->random, ACCOUNT_COUNT), amount));
+    /* The next transfer may have to fetch the script from another SQL daemon. */
+    add(exchange, amount % 8 == 0 ? "SCRIPT FLUSH" : "SCRIPT LOAD " TRANSFER_SCRIPT);
+}
+
 /* Overwrites all accounts without reading them (X23). */
 static void reset_accounts(struct exchange *exchange) {
     struct sql_client *client = &exchange->client->sql_client;
@@ -88,7 +107,7 @@ static void check_sum(struct exchange *exchange, const struct redis_item *items,
             sum += balance;
     history_of(exchange)->comparisons++;
     if (sum != 0) /* REDIS-WORKLOAD-1 */
-        history_violation(history_of(exchange), FOUND_LOST, "MGET finds the sum %" PRId64, sum);
+        history_violation(history_of(exchange), FOUND_LOST, "a read finds the sum %" PRId64, sum);
 }
 
 /* ---- Counting ---- */
@@ -213,13 +232,13 @@ static void redis_turn(struct sql_client *client) {
         return;
     }
     if (choice < 4) {
-        transfer(&exchange);
+        (choice == 1 ? transfer_by_script : transfer)(&exchange);
     } else if (choice < 13) {
         count_up(&exchange);
     } else if (choice < 15) {
         reset_accounts(&exchange);
     } else {
-        add(&exchange, "MGET a0 a1 a2 a3");
+        add(&exchange, choice == 15 ? "EVAL_RO " AUDIT_SCRIPT " 0" : "MGET a0 a1 a2 a3");
         exchange.check = check_sum;
     }
     run(&exchange);

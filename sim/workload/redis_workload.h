@@ -3,7 +3,8 @@
  * They run beside the clients of sim/workload/key_client.h, and check the retries and the replies
  * of sql/redis/ under faults. All clients count with one key, and sometimes send KILL QUERY.
  *
- *   (REDIS-WORKLOAD-1) Transfers between keys and MSETs are atomic, so MGET always finds the sum 0.
+ *   (REDIS-WORKLOAD-1) Transfers by MULTI or by a script are atomic, and so are MSETs. MGET and a
+ *       script that only reads therefore always find the sum 0.
  *   (REDIS-WORKLOAD-2) An INCR returns more than every INCR that was acknowledged before it.
  *   (REDIS-WORKLOAD-3) An INCR takes effect at most once, and never if its reply is an error.
  *   (REDIS-WORKLOAD-4) A GET sees every INCR that was acknowledged before it.

@@ -14,6 +14,7 @@ sources = files(
     'event_run.c',
     'named_grant.c',
     'replica_state.c',
+    'script_cache.c',
     'sql_peer.c',
     'blocker.c',
     'info_accounts.c',

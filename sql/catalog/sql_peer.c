@@ -24,6 +24,7 @@
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
+#include "sql/catalog/script_cache.h"
 
 /* How long a starting SQL daemon waits for the others' global variables. It is short, because
  * daemons that start together cannot answer each other yet. */
@@ -305,6 +306,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         status = statement_pages_answer(server, &reader, &text);
     } else if (question->topic == SQL_PEER_RESET_STATEMENTS) {
         status = statement_pages_answer_reset(server, &reader);
+    } else if (question->topic == SQL_PEER_SCRIPTS) {
+        status = script_cache_answer(server, &reader, &text);
     } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {

@@ -45,6 +45,7 @@ enum sql_peer_topic {
     SQL_PEER_OPERATIONS, /* Requests the long operations of a daemon's sessions (operations.c). */
     SQL_PEER_LOGS = 70,  /* Reads, truncates or reopens a daemon's logs (monitor/log_tables.c). */
     SQL_PEER_DATABASE_QUOTAS = 80, /* Requests the counters of some quotas (info_quotas.c). */
+    SQL_PEER_SCRIPTS = 90,         /* Fetches, flushes or kills scripts (script_cache.c). */
 };
 
 #define SQL_PEER_TIMEOUT_MS 1000

@@ -23,6 +23,7 @@ void redis_close(struct redis_client *client) {
     struct chunk_source *source = client->options.source;
     redis_leave_queue(&client->ticket);
     if (list_holds(&client->room.link)) list_remove(&client->room.link);
+    redis_script_close(client);
     arena_close(&client->multi.arena);
     arena_close(&client->scratch);
     arena_close(&client->arena);
@@ -31,7 +32,7 @@ void redis_close(struct redis_client *client) {
 
 static bool joins_groups(const struct redis_definition *definition) {
     return (definition->access == REDIS_READS || definition->access == REDIS_WRITES) &&
-           (definition->flags & REDIS_NEVER_QUEUED) == 0;
+           (definition->flags & (REDIS_NEVER_QUEUED | REDIS_RUNS_SCRIPT)) == 0;
 }
 
 /* Returns how many of the calls form the next group (REDIS-CLIENT-1). */

@@ -23,6 +23,10 @@ static const struct redis_definition definitions[] = {
     {"del", redis_del, -2, REDIS_WRITES, {1, -1, 1}, REDIS_NO_COLUMNS, 0},
     {"discard", redis_discard, 1, REDIS_LOCAL, {0}, REDIS_NO_ROWS, REDIS_NEVER_QUEUED},
     {"echo", redis_echo, 2, REDIS_LOCAL, {0}, REDIS_NO_ROWS, 0},
+    {"eval", redis_eval, -3, REDIS_WRITES, {0}, REDIS_NO_ROWS, REDIS_RUNS_SCRIPT},
+    {"eval_ro", redis_eval, -3, REDIS_READS, {0}, REDIS_NO_ROWS, REDIS_RUNS_SCRIPT},
+    {"evalsha", redis_evalsha, -3, REDIS_WRITES, {0}, REDIS_NO_ROWS, REDIS_RUNS_SCRIPT},
+    {"evalsha_ro", redis_evalsha, -3, REDIS_READS, {0}, REDIS_NO_ROWS, REDIS_RUNS_SCRIPT},
     {"exec", redis_exec, 1, REDIS_LOCAL, {0}, REDIS_NO_ROWS, REDIS_NEVER_QUEUED},
     {"exists", redis_exists, -2, REDIS_READS, {1, -1, 1}, REDIS_NO_COLUMNS, 0},
     {"expire", redis_expire, -3, REDIS_WRITES, {1, 1, 1}, REDIS_NO_ROWS, 0},
@@ -95,6 +99,7 @@ static const struct redis_definition definitions[] = {
      REDIS_NO_ROWS,
      REDIS_BEFORE_LOGIN | REDIS_NEVER_QUEUED},
     {"scan", redis_scan, -2, REDIS_SCANS, {0}, REDIS_NO_ROWS, 0},
+    {"script", redis_script, -2, REDIS_LOCAL, {0}, REDIS_NO_ROWS, 0},
     {"select", redis_select, 2, REDIS_LOCAL, {0}, REDIS_NO_ROWS, 0},
     {"set", redis_set, -3, REDIS_WRITES, {1, 1, 1}, REDIS_NO_ROWS, REDIS_OVERWRITES},
     {"setex", redis_setex, 4, REDIS_WRITES, {1, 1, 1}, REDIS_NO_ROWS, REDIS_OVERWRITES},
@@ -135,8 +140,7 @@ static const struct family {
     {"the expiry of single fields; use a key for each field, or a SQL table with a TTL",
      " hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex "
      "httl "},
-    {"scripts; use WATCH and MULTI, or a stored procedure",
-     " eval eval_ro evalsha evalsha_ro fcall fcall_ro script "},
+    {"functions; use EVAL", " fcall fcall_ro "},
     {"publishing and subscribing; follow the binlog to see changes",
      " psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "
      "unsubscribe "},

@@ -35,8 +35,9 @@ static struct redis_entry *keyspace_entry(struct redis_group *group, uint8_t dat
 
 struct redis_entry *redis_entry_for(struct redis_group *group, const struct redis_call *call,
                                     uint8_t database, struct slice name) {
-    const struct slice key = group->locks ? map_key(group, database, name) : SLICE_EMPTY;
-    struct redis_entry *earlier = group->locks ? slice_map_find(&group->by_name, key) : NULL;
+    const bool is_mapped = group->locks || group->has_scripts;
+    const struct slice key = is_mapped ? map_key(group, database, name) : SLICE_EMPTY;
+    struct redis_entry *earlier = is_mapped ? slice_map_find(&group->by_name, key) : NULL;
     struct redis_entry *entry = earlier; /* REDIS-ENTRIES-1 */
     waiter_count(group->waiter, REDIS_ITEM_WORK + name.size);
     if (redis_names_row(name))
@@ -44,7 +45,7 @@ struct redis_entry *redis_entry_for(struct redis_group *group, const struct redi
     else if (earlier == NULL)
         entry = keyspace_entry(group, database, name);
     if (entry == earlier) return entry;
-    if (group->locks) slice_map_put(&group->by_name, key, entry);
+    if (is_mapped) slice_map_put(&group->by_name, key, entry);
     group->entries = array_grow(group->arena, group->entries, group->entry_count,
                                 &group->entry_capacity, sizeof(struct redis_entry *));
     return group->entries[group->entry_count++] = entry;
@@ -54,6 +55,7 @@ static void find_keys_of(struct redis_group *group, struct redis_call *call, uin
     const struct redis_definition *definition = call->definition;
     const uint32_t first = (uint32_t)definition->keys.first, step = (uint32_t)definition->keys.step;
     call->key_count = 0;
+    if ((definition->flags & REDIS_RUNS_SCRIPT) != 0) redis_script_prepare(group, call, database);
     if (first == 0 || first >= call->word_count) return;
     const uint32_t last =
         definition->keys.last < 0 ? call->word_count - 1 : (uint32_t)definition->keys.last;

@@ -95,8 +95,9 @@ static void choose_mode(struct redis_group *group) {
         group->locks |= access == REDIS_WRITES || (access == REDIS_FLUSHES && group->is_exec);
         group->may_write |= access == REDIS_WRITES || access == REDIS_FLUSHES;
         scans |= access == REDIS_SCANS;
+        group->has_scripts |= (group->calls[i].definition->flags & REDIS_RUNS_SCRIPT) != 0;
     }
-    group->keeps_transaction = group->locks || scans || group->needs_snapshot;
+    group->keeps_transaction = group->locks || scans || group->needs_snapshot || group->has_scripts;
 }
 
 /* The process list shows no argument, because keys and values may be secret or binary. */
@@ -135,7 +136,7 @@ static void attempt_open(struct redis_group *group) {
     if (group->is_exec || (group->calls[0].definition->flags & REDIS_BEFORE_LOGIN) == 0)
         statement_show(group->session, COMMAND_QUERY, group->description); /* REDIS-GROUP-5 */
     group->arena->budget_bytes = frame_budget_bytes(group->session);
-    if (group->locks)
+    if (group->locks || group->has_scripts)
         slice_map_open(&group->by_name, &group->source, random_u64(&group->session->random));
 }
 

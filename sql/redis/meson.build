@@ -15,6 +15,13 @@ sources = files(
     'reply.c',
     'row.c',
     'scan_commands.c',
+    'script/api.c',
+    'script/commands.c',
+    'script/interpreter.c',
+    'script/json.c',
+    'script/library.c',
+    'script/pattern.c',
+    'script/values.c',
     'server_commands.c',
     'split_hash.c',
     'string_commands.c',
@@ -22,3 +29,10 @@ sources = files(
     'tables.c',
     'words.c',
 )
+
+# CJSON is linked statically, so that the linker can redirect two of its calls of Lua. That lets a
+# script yield and be killed inside CJSON (script/interpreter.c).
+below = declare_dependency(
+    dependencies: [below, cc.find_library('lua5.1-cjson', static: true), cc.find_library('lua5.1-bitop'),
+        dependency('lua5.1')],
+    link_args: ['-Wl,--wrap=lua_next,--wrap=lua_pushlstring'])

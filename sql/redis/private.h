@@ -8,6 +8,7 @@
 
 /* The release of Redis whose behaviour the commands have. Clients choose their features by it. */
 #define REDIS_RELEASE        "7.0.15"
+#define REDIS_RELEASE_NUMBER 0x07000f
 #define REDIS_DATABASE_COUNT 16
 #define REDIS_KEY_BYTES_MAX  3000
 /* A larger hash is split into a row for each field. If it cannot be, the second limit applies. */
@@ -67,6 +68,8 @@ enum redis_flag {
     REDIS_NEVER_QUEUED = 1 << 1, /* The command runs at once after MULTI, and in no group. */
     REDIS_NOT_IN_MULTI = 1 << 2,
     REDIS_OVERWRITES = 1 << 3, /* Its effect and its reply do not depend on the old values. */
+    /* It may use any keys, and runs in a group of its own or in EXEC. */
+    REDIS_RUNS_SCRIPT = 1 << 4,
 };
 
 /* Runs a command on the entries of its keys, and adds exactly one reply to the group. */
@@ -198,6 +201,7 @@ struct redis_client {
     struct redis_multi multi;
     struct redis_ticket ticket;
     struct redis_room_request room;
+    struct script_run *script; /* The running script, or NULL. */
     uint8_t database, protocol;
     bool must_close;
     struct redis_label name, library, library_version;
@@ -229,7 +233,7 @@ struct redis_group {
     uint32_t call_count;
     uint32_t uncounted; /* The commands that the next batch counts as queries. */
     bool is_exec, locks, keeps_transaction;
-    bool may_write;
+    bool may_write, has_scripts;
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
     bool needs_snapshot;  /* An earlier attempt has found a split hash. */
     bool has_transaction; /* A batch has kept its transaction. */
@@ -238,7 +242,7 @@ struct redis_group {
 
     struct redis_entry **entries;
     uint32_t entry_count, entry_capacity;
-    /* Finds the entries by database and name. Only a group that locks needs it. */
+    /* Finds the entries by database and name. Only locks and scripts need it. */
     struct slice_map by_name;
     struct redis_operations writes; /* The writes that the next batch begins with. */
     bool has_written_rows;
@@ -566,6 +570,15 @@ redis_handler redis_del, redis_exists, redis_type, redis_rename, redis_renamenx,
 
 redis_handler redis_scan, redis_hscan, redis_keys, redis_randomkey, redis_dbsize, redis_flushdb,
     redis_flushall;
+
+/* ---- script/ ---- */
+
+/* (fiber) Adds the keys that a script declares to the group, and fetches the text for EVALSHA. */
+void redis_script_prepare(struct redis_group *group, const struct redis_call *call,
+                          uint8_t database);
+/* Frees the client's running script, if it has one, also after its fiber was destroyed. */
+void redis_script_close(struct redis_client *client);
+redis_handler redis_eval, redis_evalsha, redis_script;
 
 /* ---- connection_commands.c ---- */
 

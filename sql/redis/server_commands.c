@@ -263,5 +263,5 @@ void redis_function(struct redis_group *group, const struct redis_call *call) {
     if (slice_is_word(call->words[1], "flush") && call->word_count <= 3)
         redis_reply_status(group, "OK");
     else
-        redis_reply_unknown_subcommand(group, call, "FLUSH, because it runs no scripts");
+        redis_reply_unknown_subcommand(group, call, "FLUSH; use EVAL");
 }

@@ -28,6 +28,7 @@ struct purger;
 struct query_logs;
 struct routine_cache;
 struct routine_call;
+struct script_cache;
 struct waiting_call;
 struct statement_metrics;
 struct trigger_row;
@@ -119,7 +120,8 @@ struct sql_server {
     struct waiter *sweeper_waiter;   /* Its waiter while it sleeps, and otherwise NULL. */
     struct list redis_room_requests; /* The writers that wait for sql/redis/eviction.c. */
     struct redis_counts redis_counts;
-    uint64_t redis_stored_bytes; /* The size of the Redis port's tables at the last measurement. */
+    uint64_t redis_stored_bytes;  /* The size of the Redis port's tables at the last measurement. */
+    struct script_cache *scripts; /* sql/catalog/script_cache.c */
     struct info_schema *info;
     /* Whether any database is READ ONLY in that dictionary version (sql/catalog/dictionary.c). */
     uint32_t databases_version;

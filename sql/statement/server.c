@@ -18,6 +18,7 @@
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/script_cache.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
 #include "sql/session/digest_table.h"
@@ -101,6 +102,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->info = info_schema_open(&server->arena);
     server->routines =
         routine_cache_open(&server->arena, options->source, random_u64(&server->random));
+    server->scripts = script_cache_open(server);
     server->metrics = statement_metrics_open(&server->arena);
     server->channel_rows = replica_channel_rows;
     server->wait_for_position = replica_wait_for_position;
@@ -133,6 +135,7 @@ void sql_server_close(struct sql_server *server) {
     channel_runs_close(server);
     plan_cache_close(server->plans);
     routine_cache_close(server->routines);
+    script_cache_close(server->scripts);
     digest_table_close(server->digests);
     table_lock_list_close(server->table_locks);
     quotas_close(&server->quotas);

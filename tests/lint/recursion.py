@@ -59,6 +59,7 @@ OTHERS = {
     "a search has MATCH_DEPTH_MAX levels":
         "sql/expr/match.c:cover_node sql/expr/match.c:node_count sql/expr/match.c:parse_list "
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",
+    "the replies of the commands that a script may call have at most four levels": "sql/redis/script/values.c:push_collection",
     "an index has KEY_PARTS_MAX parts": "sql/plan/access_positions.c:make_part",
     "the arms of a path follow the ORs of an expression": "sql/plan/access_positions.c:make_path sql/plan/access.c:path_of_arms",
     "each level ends one recall, and a shard has at most one": "cluster/rpc/recall.c:recall_on_answer",

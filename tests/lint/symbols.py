@@ -38,6 +38,8 @@ LIBRARIES = {
     "zstd": (["libzstd.so"], r"ZSTD_\w+"),
     "ICU": (["libicuuc.so", "libicui18n.so"], r"(u_|ucol_|uregex_|utext_|unorm2?_|uset_|ucnv_|uloc_)\w+"),
     "GMP": (["libgmp.so"], r"__gmpn_\w+"),
+    "Lua": (["liblua5.1.so", "liblua5.1-cjson.so", "liblua5.1-bitop.so"],
+            r"lua_\w+|luaL_(?!loadfile|openlibs|newstate)\w+|luaopen_(base|string|table|math|cjson|bit)"),
 }
 
 FORBIDDEN = set(f"{tidy.CLOCKS} {tidy.CALLS} __errno_location".split())

@@ -79,6 +79,7 @@ LIBRARY_HEADERS = {
     "LZ4": re.compile(r"lz4\.h$"),
     "zstd": re.compile(r"zstd(_errors)?\.h$"),
     "ICU": re.compile(r"unicode/"),
+    "Lua": re.compile(r"lua(lib|-cjson|-bitop)?\.h$|lauxlib\.h$"),
     "GMP": re.compile(r"gmp\.h$"),
     "the operating system and its libraries": re.compile(r""),
 }
@@ -525,7 +526,7 @@ def line_of(text, place):
 
 def compile_alone(header):
     """The first error of a header on its own, or None."""
-    command = ["gcc", "-std=gnu17", "-D_GNU_SOURCE", "-I.", "-fsyntax-only", "-x", "c"]
+    command = ["gcc", "-std=gnu17", "-D_GNU_SOURCE", "-I.", "-I/usr/include/lua5.1", "-fsyntax-only", "-x", "c"]
     for build in ("build", "build-asan"):  # headers that the build generates
         if os.path.isdir(os.path.join(ROOT, build)):
             command.append(f"-I{build}")

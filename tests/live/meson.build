@@ -2,6 +2,7 @@
 #   extended  It is slow or needs etc/packages-test-all.txt, so only `./runtests --all` runs it.
 #   full      It is so slow that only `./runtests --full` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
+#   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.
 live_tests = {
     'binlog/compare': ['extended'],
     'binlog/create_select': ['extended'],
@@ -28,6 +29,7 @@ live_tests = {
     'clients/redis_eviction': [],
     'clients/redis_group_commit': [],
     'clients/redis_hashes': [],
+    'clients/redis_scripts': [],
     'clients/rest': [],
     'clients/rest_writes': [],
     'clients/sysbench': ['extended', 'alone'],
@@ -139,6 +141,7 @@ live_tests = {
     'security/hostile_clients': ['extended'],
     'security/hostile_ddl': ['extended'],
     'security/hostile_keys': ['extended'],
+    'security/hostile_scripts': ['sanitized'],
     'security/local_users': [],
     'security/logins': [],
     'security/privileges': [],
@@ -193,6 +196,11 @@ foreach name, flags : live_tests
         depends: [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : [], repeats_cold ? ['cold'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
+    if 'sanitized' in flags
+        test('sanitized/' + name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
+            depends: installed_executables, env: live_env, workdir: source_root,
+            suite: ['live', 'sanitized'], priority: 60, timeout: 600)
+    endif
 endforeach
 
 # Each folder of the SQL suite is one test for meson, so that the folders run in parallel.

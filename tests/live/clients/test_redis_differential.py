@@ -125,3 +125,62 @@ def test_random_pipelines_get_the_replies_of_redis(ports, protocol, request):
                 assert found[at] == expected[at], f"{command} after {commands[:at]}"
             count += len(commands)
     print(f"{count} commands")
+
+
+# ---- scripts ----
+
+SCRIPTS = r"""return {1, 2.9, -2.9, 'a', true, false, {ok = 'fine'}, {err = 'MY fault'}, {}, {{1}}, nil, 5}
+return {2^53, 2^63, -2^63, 0/0, {double = 1.5}, {big_number = '12'}, {map = {a = 1}}, {set = {a = true}}, _G, type}
+redis.setresp(3) return {true, false, redis.call('GET', 'none') == nil, {verbatim_string = {format = 'txt', string = 'a'}}}
+redis.call('HSET', 'h', 'f', 1) local old = redis.call('HGETALL', 'h') redis.setresp(3) return {old, redis.call('HGETALL', 'h')}
+return {KEYS, ARGV, redis.call('MSET', 'a', 0.1, 'b', 2^53), redis.call('MGET', 'a', 'b', 'none'), redis.pcall('INCR', 'a')}
+redis.call('INCR', 'h')
+error('boom')
+error({err = 'MY fault'})
+return nosuch
+x = 1
+return 1 +
+return {pcall(redis.call, 'GET')}
+return {redis.pcall(), redis.pcall('GET', {}), redis.pcall('MULTI'), select(2, pcall(error, {err = 'x'}))}
+return {redis.error_reply('MY fault'), redis.error_reply('-MY fault'), redis.error_reply('one'), redis.status_reply('a'), redis.status_reply()}
+return {redis.sha1hex('abc'), redis.replicate_commands(), redis.REDIS_VERSION_NUM >= 0x070000, redis.LOG_WARNING}
+return {cjson.encode({1, 'a/\0', {b = cjson.null}, {}, 0.1, {[3] = 1}}), cjson.decode('{"a":[1,"\\u00e9"]}').a, pcall(cjson.decode, '{')}
+return {bit.tohex(255, -4), bit.tohex(255, 20), bit.band(6, 3), bit.bor(1, 2, 4), bit.bxor(5, 1), bit.lshift(1, 31)}
+local t = {3, 1, 2} table.sort(t) table.insert(t, 2, 9) table.insert(t, 7) return {table.remove(t, 1), table.remove(t), table.concat(t, ',', 2), t}
+local t = {'b', 'a'} table.sort(t, function(a, b) return a > b end) return {t, table.maxn({[7] = 1}), table.remove({}) == nil, table.foreachi(t, tostring)}
+return {('ab'):rep(3), ('ab'):rep(-1), ('%5.2f|%q'):format(1, 'a'), string.char(65, 66), loadstring('return 1 + 1')(), unpack({1, 2, 3}, 2)}
+return {math.max(1, '3'), math.floor(2.5), math.random(4, 4), select('#', unpack({}, 1, 3)), xpcall(error, function() return 5 end)}"""
+SCRIPTS = [*SCRIPTS.split("\n"), "#!lua flags=no-writes\nreturn redis.call('DEL', 'a')", "#!js\nreturn 1"]
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_scripts_get_the_replies_of_redis(ports, protocol):
+    with Client(ports[0]) as ours, Client(ports[1]) as theirs:
+        for client in ours, theirs:
+            client.pipeline([f"HELLO {protocol}", "FLUSHALL"])
+        for script in SCRIPTS:
+            assert ours("EVAL", script, 1, "key", "argument") == theirs("EVAL", script, 1, "key", "argument"), script
+
+
+PATTERN_PARTS = [*"aab1 .()^$*+-?%[]", "(", ")", "()", "(.-)", "(a*)", "%a", "%D", "%s", "%z", "%.", "%1", "%2", "%b()", "%baa", "%f[%w]",
+                 "%f[%z]", "[ab]", "[^a]", "[a-c]", "[%d-]", "[]a]", "[^]]", "[a%]]", "\0"]
+MATCH_ALL = """local subject, pattern, template, place = unpack(ARGV)
+    local function try(...) return cjson.encode({pcall(...)}) end
+    local function each() local all = {} for a, b in subject:gmatch(pattern) do all[#all + 1] = {a, b} end return all end
+    return {try(string.find, subject, pattern, place), try(string.find, subject, pattern, place, true), try(each),
+            try(string.match, subject, pattern, place), try(string.gsub, subject, pattern, template),
+            try(string.gsub, subject, pattern, {a = 1, b = false}, place), try(string.gsub, subject, pattern, type)}"""
+
+
+def test_random_patterns_match_as_in_lua(ports, request):
+    draw = random.Random(request.config.getoption("--seed"))
+
+    def text(parts, most):
+        return "".join(draw.choices(parts, k=draw.randint(0, most)))
+
+    with Client(ports[0]) as ours, Client(ports[1]) as theirs:
+        for _ in range(max(request.config.getoption("--seconds") or 0, 4)):
+            commands = [("EVAL_RO", MATCH_ALL, 0, text("aaabb1 ()]-\0", 8), text(PATTERN_PARTS, 5), text(["x", "%", "%0", "%1", "%2"], 2),
+                         draw.randint(-4, 6)) for _ in range(500)]
+            for command, found, expected in zip(commands, ours.pipeline(commands), theirs.pipeline(commands)):
+                assert found == expected and isinstance(found, list), command[3:]

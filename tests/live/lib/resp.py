@@ -51,6 +51,8 @@ class Client:
             return (Status if mark == b"+" else Error)(text.decode(errors="replace"))
         if mark == b":":
             return int(text)
+        if mark in b"#,(":
+            return mark + text
         if mark == b"_" or text == b"-1":
             return None
         if mark in b"$=":

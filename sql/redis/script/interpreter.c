@@ -1,0 +1,279 @@
+/* interpreter.c: the Lua state of a script, with its heap, its time slices and its forced end.
+ *
+ *   (INTERPRETER-1) Each run has a new Lua state, so nothing that a script does to globals,
+ *       metatables or the collector reaches another script, or a later attempt of the same one.
+ *   (INTERPRETER-2) Once the attempt has failed, the allocator refuses all requests, and each check
+ *       makes one. Lua runs no error handler for the memory error that follows, and the guards of
+ *       pcall and xpcall raise it again. A state is never closed. Its heap is freed as a whole, so
+ *       no finalizer runs.
+ *   (INTERPRETER-3) A *step* is an instruction, a call of the allocator, or one turn of a loop in a
+ *       library function. A step does work that is at most linear in the size of the heap, such as
+ *       comparing two strings. The number of steps between two checks therefore falls as the heap
+ *       grows. A check yields if the fiber has had its turn, and ends a script that was killed.
+ *   (INTERPRETER-4) cjson holds memory from malloc, which a memory error would leak. While it runs,
+ *       a script that must stop only cuts cjson's input short, and ends when cjson has returned.
+ *   (INTERPRETER-5) Lua 5.1 has unseeded hash functions, and rehashes a table in one step. With
+ *       chosen keys that step is quadratic, so the hash part of a table has a small limit.
+ */
+#include "sql/common/stack.h"
+#include "sql/redis/script/script.h"
+
+#define CLASS_BYTES     16
+#define SMALL_BYTES_MAX (CLASS_BYTES * SCRIPT_SIZE_CLASSES)
+
+#define PERIOD_MAX   128       /* The most steps between two checks. */
+#define PERIOD_BYTES (2 * MIB) /* The product of the period and the size of the heap. */
+#define STEP_WORK    8
+#define TURN_US      500
+/* Creating a state and compiling a short script take as long as this much work (WAIT-7). */
+#define START_WORK (32 * KIB)
+/* One step of the compiler reads this many bytes. */
+#define PIECE_BYTES 64
+
+#define NODE_BYTES     40 /* The size of a key with its value in Lua 5.1. */
+#define HASH_NODES_MAX 16384
+
+#define MEMORY_ERROR                                                                               \
+    "ERR the script needs more memory than it may use: 64 MiB in all, 16 MiB for one string or "   \
+    "array, and no more than its account has left"
+#define KILLED_ERROR "ERR Script killed by user with SCRIPT KILL"
+#define HASH_ERROR   "ERR a table of the script has more than 16384 keys that are not array indexes"
+static_assert(SCRIPT_HEAP_BYTES_MAX == 64 * MIB && SCRIPT_BLOCK_BYTES_MAX == 16 * MIB &&
+                  HASH_NODES_MAX == 16384,
+              "the error messages state the limits");
+
+/* The header of a block above SMALL_BYTES_MAX. */
+struct large_block {
+    _Alignas(16) struct list_link link;
+    size_t size; /* With this header. */
+};
+
+/* ---- checks ---- */
+
+static void fail(struct script_run *run, const char *error) {
+    if (run->group->error == NULL) run->group->error = redis_own_error(run->group, error);
+}
+
+/* (fiber) Yields if that is due, and makes the attempt fail if the script must end. */
+static void take_turns(struct script_run *run) {
+    struct waiter *waiter = run->group->waiter;
+    uint64_t (*const clock_us)(void) = waiter->queue->clock_us;
+    run->steps_left = run->period;
+    waiter->work += STEP_WORK * (uint64_t)run->period;
+    if (waiter->work >= WAIT_TURN_BYTES ||
+        (clock_us != NULL && clock_us() > MAX(run->turn_began_us, waiter->now_us) + TURN_US)) {
+        waiter_yield(waiter);
+        if (clock_us != NULL) run->turn_began_us = clock_us();
+    }
+    if (waiter->now_us >= run->until_us)
+        fail(run, "ERR the script has run for longer than max_execution_time, and had no effect");
+    if (run->running.is_killed) fail(run, KILLED_ERROR);
+    if (redis_goes_on(run->group) || run->json_input.size == 0) return;
+    /* INTERPRETER-4. The input is a string of the state, which no longer matters. */
+    memset((uint8_t *)run->json_input.data, 0, run->json_input.size);
+    run->json_input = SLICE_EMPTY;
+}
+
+void script_check(struct script_run *run) {
+    take_turns(run);
+    if (run->group->error == NULL || run->is_in_json) return;
+    lua_gc(run->lua, LUA_GCSTOP, 0);
+    lua_newuserdata(run->lua, 0); /* INTERPRETER-2 */
+    UNREACHABLE();
+}
+
+static void on_count(lua_State *lua, lua_Debug *event) {
+    (void)event;
+    script_check(script_run_of(lua));
+}
+
+void script_need_stack(lua_State *lua) {
+    if (stack_is_below(stack_floor(script_run_of(lua)->group->waiter)))
+        luaL_error(lua, "C stack overflow");
+}
+
+/* The linker sends the calls of these two functions here, also those of cjson (meson.build). They
+ * are the only calls in cjson's loops whose work is not constant. */
+__typeof__(lua_next) real_next __asm__("__real_lua_next"), counted_next __asm__("__wrap_lua_next");
+__typeof__(lua_pushlstring) real_push __asm__("__real_lua_pushlstring"), counted_push
+    __asm__("__wrap_lua_pushlstring");
+
+int counted_next(lua_State *lua, int index) {
+    struct script_run *run = script_run_of(lua);
+    script_step(run);
+    if (run->group->error == NULL) return real_next(lua, index);
+    lua_pop(lua, 1); /* Every table ends here (INTERPRETER-4). */
+    return 0;
+}
+
+void counted_push(lua_State *lua, const char *text, size_t size) {
+    struct script_run *run = script_run_of(lua);
+    run->is_copying_string = true;
+    real_push(lua, text, size);
+    run->is_copying_string = false;
+    script_step(run);
+}
+
+/* ---- the heap ---- */
+
+static size_t heap_bytes(const struct script_run *run) {
+    return run->small_blocks.used_bytes + run->large_bytes;
+}
+
+static void check_room(struct script_run *run, size_t size) {
+    if (size > SCRIPT_BLOCK_BYTES_MAX || heap_bytes(run) + size > SCRIPT_HEAP_BYTES_MAX ||
+        (size > ARENA_CHUNK_BYTES && !meter_has_room(run->small_blocks.source, size)))
+        fail(run, MEMORY_ERROR);
+}
+
+void script_need_memory(struct script_run *run, size_t size) {
+    check_room(run, size);
+    script_check(run);
+}
+
+static void follow_growth(struct script_run *run) { /* INTERPRETER-3 */
+    const int period = (int)MAX(PERIOD_BYTES / MAX(heap_bytes(run), (size_t)1), (size_t)1);
+    if (period >= run->period) return;
+    run->period = period;
+    run->steps_left = MIN(run->steps_left, period);
+    if (run->lua != NULL) lua_sethook(run->lua, on_count, LUA_MASKCOUNT, period);
+}
+
+static size_t class_of(size_t size) { return (size - 1) / CLASS_BYTES; }
+
+static void *take_small(struct script_run *run, size_t size) {
+    void **first = &run->free_blocks[class_of(size)], *block = *first;
+    const size_t class_bytes = (class_of(size) + 1) * CLASS_BYTES;
+    if (block != NULL) {
+        sanitize_unpoison(block, class_bytes);
+        memcpy(first, block, sizeof block);
+        return block;
+    }
+    const size_t used_bytes = run->small_blocks.used_bytes;
+    block = arena_alloc(&run->small_blocks, class_bytes);
+    if (run->small_blocks.used_bytes != used_bytes) follow_growth(run);
+    return block;
+}
+
+static void *take_large(struct script_run *run, size_t size) {
+    struct chunk_source *source = run->small_blocks.source;
+    struct large_block *block = source->take(source, sizeof *block + size);
+    *block = (struct large_block){.size = sizeof *block + size};
+    list_push_last(&run->large_blocks, &block->link);
+    run->large_bytes += block->size;
+    follow_growth(run);
+    return block + 1;
+}
+
+static void give_large(struct script_run *run, struct large_block *block) {
+    struct chunk_source *source = run->small_blocks.source;
+    list_remove(&block->link);
+    run->large_bytes -= block->size;
+    source->give(source, block, block->size);
+}
+
+static void give_small(struct script_run *run, void *block, size_t size) {
+    void **first = &run->free_blocks[class_of(size)];
+    memcpy(block, first, sizeof block);
+    *first = block;
+    sanitize_poison(block, (class_of(size) + 1) * CLASS_BYTES);
+}
+
+/* Lua 5.1 does not say what a block is for, but the nodes of a table are a power of two in number.
+ * A script that itself builds a string of exactly such a size is also refused. */
+static bool is_large_hash_part(const struct script_run *run, size_t size) {
+    const size_t count = size / NODE_BYTES;
+    return count > HASH_NODES_MAX && size % NODE_BYTES == 0 && (count & (count - 1)) == 0 &&
+           !run->is_copying_string;
+}
+
+static void *allocate(void *argument, void *old, size_t old_size, size_t size) {
+    struct script_run *run = argument;
+    void *block = NULL;
+    if (--run->steps_left <= 0) take_turns(run);
+    if (size > old_size) { /* Lua assumes that a block can always shrink. */
+        check_room(run, size);
+        if (old == NULL && is_large_hash_part(run, size)) fail(run, HASH_ERROR); /* INTERPRETER-5 */
+        if (run->group->error != NULL && !run->is_in_json) return NULL;          /* INTERPRETER-2 */
+    }
+    if (size > 0) block = size > SMALL_BYTES_MAX ? take_large(run, size) : take_small(run, size);
+    if (old == NULL) return block;
+    if (size > 0) memcpy(block, old, MIN(size, old_size));
+    if (old_size > SMALL_BYTES_MAX)
+        give_large(run, (struct large_block *)old - 1);
+    else
+        give_small(run, old, old_size);
+    return block;
+}
+
+/* ---- compiling ---- */
+
+static const char *read_piece(lua_State *lua, void *argument, size_t *size_out) {
+    struct reader *text = argument;
+    script_step(script_run_of(lua));
+    *size_out = MIN(reader_left(text), (size_t)PIECE_BYTES);
+    return (const char *)reader_take(text, *size_out).data;
+}
+
+int script_compile(lua_State *lua, struct slice text, const char *chunk_name) {
+    struct reader reader = reader_of(text);
+    if (text.size > SCRIPT_TEXT_BYTES_MAX) {
+        lua_pushfstring(lua, "the source is longer than %d bytes", (int)SCRIPT_TEXT_BYTES_MAX);
+        return LUA_ERRSYNTAX;
+    }
+    /* Lua trusts bytecode, which can read and write any memory (CVE-2015-4335). */
+    if (text.size > 0 && text.data[0] == LUA_SIGNATURE[0]) {
+        lua_pushstring(lua, "bytecode cannot be loaded");
+        return LUA_ERRSYNTAX;
+    }
+    /* The parser does not protect its copy of the name from the collector (CVE-2025-49844). Strings
+     * are interned, so this one is the same object. */
+    lua_pushstring(lua, chunk_name);
+    const int status = lua_load(lua, read_piece, &reader, chunk_name);
+    lua_remove(lua, -2);
+    return status;
+}
+
+/* ---- runs ---- */
+
+struct script_run *script_open(struct redis_group *group) {
+    struct redis_client *client = group->client;
+    struct chunk_source *source = client->options.source;
+    const uint64_t limit_ms = group->session->settings->max_execution_ms;
+    struct script_run *run = client->script = source->take(source, sizeof *run);
+    *run = (struct script_run){.group = group,
+                               .protocol = 2,
+                               .period = PERIOD_MAX,
+                               .steps_left = PERIOD_MAX,
+                               .until_us = limit_ms == 0 ? UINT64_MAX
+                                                         : group->waiter->now_us + limit_ms * 1000};
+    arena_open(&run->small_blocks, source, 0);
+    list_open(&run->large_blocks);
+    random_open(&run->random, random_u64(&group->session->random));
+    script_cache_list_running(group->session, &run->running);
+    return run;
+}
+
+void script_execute(struct script_run *run, lua_CFunction body) {
+    struct redis_group *group = run->group;
+    waiter_count(group->waiter, START_WORK);
+    run->lua = lua_newstate(allocate, run); /* INTERPRETER-1 */
+    if (run->lua != NULL) lua_sethook(run->lua, on_count, LUA_MASKCOUNT, run->period);
+    if (run->lua == NULL || lua_cpcall(run->lua, body, NULL) != 0)
+        fail(run, "ERR the Lua interpreter has failed");
+    if (!run->running.is_killed) return;
+    /* The kill may have interrupted a command, whose error would not tell the cause. */
+    group->error = redis_own_error(group, KILLED_ERROR);
+    group->remedy = REDIS_NO_REMEDY;
+}
+
+void redis_script_close(struct redis_client *client) {
+    struct script_run *run = client->script;
+    if (run == NULL) return;
+    list_remove(&run->running.link);
+    while (!list_is_empty(&run->large_blocks))
+        give_large(run, CONTAINER_OF(list_first(&run->large_blocks), struct large_block, link));
+    arena_close(&run->small_blocks);
+    client->options.source->give(client->options.source, run, sizeof *run);
+    client->script = NULL;
+}
