@@ -42,6 +42,7 @@ foreach script : [
     'package.py',
     'plans.py',
     'privileges.sh',
+    'redis_libraries.py',
     'redis_programs.py',
     'relayed_gtids.py',
     'schemas.py',
