@@ -219,7 +219,7 @@ MUST_USE enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
                                             struct change_result *rows_out);
 /* Lets an autocommit statement run again under a new transaction number, after the commit that came
  * with its writes has aborted (X8). Returns OK, or ends the transaction and returns ABORTED if the
- * system shard has been unavailable, or the commits have aborted, for as long as a request waits. */
+ * system shard has been unavailable, or commits have aborted, for as long as a request waits. */
 MUST_USE enum status txn_begin_again(struct txn *txn);
 /* Tries to abort a write request that also carried the commit (COMMIT_AFTER), after its statement
  * was killed. Returns CANCELLED if it has aborted, OK if it had already committed, or
