@@ -70,14 +70,18 @@ static double values_of(struct planner *planner, const struct expr *column) {
 
 /* Returns whether a Bloom filter would drop enough rows: the scan must be large, and the join's
  * `keys` must be fewer than half of the column's distinct values (PLAN-BLOOM-FILTER-2). Of two
- * joined columns, the values of the one with fewer are assumed to occur in the other. */
+ * joined columns, the values of the one with fewer are assumed to occur in the other. A unique inner
+ * column is a parent's key, and a condition on the parent drops a like share of its children. */
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
     if (scan->path->rows <= ASSUMED_TABLE_ROWS || keys > BLOOM_FILTER_KEYS_MAX) return false;
     if (keys > BLOOM_FILTER_BYTES_SMALL && keys > scan->path->rows) return false;
     double values = values_of(planner, outer);
-    if (is_column) values = MIN(values, values_of(planner, inner));
+    if (is_column && column_is_unique(inner->table->base, inner->column))
+        values = values_of(planner, inner);
+    else if (is_column)
+        values = MIN(values, values_of(planner, inner));
     return keys * COST_MARGIN < values;
 }
 

@@ -1,12 +1,14 @@
 /* cost.c: cost formulas for joins, and estimates of selectivity and distinct values. */
 #include "sql/plan/cost.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "cluster/statistics.h"
 #include "row/format/key_row.h"
 #include "sql/bind/bound.h"
 #include "sql/expr/expr.h"
+#include "sql/plan/cardinality.h"
 
 double cost_cold_share(const struct table_statistics *statistics) {
     if (statistics == NULL || (double)statistics->cold_rows <= ASSUMED_TABLE_ROWS) return 0;
@@ -137,7 +139,8 @@ double distinct_values(const struct table *table, const struct table_statistics 
     }
     if (statistics == NULL || table_column_is_unkeyed_virtual(definition, column))
         return MAX(1.0, rows / 10);
-    return MIN(most, distinct_in_sample(table, statistics, column, rows));
+    most = fmin(most, cardinality_span(table, statistics, column));
+    return fmin(most, distinct_in_sample(table, statistics, column, rows));
 }
 
 bool distinct_is_unknown(const struct table *table, const struct table_statistics *statistics,

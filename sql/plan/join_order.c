@@ -23,6 +23,11 @@
  *       condition, and a column without statistics is assumed to have as many values as the key.
  *   (JOIN-ORDER-6) Under a LIMIT the search is repeated with a driving table ("leader") in first
  *       place, of which only enough rows are read to fill the LIMIT (rewrite/first_rows.c).
+ *   (JOIN-ORDER-7) A foreign key may use only a narrow span of its parent's keys, as a few years of
+ *       sales do with a calendar of centuries. The parent's conditions may aim at that span or be
+ *       independent of it. The geometric mean of both estimates has the smallest worst error.
+ *   (JOIN-ORDER-8) As an exception to JOIN-ORDER-1, a plan may begin with the Cartesian product of
+ *       two small relations, if their columns together are the key for lookups in a large table.
  *
  * The estimated size of a join is the product of its relations' sizes and its conditions'
  * selectivity. Conditions are usually correlated, so only the most selective one counts in full.
@@ -32,6 +37,7 @@
 
 #include "base/work_budget.h"
 #include "cluster/statistics.h"
+#include "sql/plan/cardinality.h"
 #include "sql/plan/join_order.h"
 
 #define EXHAUSTIVE_RELATIONS_MAX 10
@@ -39,13 +45,15 @@
 /* most lookup cost estimates that the search computes and caches for one relation */
 #define LOOKUPS_MAX 80
 /* most relations whose columns may be combined into one lookup key */
-#define NEIGHBOURS_MAX   4
-#define FOREIGN_KEYS_MAX 16
-#define NO_CLASS         64
-#define ROWS_OF_UNKNOWN  1000.0
-#define ROWS_FEW         100.0
-#define LATERAL_ROWS     10.0 /* assumed rows of a LATERAL table per outer row */
-#define ROWS_FIRST       20.0 /* assumed rows under a LIMIT */
+#define NEIGHBOURS_MAX    4
+#define FOREIGN_KEYS_MAX  16
+#define NO_CLASS          64
+#define ROWS_OF_UNKNOWN   1000.0
+#define VALUES_OF_UNKNOWN 10.0
+#define ROWS_FEW          100.0
+#define LATERAL_ROWS      10.0   /* assumed rows of a LATERAL table per outer row */
+#define STAR_COST_MIN     5000.0 /* a table that is cheaper to read needs no JOIN-ORDER-8 */
+#define ROWS_FIRST        20.0   /* assumed rows under a LIMIT */
 /* Below this cost, the planner does not look for a join order that can stop early at the LIMIT. */
 #define LEADER_COST_MIN 10000.0
 /* A join order that can stop early at the LIMIT must be this many times cheaper, because the
@@ -140,16 +148,13 @@ static uint64_t relations_of_expr(const struct search *search, const struct expr
 /* Estimates the number of distinct values of one side of an equality. */
 static double side_values(const struct search *search, const struct expr *side) {
     while (side->kind == EXPR_CAST) side = side->args[0];
-    for (uint32_t i = 0; side->kind == EXPR_SLOT && i < search->relations->count; i++) {
-        const struct join_relation *relation = &search->relations->items[i];
-        if (relation->node != NULL && relations_of_expr(search, side) == BIT(i))
-            return relation->node->rows;
-    }
-    if (side->kind != EXPR_COLUMN || side->table->kind != BOUND_BASE) return 10;
-    const struct table *table = side->table->base;
-    const struct table_statistics *statistics = plan_statistics(search->planner, table);
-    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
-    return distinct_values(table, statistics, side->column, MAX(rows, 1.0));
+    if (side->kind != EXPR_COLUMN && side->kind != EXPR_SLOT) return VALUES_OF_UNKNOWN;
+    const uint64_t relations = relations_of_expr(search, side);
+    const struct plan_node *node =
+        relations == 0 ? NULL : search->relations->items[__builtin_ctzll(relations)].node;
+    if (node != NULL) return cardinality_in(search->planner, node, side);
+    const struct expr *origin = cardinality_origin(side);
+    return origin != NULL ? cardinality_of_column(search->planner, origin) : VALUES_OF_UNKNOWN;
 }
 
 /* Returns whether `side` is assumed to be a foreign key to the unique column `key`, because its own
@@ -163,9 +168,25 @@ static bool refers_to(const struct search *search, const struct expr *side,
     return distinct_is_unknown(table, plan_statistics(search->planner, table), side->column);
 }
 
+/* Returns the `values` of a unique column, or fewer if `side` uses few of them (JOIN-ORDER-7). */
+static double values_in_use(const struct search *search, const struct expr *side,
+                            const struct expr *key, double values) {
+    const struct expr *origin = cardinality_origin(side);
+    if (origin == NULL || key->kind != EXPR_COLUMN || key->table->kind != BOUND_BASE ||
+        !column_is_unique(key->table->base, key->column))
+        return values;
+    const struct table *table = origin->table->base;
+    const double span =
+        cardinality_span(table, plan_statistics(search->planner, table), origin->column);
+    const double rows = search->facts[__builtin_ctzll(relations_of_expr(search, key))].rows;
+    return span * COST_MARGIN < values ? sqrt(values * MAX(span, rows)) : values;
+}
+
 static double equality_selectivity(const struct search *search, const struct expr *left,
                                    const struct expr *right) {
     double left_values = side_values(search, left), right_values = side_values(search, right);
+    left_values = values_in_use(search, right, left, left_values);
+    right_values = values_in_use(search, left, right, right_values);
     if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_UNKNOWN_MIN);
     if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_UNKNOWN_MIN);
     return 1 / MAX(left_values, right_values);
@@ -519,6 +540,39 @@ static uint64_t relations_for_bushy_join(const struct search *search) {
     return rule_is_on(search->planner, RULE_BUSHY_JOINS) ? apart : 0;
 }
 
+/* Returns whether lookups in `center` with keys from both relations cost much less than reading it,
+ * and much less for each key than with one of them (JOIN-ORDER-8). */
+static bool is_star(struct search *search, uint32_t center, uint32_t first, uint32_t second) {
+    const double pairs = search->facts[first].rows * search->facts[second].rows;
+    const double scan_cost = search->facts[center].cost;
+    if (scan_cost < STAR_COST_MIN || pairs * COST_KEY * COST_MARGIN > scan_cost ||
+        is_locked(search, center) || is_locked(search, first) || is_locked(search, second))
+        return false;
+    const struct found_lookup *both = lookup_by(search, center, BIT(first) | BIT(second));
+    const struct found_lookup *alone[] = {lookup_by(search, center, BIT(first)),
+                                          lookup_by(search, center, BIT(second))};
+    for (uint32_t i = 0; i < ARRAY_COUNT(alone); i++)
+        if (alone[i]->is_possible && alone[i]->cost.each < both->cost.each * COST_MARGIN)
+            return false;
+    return both->is_possible && pairs * both->cost.each * COST_MARGIN < scan_cost;
+}
+
+/* Returns the relations of `apart` whose product with `set` may begin a plan (JOIN-ORDER-8). */
+static uint64_t star_partners(struct search *search, uint64_t set, uint64_t apart) {
+    if ((set & (set - 1)) != 0 || (set & apart) == 0) return 0;
+    const uint32_t first = (uint32_t)__builtin_ctzll(set);
+    const uint64_t neighbours = search->facts[first].neighbours;
+    uint64_t partners = 0;
+    for (uint64_t centers = neighbours & apart; centers != 0; centers &= centers - 1) {
+        const uint32_t center = (uint32_t)__builtin_ctzll(centers);
+        uint64_t others = search->facts[center].neighbours & apart & ~set & ~neighbours;
+        for (; others != 0; others &= others - 1)
+            if (is_star(search, center, first, (uint32_t)__builtin_ctzll(others)))
+                partners |= others & -others;
+    }
+    return partners;
+}
+
 /* Tries the bushy plans for `set`, which hash join the best plans of two disjoint subsets
  * (JOIN-ORDER-4). */
 static void join_paths_of_halves(const struct search *search, uint64_t set, uint64_t apart,
@@ -575,7 +629,8 @@ static struct join_path search_exhaustive(struct search *search, struct join_ste
     for (uint64_t set = 1; set <= all; set++) {
         if (apart != 0) join_paths_of_halves(search, set, apart, join_paths);
         if (!join_paths[set].is_found) continue;
-        for (uint64_t next = candidates(search, set); next != 0; next &= next - 1) {
+        const uint64_t partners = star_partners(search, set, apart);
+        for (uint64_t next = candidates(search, set) | partners; next != 0; next &= next - 1) {
             struct join_path join_path =
                 join_path_extend(search, set, &join_paths[set], (uint32_t)__builtin_ctzll(next));
             struct join_path *best = &join_paths[set | (next & -next)];

@@ -3,6 +3,7 @@ sources = files(
     'access_interval.c',
     'access_positions.c',
     'automatic_index.c',
+    'cardinality.c',
     'cost.c',
     'dependent_join.c',
     'derived.c',

@@ -9,6 +9,7 @@
  * the place of one column or computed value in the array in which operators pass rows. A set of
  * slots is a bit set of planner->slot_words words.
  */
+#include "sql/plan/cardinality.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
@@ -335,7 +336,7 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
         slots_set(slots, group->aggregates[i].slot);
     if (group->has_level) slots_set(slots, group->level_slot);
     node_set_slots(planner, grouped, slots);
-    grouped->rows = group->key_count == 0 ? 1 : MAX(1.0, (*node)->rows / 10);
+    cardinality_set_groups(planner, grouped);
     if (!plan_min_max(planner, grouped) && !plan_loose_groups(planner, grouped))
         plan_push_group(planner, grouped);
     plan_push_having(planner, grouped, select);
@@ -359,6 +360,7 @@ static void plan_items(struct planner *planner, const struct bound_select *selec
     uint64_t *kept = slots_new(planner); /* items that only ORDER BY reads are kept too */
     for (uint32_t i = 0; i < project->project.count; i++) slots_set(kept, select->items[i].slot);
     node_set_slots(planner, distinct, kept);
+    cardinality_set_distinct(planner, distinct);
     if (!select->is_grouped) plan_loose_distinct(planner, distinct);
     *node = distinct;
 }
@@ -563,7 +565,11 @@ static enum status plan_set(struct planner *planner, const struct bound_query *q
     for (uint32_t i = 0; i < query->arm_count; i++) {
         enum status status = plan_set_arm(planner, query, i, known, &node->set.arms[i]);
         if (status != STATUS_OK) return status;
-        node->rows += node->set.arms[i].plan->root->rows;
+        const struct plan_node *arm = node->set.arms[i].plan->root;
+        if (query->arms[i].op == ARM_INTERSECT)
+            node->rows = MIN(node->rows, arm->rows);
+        else if (query->arms[i].op != ARM_EXCEPT)
+            node->rows += arm->rows;
     }
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < query->column_count; i++) slots_set(slots, query->items[i].slot);

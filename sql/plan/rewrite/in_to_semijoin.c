@@ -18,6 +18,7 @@
 #include "cluster/statistics.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/plan/cardinality.h"
 #include "sql/plan/join.h"
 
 /* Under ORDER BY .. LIMIT, an IN becomes a join only if its subquery has fewer values than this
@@ -90,6 +91,7 @@ struct plan_node *join_distinct_values(struct planner *planner, struct plan_node
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < count; i++) slots_set(slots, items[i].slot);
     node_set_slots(planner, distinct, slots);
+    cardinality_set_distinct(planner, distinct);
     return distinct;
 }
 
