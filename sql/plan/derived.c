@@ -7,7 +7,7 @@
  * such reference are the seed, and the rest are the step. Inside the step, the CTE's name stands
  * for the rows of the previous iteration.
  */
-#include "sql/plan/private.h"
+#include "sql/plan/shared_cte.h"
 
 /* Limits the references to correlated CTEs in one statement, because each such reference is planned
  * separately. */
@@ -94,6 +94,25 @@ static void note_planned(struct planner *planner, const struct bound_cte *cte,
     planner->planned = planned;
 }
 
+bool plan_cte_is_shared_in(const struct bound_select *block, const struct bound_cte *cte) {
+    if (block == NULL || cte->is_recursive || cte->reference_count < 2) return false;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < block->table_count; i++) {
+        const struct bound_table *table = block->tables[i];
+        count += table->kind == BOUND_CTE && table->cte == cte && !table->is_nullable;
+    }
+    return count == cte->reference_count;
+}
+
+void plan_forget_shared_ctes(struct planner *planner, const struct bound_select *block) {
+    for (struct cte_planned **link = &planner->planned; *link != NULL;) {
+        if (plan_cte_is_shared_in(block, (*link)->cte))
+            *link = (*link)->before;
+        else
+            link = &(*link)->before;
+    }
+}
+
 static const struct plan_node *open_cte(const struct planner *planner,
                                         const struct bound_cte *cte) {
     for (const struct cte_open *open = planner->ctes; open != NULL; open = open->outer) {
@@ -147,14 +166,14 @@ static enum status plan_first_kept_rows(struct planner *planner, const struct bo
 }
 
 /* Plans the query whose rows the DERIVED node materializes. */
-static enum status plan_kept_rows(struct planner *planner, struct conditions *conditions,
-                                  const uint64_t *known, struct plan_node *node) {
+static enum status plan_kept_rows(struct planner *planner, const struct bound_query *query,
+                                  struct conditions *conditions, const uint64_t *known,
+                                  struct plan_node *node) {
     const struct bound_table *table = node->table;
     const struct bound_cte *cte = table->kind == BOUND_CTE ? table->cte : NULL;
     if (cte != NULL && cte->is_recursive) return plan_recursive(planner, cte, known, node);
     struct pushdown pushdown;
     plan_pushdown_take(planner, table, conditions, &pushdown);
-    const struct bound_query *query = cte != NULL ? cte->query : table->query;
     bool is_own = cte == NULL || cte->reference_count == 1;
     const bool depends_on_order =
         conditions->block == NULL || plan_depends_on_order(planner, conditions->block);
@@ -197,7 +216,9 @@ enum status plan_derived(struct planner *planner, struct bound_table *table,
                                              "references to correlated common table expressions");
     column_collations(planner, query, node);
     node->is_correlated = query->is_correlated;
-    enum status status = plan_kept_rows(planner, conditions, known, node);
+    const struct bound_query *needed =
+        is_cte ? plan_pushdown_into_shared(planner, table->cte, conditions) : query;
+    enum status status = plan_kept_rows(planner, needed, conditions, known, node);
     if (status != STATUS_OK) return status;
     node->rows = node->query->root->rows;
     if (query->limit != NULL) node->rows = MIN(node->rows, plan_limit_rows(planner, query));

@@ -17,6 +17,7 @@
 #include "sql/plan/join.h"
 
 #include "base/grow.h"
+#include "sql/plan/shared_cte.h"
 
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set) {
@@ -567,6 +568,7 @@ static enum status relations_plan(struct planner *planner, struct join_relations
             plan_table(planner, relation->from->table, where, known, &relation->node);
         if (status != STATUS_OK) return status;
     }
+    plan_forget_shared_ctes(planner, where->block);
     return STATUS_OK;
 }
 

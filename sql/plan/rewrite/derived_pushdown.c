@@ -7,20 +7,25 @@
  * before that is stored. So the derived table holds one row instead of all.
  *
  *   (DERIVED-PUSHDOWN-1) A condition must read only this table. Nothing is pushed into a query with
- *       LIMIT, where it would change which rows are counted, or into a CTE with several references.
+ *       LIMIT, where it would change which rows are counted.
  *   (DERIVED-PUSHDOWN-2) A condition moves below window functions only if all of them are
  *       partitioned by its columns, and below GROUP BY only if it reads nothing but group keys. It
  *       then removes whole partitions or groups.
  *   (DERIVED-PUSHDOWN-3) Below windows, grouping or duplicate removal, a condition must not
  *       distinguish values that compare equal. If 'a' and 'A' form one group, it would otherwise
  *       remove only some of the group's rows.
+ *   (DERIVED-PUSHDOWN-4) The references to a CTE share its rows, so they keep their conditions. If
+ *       all are in one block and outside of outer joins, the CTE also gets the OR of these
+ *       conditions (El-Helw et al., "Optimization of Common Table Expressions in MPP Database
+ *       Systems", VLDB 2015). A conjunct that cannot move is left out, which only adds rows.
  *   - In a UNION, each arm takes the conditions that it can, so that an arm with a false condition
  *     is not read at all.
  */
 #include "sql/expr/node.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shared_cte.h"
 
-#define ARMS_MAX 256 /* no condition is pushed into a UNION of more SELECTs than this */
+#define ARMS_MAX       256 /* no condition is pushed into a UNION of more SELECTs than this */
+#define REFERENCES_MAX 16  /* nor into a CTE with more references than this */
 
 static bool takes_conditions(const struct planner *planner, const struct bound_table *table) {
     const struct bound_query *query = table->query;
@@ -35,19 +40,23 @@ static bool takes_conditions(const struct planner *planner, const struct bound_t
            rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
 }
 
+/* Returns whether the condition is pending and reads the slots `own`, but no others. */
+static bool is_about(const struct planner *planner, const struct condition_pending *item,
+                     const uint64_t *own) {
+    return !item->is_used && !item->is_for_whole_rows && slots_contain(planner, own, item->slots) &&
+           slots_intersect(planner, own, item->slots);
+}
+
 void plan_pushdown_take(struct planner *planner, const struct bound_table *table,
                         struct conditions *conditions, struct pushdown *pushdown) {
     *pushdown = (struct pushdown){0};
     if (!takes_conditions(planner, table)) return;
-    uint64_t *own = slots_new(planner), *none = slots_new(planner);
+    uint64_t *own = slots_new(planner);
     slots_of_table(table, own);
     pushdown->conditions = arena_array(planner->arena, struct expr *, conditions->count + 1);
     for (uint32_t i = 0; i < conditions->count; i++) {
         struct condition_pending *item = &conditions->items[i];
-        bool is_about_it = !item->is_used && !item->is_for_whole_rows &&
-                           slots_contain(planner, own, item->slots) &&
-                           !slots_contain(planner, none, item->slots);
-        if (!is_about_it) continue;
+        if (!is_about(planner, item, own)) continue;
         item->is_used = true;
         pushdown->conditions[pushdown->count++] = item->expr;
     }
@@ -135,30 +144,63 @@ static bool block_takes(const struct bound_select *select) {
 /* The state of pushing conditions into a query and its arms. */
 struct pushing {
     struct planner *planner;
+    /* The conditions of each reference. A row is needed if it satisfies all of one reference. */
     const struct pushdown *pushdown;
+    uint32_t reference_count;
     /* A UNION, EXCEPT or INTERSECT around this block merges rows that compare equal, so a pushed
      * condition must not distinguish 'a' from 'A' (DERIVED-PUSHDOWN-3). */
     bool merges_equal_rows;
 };
 
-/* Returns a copy of the block with the conditions added to its WHERE. Sets left[i] for each
- * condition that cannot be added. */
+/* Returns the condition as it can be added to the block's WHERE, or NULL if it cannot. */
+static struct expr *condition_for(const struct pushing *pushing, const struct bound_select *select,
+                                  struct expr *condition) {
+    bool merges_equal_rows = pushing->merges_equal_rows || select->is_grouped ||
+                             select->is_distinct || select->window_call_count > 0;
+    if (merges_equal_rows && distinguishes_equal_values(condition, NULL)) return NULL;
+    return condition_below(pushing->planner, select, condition);
+}
+
+/* Returns the OR of the references' conditions, or NULL if one of them may need all rows of the
+ * block (DERIVED-PUSHDOWN-4). */
+static struct expr *condition_of_references(const struct pushing *pushing,
+                                            const struct bound_select *select) {
+    struct planner *planner = pushing->planner;
+    struct expr *any[REFERENCES_MAX];
+    for (uint32_t i = 0; i < pushing->reference_count; i++) {
+        const struct pushdown *own = &pushing->pushdown[i];
+        struct expr **all = arena_array(planner->arena, struct expr *, own->count);
+        uint32_t count = 0;
+        for (uint32_t k = 0; k < own->count; k++) {
+            all[count] = condition_for(pushing, select, own->conditions[k]);
+            count += all[count] != NULL;
+        }
+        if (count == 0) return NULL;
+        any[i] = plan_make_logic(planner, EXPR_AND, all, count);
+    }
+    rule_fired(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
+    return plan_make_logic(planner, EXPR_OR, any, pushing->reference_count);
+}
+
+/* Returns a copy of the block with the conditions added to its WHERE. For a single reference, it
+ * sets left[i] for each condition that cannot be added. */
 static const struct bound_select *block_with(const struct pushing *pushing,
                                              const struct bound_select *select, bool *left) {
     const struct pushdown *pushdown = pushing->pushdown;
     struct planner *planner = pushing->planner;
-    bool merges_equal_rows = pushing->merges_equal_rows || select->is_grouped ||
-                             select->is_distinct || select->window_call_count > 0;
     struct bound_select *narrower = arena_new(planner->arena, struct bound_select);
     *narrower = *select;
     narrower->where =
         arena_array(planner->arena, struct expr *, select->where_count + pushdown->count);
     if (select->where_count > 0)
         memcpy(narrower->where, select->where, select->where_count * sizeof *select->where);
+    if (pushing->reference_count > 1) {
+        struct expr *any = condition_of_references(pushing, select);
+        if (any != NULL) narrower->where[narrower->where_count++] = any;
+        return narrower;
+    }
     for (uint32_t i = 0; i < pushdown->count; i++) {
-        struct expr *below = NULL;
-        if (!merges_equal_rows || !distinguishes_equal_values(pushdown->conditions[i], NULL))
-            below = condition_below(planner, select, pushdown->conditions[i]);
+        struct expr *below = condition_for(pushing, select, pushdown->conditions[i]);
         if (below != NULL)
             narrower->where[narrower->where_count++] = below;
         else
@@ -204,7 +246,7 @@ const struct bound_query *plan_pushdown_into_query(struct planner *planner,
                                                    const struct bound_query *query,
                                                    struct pushdown *pushdown) {
     if (pushdown->count == 0 || !query_takes(query)) return query;
-    const struct pushing pushing = {.planner = planner, .pushdown = pushdown};
+    const struct pushing pushing = {.planner = planner, .pushdown = pushdown, .reference_count = 1};
     bool *left = arena_alloc_zeroed(planner->arena, pushdown->count * sizeof *left);
     query = query_with(&pushing, query, left);
     uint32_t kept = 0;
@@ -212,6 +254,45 @@ const struct bound_query *plan_pushdown_into_query(struct planner *planner,
         if (left[i]) pushdown->conditions[kept++] = pushdown->conditions[i];
     pushdown->count = kept;
     return query;
+}
+
+/* ---- into a CTE with several references (DERIVED-PUSHDOWN-4) ---- */
+
+/* Lists the conditions on the table that may be evaluated twice, and leaves them pending. */
+static struct pushdown conditions_copy(struct planner *planner, const struct bound_table *table,
+                                       const struct conditions *conditions) {
+    struct pushdown own = {arena_array(planner->arena, struct expr *, conditions->count + 1), 0};
+    uint64_t *slots = slots_new(planner);
+    slots_of_table(table, slots);
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        const struct condition_pending *item = &conditions->items[i];
+        if (is_about(planner, item, slots) && (item->expr->flags & EXPR_WAITS) == 0)
+            own.conditions[own.count++] = item->expr;
+    }
+    return own;
+}
+
+const struct bound_query *plan_pushdown_into_shared(struct planner *planner,
+                                                    const struct bound_cte *cte,
+                                                    const struct conditions *conditions) {
+    const struct bound_select *block = conditions->block;
+    if (!plan_cte_is_shared_in(block, cte) || cte->reference_count > REFERENCES_MAX ||
+        cte->query->is_correlated || !query_takes(cte->query) ||
+        planner->input->bound->assigns_variables ||
+        !rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN))
+        return cte->query;
+    struct pushdown references[REFERENCES_MAX];
+    struct pushing pushing = {.planner = planner, .pushdown = references};
+    for (uint32_t i = 0; i < block->table_count; i++) {
+        const struct bound_table *table = block->tables[i];
+        if (table->kind != BOUND_CTE || table->cte != cte || table->is_nullable) continue;
+        const struct pushdown own = conditions_copy(planner, table, conditions);
+        if (own.count == 0 || (table->rules_off & HINT_RULE_CONDITION_PUSHDOWN) != 0)
+            return cte->query;
+        references[pushing.reference_count++] = own;
+    }
+    bool *left = arena_alloc_zeroed(planner->arena, references[0].count * sizeof *left);
+    return query_with(&pushing, cte->query, left);
 }
 
 /* ---- a filter on the query's output ---- */

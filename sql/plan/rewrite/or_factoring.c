@@ -12,6 +12,9 @@
  *
  *   (OR-FACTORING-1) Only deterministic parts without subqueries or side effects are copied,
  *       because they are then evaluated more than once.
+ *   (OR-FACTORING-2) In a block with one table, the access paths examine the arms themselves. An OR
+ *       is then factored only if all arms have the same condition on the outer row, because that
+ *       may be the key of an automatic index.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
@@ -39,15 +42,32 @@ static bool arm_has(const struct arm *arm, const struct expr *part) {
     return false;
 }
 
+static bool is_common(const struct disjunction *any, const struct expr *part) {
+    for (uint32_t i = 1; i < any->count; i++)
+        if (!arm_has(&any->arms[i], part)) return false;
+    return may_repeat(part);
+}
+
 static void add_common(struct planner *planner, const struct disjunction *any,
                        struct conditions *conditions) {
     for (uint32_t i = 0; i < any->arms[0].count; i++) {
         struct expr *part = any->arms[0].parts[i];
-        bool is_common = may_repeat(part);
-        for (uint32_t k = 1; k < any->count && is_common; k++)
-            is_common = arm_has(&any->arms[k], part);
-        if (is_common) conditions_add(planner, conditions, part);
+        if (is_common(any, part)) conditions_add(planner, conditions, part);
     }
+}
+
+/* OR-FACTORING-2 */
+static bool has_common_correlation(struct planner *planner, const struct disjunction *any,
+                                   const struct bound_table *table) {
+    uint64_t *own = slots_new(planner);
+    slots_of_table(table, own);
+    for (uint32_t i = 0; i < any->arms[0].count; i++) {
+        const struct expr *part = any->arms[0].parts[i];
+        uint64_t *read = slots_new(planner);
+        expr_slots(part, read);
+        if (!slots_contain(planner, own, read) && is_common(any, part)) return true;
+    }
+    return false;
 }
 
 struct expr *plan_make_logic(struct planner *planner, enum expr_kind kind, struct expr **parts,
@@ -96,6 +116,8 @@ static void factor_or(struct planner *planner, const struct bound_select *select
     any->count = expr->arg_count;
     for (uint32_t i = 0; i < any->count; i++)
         expr_conjuncts(expr->args[i], planner->arena, &any->arms[i].parts, &any->arms[i].count);
+    if (select->table_count == 1 && !has_common_correlation(planner, any, select->tables[0]))
+        return;
     add_common(planner, any, conditions);
     for (uint32_t i = 0; i < select->table_count; i++)
         add_about(planner, any, select->tables[i], conditions);
@@ -103,7 +125,10 @@ static void factor_or(struct planner *planner, const struct bound_select *select
 
 void plan_factor_ors(struct planner *planner, const struct bound_select *select,
                      struct conditions *conditions) {
-    if (select->table_count < 2 || !rule_is_on(planner, RULE_IMPLIED_CONDITIONS)) return;
+    const bool is_repeated = planner->gathering != NULL && select->table_count == 1 &&
+                             !plan_locks_rows(planner, select->from);
+    if ((select->table_count < 2 && !is_repeated) || !rule_is_on(planner, RULE_IMPLIED_CONDITIONS))
+        return;
     uint32_t before = conditions->count;
     for (uint32_t i = 0; i < select->where_count; i++)
         factor_or(planner, select, select->where[i], conditions);

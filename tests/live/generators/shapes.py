@@ -30,6 +30,7 @@ class ShapeWriter(Writer):
             lambda: Node("block", f"({{0}}) {way} ({{1}})", plain, self.block(outer, depth - 1) if depth > 0 else plain),
             lambda: Node("block", f"WITH {name} AS ({{0}}) SELECT * FROM {name}", plain),
             lambda: Node("block", f"WITH {name} AS ({{0}}) SELECT p.a, q.s FROM {name} p JOIN {name} q USING (a)", plain),
+            lambda: self.shared(name, self.block(outer, depth - 1) if depth > 0 else plain),
             lambda: Node("block", f"WITH RECURSIVE {name} AS ({{0}} UNION SELECT a + 3, s FROM {name} WHERE a < 4) SELECT * FROM {name}",
                          Node("seed", "SELECT CAST({0} AS SIGNED) AS a, CAST({1} AS CHAR(99)) AS s FROM {2} {3}", *plain.children)),
             lambda: Node("block", "SELECT DISTINCT {0} AS a, {1} AS s FROM {2} {3}", *plain.children),
@@ -39,6 +40,12 @@ class ShapeWriter(Writer):
             lambda: Node("block", f"SELECT {window} OVER (PARTITION BY {{1}} ORDER BY {{0}}) AS a, {{1}} AS s FROM {{2}} {{3}}",
                          key, word, source, where),
         )
+
+    def shared(self, name, block):
+        """Returns a join of two references to a CTE, each with a condition of its own."""
+        p, q, way = self.alias(), self.alias(), self.rng.choice(("JOIN", "JOIN", "LEFT JOIN"))
+        text = f"WITH {name} AS ({{0}}) SELECT {p}.a, {q}.s FROM {name} {p} {way} {name} {q} ON {p}.a <= {q}.a WHERE {{1}} AND {{2}}"
+        return Node("block", text, block, self.condition([(p, AS)], 0), self.condition([(q, AS)], 0))
 
     def source(self, outer, depth):
         if depth <= 0 or self.rng.random() < 0.4:

@@ -132,6 +132,19 @@ static const struct rule_case cases[] = {
      {"anti join", "Materialize d"},
      "Subqueries",
      "7\n8"},
+    {RULE_IMPLIED_CONDITIONS,
+     "SELECT SUM((SELECT COUNT(*) FROM many WHERE (many.w = few.m_w AND many.s = 'A') OR (many.w = "
+     "few.m_w AND many.s = 'D'))) FROM few",
+     {"Automatic index lookup", "implied_conditions"},
+     NULL,
+     "24"},
+    {RULE_DERIVED_CONDITION_PUSHDOWN,
+     "WITH c AS (SELECT m_id, SUM(n) t FROM half GROUP BY m_id) SELECT a.t, b.t FROM c a, c b "
+     "WHERE "
+     "a.m_id = 5 AND b.m_id = 6 AND b.t > 0",
+     {"on half using m_id", "derived_condition_pushdown"},
+     NULL,
+     "3|5"},
     {RULE_BUSHY_JOINS,
      "SELECT COUNT(*), SUM(a.id) FROM many a JOIN many b ON b.w = a.w JOIN few ON few.m_w = b.v "
      "AND few.s = 'B'",
