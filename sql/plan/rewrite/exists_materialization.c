@@ -20,6 +20,8 @@
 #include "sql/plan/join.h"
 
 #define FLATTENED_TABLES_MAX 10
+/* An automatic index replaces the repeated scans of a table, and costs about this many of them. */
+#define SCANS_MAX 16.0
 
 struct materialization {
     const struct bound_subquery *subquery;
@@ -246,6 +248,32 @@ static bool has_equality(const struct conditions *on) {
     return false;
 }
 
+/* Returns the rows that each run of the subquery would scan, because no index finds those that
+ * match the outer row. Returns 0 if one does, or if a table is no base table. */
+static double rows_without_index(struct planner *planner, const struct materialization *own) {
+    if (!has_base_tables(own->block)) return 0;
+    const uint64_t *outer = plan_subquery_reads(planner, own->subquery);
+    struct conditions all = {0};
+    for (uint32_t i = 0; i < own->correlated_count; i++)
+        conditions_add(planner, &all, own->correlated[i]);
+    uint64_t *correlated = slots_new(planner);
+    for (uint32_t i = 0; i < all.count; i++) slots_add(planner, correlated, all.items[i].slots);
+    for (uint32_t i = 0; i < own->block->where_count; i++)
+        conditions_add(planner, &all, own->block->where[i]);
+    double rows = 0;
+    for (uint32_t i = 0; i < own->block->table_count; i++) {
+        struct bound_table *table = own->block->tables[i];
+        uint64_t *slots = slots_new(planner);
+        slots_of_table(table, slots);
+        if (!slots_intersect(planner, slots, correlated)) continue;
+        struct scan_goal goal;
+        const struct access_path *path = join_access_path(planner, &all, table, outer, &goal);
+        if (slots_intersect(planner, path->slots, outer)) return 0;
+        rows = rows == 0 ? path->rows : MIN(rows, path->rows);
+    }
+    return rows;
+}
+
 /* Returns whether the subquery may come first in the join order of a statement that locks its outer
  * rows. The statement then locks only the rows that match, as MySQL's semi-join does. Under a LIMIT
  * the outer table must come first instead, so that no row beyond the LIMIT is locked
@@ -296,6 +324,8 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
     double selectivity = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
     double asking = selectivity * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
+    if (!is_batched && !locks)
+        asking += MIN(selectivity * outer.rows, SCANS_MAX) * rows_without_index(planner, &own);
     double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_HASH_BUILD;
     bool is_cheaper =
         COST_MARGIN * (making + own.rows->rows * COST_KEY) < selectivity * outer.cost + asking;

@@ -83,3 +83,12 @@ Test(plan_estimates, two_small_tables_together_give_the_key_of_a_large_one) {
     expect_rows(text, "Single-row index lookup on s", 1);
     cr_expect_str_eq(exec_world_run(world, text), "50|99950");
 }
+
+Test(plan_estimates, a_join_in_exists_is_computed_once_if_no_index_has_its_correlation) {
+    const char *text = "SELECT COUNT(*) FROM item WHERE id < 10 AND NOT EXISTS (SELECT * FROM sale "
+                       "JOIN day ON day.id = sale.day WHERE store = item.id AND period > 201)";
+    const char *tree =
+        exec_world_run(world, arena_printf(&world->arena, "EXPLAIN FORMAT=TREE %s", text));
+    cr_expect(strstr(tree, "Hash anti join") != NULL, "%s", tree);
+    cr_expect_str_eq(exec_world_run(world, text), "6");
+}
