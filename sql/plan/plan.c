@@ -494,6 +494,7 @@ enum status plan_select(struct planner *planner, const struct bound_select *sele
         struct plan_node *having = node_new(planner, PLAN_FILTER, node);
         having->filter.conditions = select->having;
         having->filter.condition_count = select->having_count;
+        having->rows = MAX(1.0, node->rows / 3);
         node = having;
     }
     plan_windows(planner, select, &node);

@@ -49,6 +49,7 @@ Test(plan_estimates, the_first_column_of_a_primary_key_has_repeated_values) {
 
 Test(plan_estimates, groups_are_the_combinations_of_their_keys) {
     expect_rows("SELECT store, COUNT(*) FROM sale GROUP BY store", "ggregate", 4);
+    expect_rows("SELECT item FROM sale GROUP BY item HAVING MIN(day) < 4008", "Filter", 133);
     expect_rows("SELECT DISTINCT store FROM sale", "Remove duplicates", 4);
     expect_rows("SELECT store, item, COUNT(*) FROM sale GROUP BY store, item", "ggregate", 1600);
     expect_rows("SELECT COUNT(*) FROM sale JOIN item ON item.id = sale.item GROUP BY brand, name",
