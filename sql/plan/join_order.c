@@ -481,6 +481,12 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     const struct relation_estimate *facts = &search->facts[relation];
     uint32_t owner = search->relations->items[relation].on != NULL ? relation : UINT32_MAX;
     struct pairing pairing = pairing_of(search, set, BIT(relation), owner);
+    const uint64_t first = set & -set;
+    /* The two sides of a Cartesian product are independent, so neither condition is damped. */
+    if (__builtin_popcountll(set) == 2 &&
+        (search->facts[__builtin_ctzll(set)].neighbours & set) == 0)
+        pairing.selectivity = pairing_of(search, first, BIT(relation), owner).selectivity *
+                              pairing_of(search, set - first, BIT(relation), owner).selectivity;
     struct join_path next = {.last = {.relation = (uint8_t)relation}, .is_found = true};
     bool is_late = (search->relations->late & BIT(relation)) != 0;
     double outer_rows = is_late ? MIN(ROWS_FIRST, join_path->rows) : join_path->rows;
