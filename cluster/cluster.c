@@ -343,7 +343,8 @@ static void cluster_reregister(struct cluster *cluster) {
     for (uint32_t i = 0; i < node_count; i++, cursor = 0) {
         uint16_t node = configuration->nodes[i].node;
         for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, node, &cursor)) != NULL;)
-            if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS)
+            if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS ||
+                rpc->owner == RPC_OF_QUOTA)
                 cluster_on_rpc_done(cluster, rpc);
     }
     committers_forget(cluster);

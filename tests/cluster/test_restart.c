@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster.h"
+#include "cluster/database_quota.h"
 #include "cluster/dictionary/ddl.h"
 #include "cluster/statistics.h"
 #include "cluster/topology.h"
@@ -228,6 +229,39 @@ Test(restart, a_table_request_is_repeated_after_the_daemon_was_declared_dead) {
     test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, wait_ready, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, count_anew, NULL);
+    test_cluster_close(test_cluster);
+}
+
+static void set_quota(struct test_cluster_fiber *fiber) {
+    struct buffer options = buffer_of(&fiber->arena);
+    buffer_append_le32(&options, 0);
+    database_quota_encode((struct database_quota){.stored_bytes_max = MIB}, &options);
+    const struct ddl_change change = {.kind = DDL_PUT_OBJECT,
+                                      .database = TEST_CLUSTER_DATABASE,
+                                      .object = buffer_slice(&options)};
+    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
+}
+
+static void measure_anew(struct test_cluster_fiber *fiber) {
+    struct database_use use;
+    cr_expect_eq(
+        database_quota_measure(fiber->cluster, &fiber->waiter, TEST_CLUSTER_DATABASE, &use),
+        STATUS_OK);
+}
+
+Test(restart, a_database_is_measured_again_after_the_daemon_was_declared_dead) {
+    struct test_cluster *test_cluster = test_cluster_open(&twin);
+    struct naming naming = {.stage = NAMING_SILENT};
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_and_fill, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, set_quota, NULL);
+    test_cluster->drops_argument = &naming;
+    test_cluster->drops = hold_back_name;
+    test_cluster_run_for(test_cluster, 6000000);
+    cr_assert_eq(cluster_incarnation(test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster), 0);
+    naming.stage = NAMING_DONE;
+    test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, wait_ready, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, measure_anew, NULL);
     test_cluster_close(test_cluster);
 }
 
