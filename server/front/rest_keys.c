@@ -56,7 +56,8 @@ static void source_find_columns(struct run *run, struct source *source,
             rest_call_column(run->call, &table->columns, shape->columns.items[i]);
         source->given[shape->key.count + i] = column;
         /* The parser has missed another spelling of a key column, which would move the row. */
-        if (column == NULL || !column->is_key) continue;
+        if (column != NULL ? !column->is_key : !slice_is_word(shape->columns.items[i], "_rowid"))
+            continue;
         source->code = HTTP_BAD_REQUEST;
         source->message = "writeColumns may not name a column of the primary key";
     }

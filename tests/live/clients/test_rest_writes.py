@@ -169,8 +169,9 @@ def test_the_operations_of_a_batch_fail_separately_and_commit_together(cluster, 
     start = run(root, "SELECT @@gtid_executed")[0][0]
     assert codes(client.batch("batchwrite", *(("t/pk-insert", write_of(id, n=id)) for id in (1, 2, 1, 3)), ("t/pk-write", write_of(4, n="x")),
                               ("t/pk-write", write_of(4, n=[])), ("missing/pk-write", write_of(1)), ("t/pk-update", write_of(2, n=20)),
-                              ("t/pk-update", write_of(9, n=9)), ("t/pk-write", write_of(1.5)), ("t/pk-update", write_of(3, ID=7)))) == \
-        [200, 200, 409, 200, 400, 400, 404, 200, 404, 400, 400]
+                              ("t/pk-update", write_of(9, n=9)), ("t/pk-write", write_of(1.5)), ("t/pk-update", write_of(3, ID=7)),
+                              ("t/pk-update", write_of(3, _rowid=7)))) == \
+        [200, 200, 409, 200, 400, 400, 404, 200, 404, 400, 400, 400]
     assert run(root, "SELECT id, n FROM t ORDER BY id") == ((1, 1), (2, 20), (3, 3))
     assert len(Consumer(cluster.port).from_gtids(start).numbers()) == 1
     results = client.batch("batchdelete", *(("t/pk-delete", key_of(id, "n")) for id in (2, 9, 1, 2)), *[("t/pk-delete", key_of(3, "x"))] * 2)
