@@ -6,8 +6,8 @@
  */
 #include "sql/query/answer.h"
 
-#include "cluster/database_quota.h"
 #include "cluster/lock_waits.h"
+#include "sql/query/full_disk.h"
 #include "sql/query/transaction.h"
 
 uint16_t session_status_flags(const struct session *session) {
@@ -22,25 +22,6 @@ uint16_t session_status_flags(const struct session *session) {
 
 static uint16_t warning_count(const struct session *session) {
     return (uint16_t)MIN(session->frame->diagnostics->warning_count, (uint32_t)UINT16_MAX);
-}
-
-/* Replaces the error for a full disk by one that names the disk, or the quota that has refused. */
-static void name_full_disk(struct session *session) {
-    struct diagnostics *diagnostics = session->frame->diagnostics;
-    if (diagnostics->cause != STATUS_DISK_FULL || diagnostics->error.number != ER_RECORD_FILE_FULL)
-        return;
-    struct quota_message quota;
-    const bool is_quota = database_quota_explain(session_cluster(session), session->waiter, &quota);
-    const char *disk = cluster_full_disk(session_cluster(session));
-    if (!is_quota && disk[0] == '\0') return;
-    diagnostics_clear(diagnostics);
-    if (is_quota)
-        (void)!diagnostics_error_text(diagnostics, ER_RECORD_FILE_FULL, "%s", quota.text);
-    else
-        (void)!diagnostics_error_text(
-            diagnostics, ER_RECORD_FILE_FULL,
-            "The disk of %s is full; free space on it, or delete rows or drop tables", disk);
-    diagnostics->cause = STATUS_DISK_FULL;
 }
 
 /* Replaces the error for an unreadable file by the one that its storage daemon has sent. */
@@ -63,7 +44,7 @@ static void send_error(struct session *session, enum status status) {
     }
     transaction_explain_failure(session);
     memory_explain_failure(session);
-    name_full_disk(session);
+    full_disk_explain(session, diagnostics);
     name_damaged_file(session);
     const struct condition *error = &diagnostics->error;
     session->frame->sink->error(session->frame->sink, error->number, error->sqlstate,

@@ -3,6 +3,7 @@ sources = files(
     'backup_lock.c',
     'charset_sink.c',
     'entry.c',
+    'full_disk.c',
     'gtid_next.c',
     'into.c',
     'pin.c',

@@ -10,6 +10,7 @@
  */
 #include "row/text/collation.h"
 #include "sql/expr/operand.h"
+#include "sql/query/full_disk.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -121,6 +122,7 @@ enum status routine_handle(struct routine_run *run, enum status status) {
     uint32_t handler =
         is_catchable(run, status) ? handler_of(run, &run->diagnostics.error) : AST_NO_HANDLER;
     if (handler == AST_NO_HANDLER) return status;
+    full_disk_explain(run->session, &run->diagnostics);
     enter(run, handler);
     return STATUS_OK;
 }

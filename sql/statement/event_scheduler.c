@@ -31,6 +31,7 @@
 #include "sql/catalog/event.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/quota.h"
+#include "sql/query/full_disk.h"
 #include "sql/session/settings.h"
 #include "sql/statement/event_guard.h"
 #include "sql/statement/logged.h"
@@ -485,6 +486,7 @@ static enum status run_body(struct sql_event *event, const struct stored_routine
     statement_record_describe(session, STATEMENT_SCHEDULED, stored->body);
     enum status status = settings_put(session, VARIABLE_time_zone, &zone);
     if (status == STATUS_OK) status = routine_event_run(session, event->database, stored, bytes);
+    full_disk_explain(session, session->frame->diagnostics);
     log_outcome(&log, session->frame->diagnostics, status);
     statement_end(session);
     return status;
