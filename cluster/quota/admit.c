@@ -26,11 +26,12 @@ struct txn_charge {
     struct write_cost cost;
     uint32_t statement;          /* The last statement that has written, as statement_first. */
     struct write_cost before_it; /* The cost before that statement. */
+    uint64_t full_until_us;      /* Until then, it is refused without a wait (CLUSTER-QUOTA-2). */
 };
 
 /* ---- costs ---- */
 
-/* Estimates the keys of a new row. An index table has a unique key as its key and in its row. */
+/* Estimates the keys of a row. An index table has a unique key as its key and in its row. */
 static uint64_t keys_bytes(const struct table *table, struct slice row, struct buffer *key) {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < table->definition->index_count; i++) {
@@ -52,11 +53,14 @@ static struct write_cost cost_of(struct txn *txn, const struct write_spec *spec)
     uint64_t written = 0, keys = 0, freed = 0;
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
-        if (write->kind != ROW_DELETE) written += write->row.size;
-        if (write->kind == ROW_INSERT)
-            keys += keys_bytes(spec->table, write->row, &key);
-        else
-            freed += write->old_row.size;
+        if (write->kind == ROW_DELETE) continue;
+        written += write->row.size;
+        keys += keys_bytes(spec->table, write->row, &key);
+    }
+    for (uint32_t i = 0; i < spec->count && written > 0; i++) {
+        const struct row_write *write = &spec->writes[i];
+        if (write->kind == ROW_INSERT) continue;
+        freed += write->old_row.size + keys_bytes(spec->table, write->old_row, &key);
     }
     call_arena_give(txn->cluster, call);
     /* The server chooses the transactions that fill a hidden table or an index. */
@@ -148,6 +152,18 @@ static void charge_set(struct txn_charge *charge, struct write_cost cost) {
     charge->cost = cost;
 }
 
+/* A transaction that goes on after refusals, such as a batch of the REST interface, would otherwise
+ * wait for a measurement at each of its rows, while it holds its locks. */
+static enum status charge_check_room(struct txn *txn, struct txn_charge *charge, uint64_t bytes) {
+    struct cluster *cluster = txn->cluster;
+    if (cluster->now_us < charge->full_until_us && !has_room(charge->database, bytes))
+        return refuse(cluster, txn->waiter, charge->database, REFUSED_SIZE);
+    const enum status status = room_check(cluster, txn->waiter, charge->database, bytes);
+    if (status == STATUS_DISK_FULL)
+        charge->full_until_us = cluster->now_us + QUOTA_BUSY_INTERVAL_US;
+    return status;
+}
+
 enum status quota_write(struct txn *txn, const struct write_spec *spec, quota_writer *writer,
                         void *context) {
     struct cluster *cluster = txn->cluster;
@@ -168,7 +184,7 @@ enum status quota_write(struct txn *txn, const struct write_spec *spec, quota_wr
     if (status != STATUS_OK) return status;
     /* Only the old rows tell whether an upsert needs room, so the caller must read them. */
     if (spec->upsert != NULL && !has_room(database, cost.grown_bytes)) return STATUS_UNSUPPORTED;
-    status = room_check(cluster, txn->waiter, database, cost.grown_bytes);
+    status = charge_check_room(txn, charge, cost.grown_bytes);
     if (status != STATUS_OK) return status;
     charge_set(charge, after);
     status = writer(txn, spec, context);

@@ -3,7 +3,8 @@
  *   (CLUSTER-QUOTA-1) Each byte by which this daemon's writes have grown a database is in
  *       open_bytes, in ended_bytes or in the last measurement. It may briefly be in two of them.
  *   (CLUSTER-QUOTA-2) A write is refused for lack of room only after it has waited for a newer
- *       measurement. Deleted rows and aborted transactions therefore cause no refusal.
+ *       measurement. Deleted rows and aborted transactions therefore cause no refusal. After a
+ *       refusal, the same transaction does not wait again for QUOTA_BUSY_INTERVAL_US.
  *   (CLUSTER-QUOTA-3) Without a quota in the dictionary, a statement pays only a few comparisons.
  */
 #ifndef CLUSTER_QUOTA_PRIVATE_H

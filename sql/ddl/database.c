@@ -82,14 +82,15 @@ static enum status create(struct session *session, const struct ast_database *as
     enum status status = ddl_name_fits(session, ast->name);
     if (status == STATUS_OK)
         status = ddl_database_collation(session, &ast->options, &stored.collation);
-    if (status == STATUS_OK)
+    /* A dump names the quotas, and a tenant must be able to load it into its database. */
+    const bool exists = schema_has_database(session->schema, ast->name);
+    if (status == STATUS_OK && !exists)
         status = ddl_quota_options(session, ast->name, &ast->options, &stored.quota);
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_CREATE_DATABASE,
                                 .database = ast->name,
                                 .object = database_options_encode(session, stored)};
-    status = schema_has_database(session->schema, ast->name) ? STATUS_DUPLICATE
-                                                             : dictionary_change(session, &change);
+    status = exists ? STATUS_DUPLICATE : dictionary_change(session, &change);
     if (status == STATUS_DUPLICATE && ast->if_exists) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_DB_CREATE_EXISTS, name);
         session->frame->answer->affected_rows = 1;

@@ -13,6 +13,8 @@
  *   (PURGER-3) A read-only cluster is not purged, because it may be a replica whose source sends
  *       the deletions. Nor is a table that a restore may still compare with its backup (B2).
  *   (PURGER-4) While the purge of a table is behind, it limits the inserts on all SQL daemons.
+ *   (PURGER-5) No database's share of the CPU holds the purger back, because the tables of all
+ *       other databases would wait with it.
  */
 #include "sql/statement/purger.h"
 
@@ -262,9 +264,9 @@ static void purger_step(struct purger *purger, struct purged_table *table) {
     } else {
         frame_push(session);
         frame_take_arena(session);
+        database_quota_exempt(session_cluster(session), purger->waiter); /* PURGER-5 */
         status = table_step(purger, table, base);
         frame_pop(session);
-        database_quota_forget(session_cluster(session), purger->waiter);
     }
     /* A new session has neither the error nor the effects of a KILL. */
     if (status != STATUS_OK || session->must_close) session_end(purger);

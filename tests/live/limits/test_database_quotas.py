@@ -121,6 +121,56 @@ def test_a_full_database_refuses_growth_but_reads_and_deletes(cluster):
     assert tenant.use() == 0
 
 
+def test_a_tenant_loads_its_own_dump(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1M")
+    dumped = tenant.run(f"SHOW CREATE DATABASE IF NOT EXISTS {tenant.name}")[0][1]
+    tenant.limit("MAX_STORED_BYTES = 2K")
+    tenant.run(dumped)
+    assert tenant.use("max_stored_bytes") == 2048
+    run(tenant.root, f"DROP DATABASE {tenant.name}")
+    assert error_of(tenant.link, dumped) == SPECIFIC_ACCESS_DENIED
+
+
+def test_a_full_database_cannot_grow_its_keys(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1M")
+    tenant.run("CREATE TABLE k (id INT PRIMARY KEY, plain VARBINARY(2000), indexed VARBINARY(2000), KEY (indexed))")
+    tenant.run("INSERT INTO k VALUES (1, REPEAT('x', 2000), ''), (2, '', REPEAT('x', 2000))")
+    tenant.limit("MAX_STORED_BYTES = 1")
+    tenant.expect_refusal("UPDATE k SET indexed = plain, plain = '' WHERE id = 1")
+    tenant.run("UPDATE k SET indexed = REPEAT('y', 2000) WHERE id = 2")
+
+
+def test_a_handler_sees_each_refusal_without_a_long_wait(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1")
+    tenant.run("CREATE TABLE wide (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 80")  # Measurements rest for 50 ms.
+    tenant.run("""CREATE PROCEDURE insist() BEGIN
+                      DECLARE refusals INT DEFAULT 0;
+                      DECLARE message TEXT;
+                      DECLARE CONTINUE HANDLER FOR 1114 GET DIAGNOSTICS CONDITION 1 message = MESSAGE_TEXT;
+                      START TRANSACTION;
+                      WHILE refusals < 1000 DO INSERT INTO t VALUES (1, 1, ''); SET refusals = refusals + 1; END WHILE;
+                      COMMIT;
+                      SELECT message;
+                  END""")
+    began = time.monotonic()
+    assert f"The database '{tenant.name}' is full" in tenant.run("CALL insist()")[0][0]
+    assert time.monotonic() - began < 45 and tenant.use("size_refusals") == 1000
+
+
+def test_the_purge_of_all_databases_does_not_wait_for_a_share(cluster):
+    tenant = Tenant(cluster, "")
+    tenant.run("CREATE TABLE e (id INT PRIMARY KEY, at TIMESTAMP NULL, KEY (at)) COMMENT 'NDB_TABLE=TTL=1@at'")
+    run(tenant.root, "SET GLOBAL read_only = ON")  # The purge pauses.
+    try:
+        run(tenant.root, f"INSERT INTO {tenant.name}.e VALUES (1, NOW() - INTERVAL 1 DAY)")
+        tenant.link.close()
+        tenant.limit("MAX_CPU_PERCENT = 1")
+    finally:
+        run(tenant.root, "SET GLOBAL read_only = OFF")
+    tenant.expect_size(0, 0)
+    assert tenant.use("sql_cpu_us") == 0
+
+
 def test_an_open_transaction_counts(cluster):
     tenant = Tenant(cluster, "MAX_STORED_BYTES = 100K")
     tenant.run("BEGIN")
