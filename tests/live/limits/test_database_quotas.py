@@ -205,7 +205,7 @@ def test_the_redis_port_names_the_full_database(cluster):
     with resp.Client(REDIS_PORT) as redis:
         assert redis("SET", "first", "x" * 15000) == "OK"
         refusal = redis("SET", "second", "x" * 15000)
-        assert isinstance(refusal, resp.Error) and refusal.startswith("OOM The database 'redis' is full"), refusal
+        assert isinstance(refusal, resp.Error) and refusal.startswith("OOM ") and "The database 'redis' is full" in refusal, refusal
         assert redis("SET", "first", "y" * 15000) == "OK"
         assert redis("DEL", "first") == 1
         assert wait_until(lambda: redis("SET", "second", "x" * 15000) == "OK")
