@@ -6,14 +6,19 @@
 #include "sql/catalog/persisted.h"
 #include "sql/redis/private.h"
 
+/* These two avoid schema_current, which is NULL while the daemon registers again (V5). */
 static uint64_t maxmemory(const struct session *session) {
-    const struct schema *schema = schema_current(session_cluster(session));
-    return database_quota_of(schema, SLICE_LITERAL(REDIS_DATABASE)).stored_bytes_max;
+    struct schema *schema = schema_hold(session_cluster(session));
+    const struct database_quota quota = database_quota_of(schema, SLICE_LITERAL(REDIS_DATABASE));
+    schema_release(session_cluster(session), schema);
+    return quota.stored_bytes_max;
 }
 
 static const char *maxmemory_policy(struct redis_group *group) {
     struct sql_server *server = group->session->server;
-    persisted_renew(server, schema_current(server->options.cluster));
+    struct schema *schema = schema_hold(server->options.cluster);
+    persisted_renew(server, schema);
+    schema_release(server->options.cluster, schema);
     const struct value policy = settings_global(server, VARIABLE_tessera_redis_maxmemory_policy);
     return arena_text(group->arena, value_slice(&policy));
 }
