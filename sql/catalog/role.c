@@ -327,8 +327,18 @@ static struct holders holders_for_redis(struct session *session) {
     struct arena *arena = session->frame->arena;
     struct account *account = arena_new(arena, struct account);
     account->databases = arena_new(arena, struct account_database);
-    account->databases[account->database_count++] = (struct account_database){
-        SLICE_LITERAL("redis"), PRIVILEGE(SELECT) | PRIVILEGE(DELETE) | PRIVILEGE(CREATE)};
+    const struct slice database = SLICE_LITERAL("redis");
+    const uint64_t cleans = PRIVILEGE(SELECT) | PRIVILEGE(DELETE);
+    const struct account_table tables[] = {
+        {.database = database, .table = SLICE_LITERAL("keyspace"), .privileges = cleans},
+        {.database = database, .table = SLICE_LITERAL("keyspace_fields"), .privileges = cleans},
+        {.database = database,
+         .table = SLICE_LITERAL("keyspace_hashes"),
+         .privileges = cleans | PRIVILEGE(UPDATE)}};
+    account->databases[account->database_count++] =
+        (struct account_database){database, PRIVILEGE(CREATE)};
+    account->tables = memcpy(arena_alloc(arena, sizeof tables), tables, sizeof tables);
+    account->table_count = ARRAY_COUNT(tables);
     return holders_with(session, account, &(struct role_set){0});
 }
 

@@ -17,6 +17,7 @@
  *       would otherwise count as a shortage.
  *   (EVICTION-5) A writer waits for at most ROOM_WAIT_US. A write that could not fit into an empty
  *       database evicts nothing.
+ *   (EVICTION-6) Nothing is evicted from a read-only cluster or during a restore (SWEEPER-3).
  */
 #include "cluster/database_quota.h"
 #include "cluster/rpc/sql_peer.h"
@@ -26,13 +27,15 @@
 #define HEADROOM_DIVISOR 50 /* Eviction frees this part of the quota beyond the shortage. */
 #define ROUND_KEYS_MIN   8
 #define ROUND_KEYS_MAX   1000
+#define SPACING_LIFE_US  1000000
 #define POSITIONS        BIT(32)
 
 #define DATABASE SLICE_LITERAL(REDIS_DATABASE)
 
 enum policy { NO_EVICTION, ALLKEYS_RANDOM, VOLATILE_RANDOM, VOLATILE_TTL };
 
-static enum policy policy_of(const struct sql_server *server) {
+static enum policy policy_of(struct sql_server *server) {
+    if (!redis_may_clean(server)) return NO_EVICTION; /* EVICTION-6 */
     const struct value name = settings_global(server, VARIABLE_tessera_redis_maxmemory_policy);
     if (slice_is_word(value_slice(&name), "allkeys-random")) return ALLKEYS_RANDOM;
     if (slice_is_word(value_slice(&name), "volatile-random")) return VOLATILE_RANDOM;
@@ -124,11 +127,7 @@ enum { DB, NAME, BYTES, HEADER, IS_VOLATILE, WIDTH };
 
 static bool select_keys(const struct redis_sweeper *sweeper, struct key_statement statement,
                         const struct value *values, struct key_operation *keys_out) {
-    *keys_out =
-        (struct key_operation){.kind = KEY_STATEMENT, .statement = &statement, .values = values};
-    const bool is_done = redis_sweeper_submit(
-        sweeper, (struct key_batch){.operations = keys_out, .count = 1, .keeps_transaction = true});
-    keys_out->statement = NULL;
+    const bool is_done = redis_sweeper_run(sweeper, statement, values, keys_out);
     for (uint64_t i = 0; is_done && i < keys_out->row_count; i++)
         if (keys_out->rows[i * WIDTH + NAME].kind != VALUE_STRING) return false;
     return is_done;
@@ -155,6 +154,10 @@ static bool select_at_random(struct redis_sweeper *sweeper, uint64_t count,
         "12, 13, 14, 15) AND position >= ? AND position < ? ORDER BY position" LOCK_KEYS,
         3);
     static_assert(REDIS_DATABASE_COUNT == 16, "the statement lists the databases");
+    /* The statement locks and sorts its whole window. The keys may have multiplied since the last
+     * eviction, so the search then starts from the narrowest window again. */
+    if (sweeper->waiter->now_us >= sweeper->spacing_until_us) sweeper->key_spacing = 0;
+    sweeper->spacing_until_us = sweeper->waiter->now_us + SPACING_LIFE_US;
     for (;;) {
         const uint64_t width = MIN(MAX(sweeper->key_spacing, (uint64_t)1) * count, POSITIONS);
         const uint64_t first = random_below(&sweeper->server->random, POSITIONS - width + 1);
@@ -184,9 +187,14 @@ static bool select_by_policy(struct redis_sweeper *sweeper, enum policy policy, 
 
 /* ---- a round ---- */
 
+struct split_victim {
+    uint64_t id;
+    const struct value *key;
+};
+
 struct victims {
     struct key_operation *deletes;
-    uint64_t *split_ids;
+    struct split_victim *splits;
     uint32_t count, split_count;
     uint64_t bytes;
 };
@@ -199,7 +207,7 @@ static void add_victim(struct victims *victims, const struct value *row) {
     if (row[HEADER].kind != VALUE_STRING ||
         !redis_split_parse((uint8_t)row[DB].u, name, value_slice(&row[HEADER]), &header))
         return;
-    victims->split_ids[victims->split_count++] = header.id;
+    victims->splits[victims->split_count++] = (struct split_victim){header.id, &row[DB]};
     victims->bytes += redis_split_bytes(header.bytes, header.field_count);
 }
 
@@ -222,18 +230,23 @@ static enum round evict(struct redis_sweeper *sweeper, enum policy policy, uint6
                           &keys))
         return ROUND_FAILED;
     struct victims victims = {.deletes = arena_array(arena, struct key_operation, keys.row_count),
-                              .split_ids = arena_array(arena, uint64_t, keys.row_count)};
+                              .splits = arena_array(arena, struct split_victim, keys.row_count)};
     for (uint64_t i = 0; i < keys.row_count && victims.bytes < bytes; i++)
         if (policy == ALLKEYS_RANDOM || keys.rows[i * WIDTH + IS_VOLATILE].i != 0)
             add_victim(&victims, &keys.rows[i * WIDTH]);
     if (victims.count == 0) return ROUND_FOUND_NOTHING;
     sweeper->key_bytes = victims.bytes / victims.count;
+    const uint32_t origin = redis_tables_origin(sweeper->server);
+    if (origin == 0) victims.split_count = 0;
+    for (uint32_t i = 0; i < victims.split_count; i++) /* SWEEPER-5 */
+        if (!redis_sweeper_adopt(sweeper, origin, victims.splits[i].id, victims.splits[i].key))
+            return ROUND_FAILED;
     if (!redis_sweeper_submit(
             sweeper, (struct key_batch){.operations = victims.deletes, .count = victims.count}))
         return ROUND_FAILED;
     sweeper->server->redis_counts.evicted_keys += victims.count;
     for (uint32_t i = 0; i < victims.split_count; i++) /* EVICTION-4 */
-        if (!redis_sweeper_delete_hash(sweeper, victims.split_ids[i])) return ROUND_FAILED;
+        if (!redis_sweeper_delete_hash(sweeper, origin, victims.splits[i].id)) return ROUND_FAILED;
     return await_applied(sweeper, &victims) ? ROUND_EVICTED : ROUND_FAILED;
 }
 

@@ -355,6 +355,10 @@ bool redis_keyspace_look_again(struct redis_group *group);
 
 /* Returns a table of the database `redis` or NULL. It is valid until the fiber waits. */
 const struct table *redis_find_table(const struct sql_server *server, const char *name);
+/* Returns the origin of the three tables (REDIS-TABLES-2), or 0 if one is missing. */
+uint32_t redis_tables_origin(const struct sql_server *server);
+/* Returns whether the server may sweep and evict now (SWEEPER-3). */
+bool redis_may_clean(struct sql_server *server);
 /* Returns whether the account has all these privileges on a table of that database, or on the whole
  * database if `table` is empty. */
 bool redis_may(struct session *session, uint64_t privileges, const char *table);
@@ -385,8 +389,6 @@ uint64_t redis_split_header_id(struct slice text);
 static inline uint64_t redis_split_bytes(uint64_t bytes, uint32_t field_count) {
     return bytes + (uint64_t)field_count * 80;
 }
-/* Returns the number that tells this cluster's hashes from those that it has replicated. */
-uint32_t redis_split_origin(const struct sql_server *server);
 /* (fiber) Reads the fields of split hashes that the calls name, unless they are in memory. */
 void redis_split_fetch(struct redis_group *group, const struct redis_call *calls, uint32_t count);
 /* (fiber) These two return a part of a split hash, or NULL if the attempt has failed. The first has
@@ -417,11 +419,20 @@ struct redis_sweeper {
     uint64_t batch_fields;
     /* The last eviction's average size of a key, and distance between the positions of two keys. */
     uint64_t key_bytes, key_spacing;
+    uint64_t spacing_until_us; /* The time after which key_spacing is out of date. */
 };
 /* (fiber) Runs an atomic batch in the task's session. Returns false if it has failed. */
 bool redis_sweeper_submit(const struct redis_sweeper *sweeper, struct key_batch batch);
-/* (fiber) Deletes the rows of a split hash whose header has gone. Returns false after a failure. */
-bool redis_sweeper_delete_hash(struct redis_sweeper *sweeper, uint64_t id);
+/* (fiber) Runs a statement in the same way, and keeps the transaction. */
+bool redis_sweeper_run(const struct redis_sweeper *sweeper, struct key_statement statement,
+                       const struct value *values, struct key_operation *result_out);
+/* (fiber) Gives a hash this origin if it belongs to the key, whose two values are its database and
+ * its name. Keeps the transaction, and returns false after a failure. */
+bool redis_sweeper_adopt(const struct redis_sweeper *sweeper, uint32_t origin, uint64_t id,
+                         const struct value *key);
+/* (fiber) Deletes the rows of a split hash if it has this origin and its header has gone. Returns
+ * false after a failure. */
+bool redis_sweeper_delete_hash(struct redis_sweeper *sweeper, uint32_t origin, uint64_t id);
 
 /* ---- eviction.c ---- */
 

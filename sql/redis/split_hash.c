@@ -20,7 +20,6 @@
 
 #include "base/codec/digest.h"
 #include "base/planted.h"
-#include "cluster/binlog/client.h"
 #include "sql/redis/private.h"
 
 #define DIGEST_BYTES 16
@@ -341,17 +340,12 @@ static const struct value *id_value(struct redis_group *group, const struct redi
     return id;
 }
 
-uint32_t redis_split_origin(const struct sql_server *server) {
-    struct server_identity identity;
-    return cluster_server_identity(server->options.cluster, &identity) ? identity.id : 0;
-}
-
 static void write_owner(struct redis_group *group, struct redis_split *split) { /* SPLIT-HASH-3 */
     struct value *values = arena_alloc(group->arena, ARRAY_COUNT(owner_columns) * sizeof *values);
     if (PLANTED(FORGET_REDIS_RENAME) && split->stored_owner != NULL) return;
     values[0] = value_of_uint(split->owner->database);
     values[1] = value_of_binary(split->owner->name);
-    values[2] = value_of_uint(redis_split_origin(group->session->server));
+    values[2] = value_of_uint(redis_tables_origin(group->session->server));
     *redis_add_operation(group, &group->writes) =
         (struct key_operation){.kind = KEY_UPSERT,
                                .target = &owners_target,

@@ -2,11 +2,20 @@
  *
  *   (REDIS-TABLES-1) The server creates a missing table for any account that may insert into it.
  *       The definitions are fixed, so the account gains nothing that it could choose.
+ *   (REDIS-TABLES-2) The *origin* is a digest of the cluster's identity and of the ids of the three
+ *       tables. Another cluster has another one, and so has this one after a table was replaced.
  */
 #include "cluster/monitor/tables.h"
+#include "base/codec/digest.h"
+#include "cluster/binlog/client.h"
 #include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "sql/catalog/persisted.h"
 #include "sql/redis/private.h"
+#include "sql/statement/backup.h"
+
+static const char *const names[] = {REDIS_KEYSPACE_TABLE, REDIS_FIELDS_TABLE, REDIS_HASHES_TABLE};
 
 /* `version` changes with every write, so that WATCH notices one that stores the same value again.
  * `position` orders the keys for SCAN, whose cursor must be a number. */
@@ -26,8 +35,6 @@ static const char *const keyspace_definitions[] = {
 };
 static_assert(REDIS_KEY_BYTES_MAX == 3000, "the size of the columns `name`");
 
-/* A dump has the tables in the order of their names. When it is loaded, the headers must be there
- * before keyspace_hashes, because the sweeper would delete their fields. */
 static const char *const split_definitions[] = {
     "CREATE TABLE IF NOT EXISTS " REDIS_FIELDS " ("
     "id BIGINT UNSIGNED NOT NULL, "
@@ -49,6 +56,35 @@ const struct table *redis_find_table(const struct sql_server *server, const char
     return schema == NULL
                ? NULL
                : schema_table(schema, SLICE_LITERAL(REDIS_DATABASE), slice_of_text(name));
+}
+
+uint32_t redis_tables_origin(const struct sql_server *server) { /* REDIS-TABLES-2 */
+    struct server_identity identity;
+    uint64_t ids[ARRAY_COUNT(names)];
+    uint8_t digest[DIGEST_SHA256_BYTES];
+    if (!cluster_server_identity(server->options.cluster, &identity)) return 0;
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        const struct table *table = redis_find_table(server, names[i]);
+        if (table == NULL) return 0;
+        ids[i] = table->definition->id;
+    }
+    const struct slice parts[] = {slice_of(identity.uuid, sizeof identity.uuid),
+                                  slice_of(ids, sizeof ids)};
+    digest_sha256(parts, ARRAY_COUNT(parts), digest);
+    struct reader reader = reader_of(slice_of(digest, sizeof digest));
+    const uint32_t origin = reader_u32(&reader);
+    return MAX(origin, 1u);
+}
+
+bool redis_may_clean(struct sql_server *server) {
+    const struct schema *schema = schema_current(server->options.cluster);
+    if (schema == NULL) return false;
+    persisted_renew(server, schema);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        const struct table *table = redis_find_table(server, names[i]);
+        if (table != NULL && restore_owns(schema, table->definition)) return false;
+    }
+    return !server->is_read_only && persisted_is_loaded(server);
 }
 
 bool redis_may(struct session *session, uint64_t privileges, const char *table) {
@@ -73,8 +109,6 @@ static bool add_size(const struct table_size *size, uint64_t *bytes_io) {
 }
 
 void redis_measure_tables(struct session *session, struct arena *arena) {
-    static const char *const names[] = {REDIS_KEYSPACE_TABLE, REDIS_FIELDS_TABLE,
-                                        REDIS_HASHES_TABLE};
     struct cluster *cluster = session_cluster(session);
     struct table_size sizes[ARRAY_COUNT(names)] = {0};
     uint32_t count = 0;

@@ -1,5 +1,6 @@
 """Tests maxmemory-policy, by which the Redis port deletes keys when its database is at its size quota."""
 import concurrent.futures
+import hashlib
 
 import pytest
 
@@ -82,6 +83,40 @@ def test_an_evicted_large_hash_makes_its_room_before_other_keys_go(cluster, redi
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis.pipeline(["EXISTS h", "DBSIZE"]) == [0, 150]
     assert wait_until(lambda: cluster.mysql("SELECT COUNT(*) FROM redis.keyspace_fields", "-N") == "0\n")
+
+
+def fill_hash(client, key):
+    assert client("HSET", key, *(word for i in range(100) for word in (i, VALUE))) == 100
+
+
+def test_the_fields_of_an_overwritten_hash_go_before_any_key(redis):
+    redis("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
+    assert write(redis, "k", 60) == {"OK"}
+    for _ in range(3):
+        fill_hash(redis, "h")
+        assert redis("SET", "h", 1) == "OK" and redis("DEL", "h") == 1
+    assert redis("DBSIZE") == 60
+
+
+def test_evicting_a_forged_header_leaves_the_fields_to_their_key(cluster, redis):
+    redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
+    fill_hash(redis, "h")
+    check = int.from_bytes(hashlib.sha256(b"\0twin").digest()[:4], "little")
+    cluster.mysql("INSERT redis.keyspace (name, is_hash, value, expires_at) SELECT 'twin', 2, "
+                  f"CONCAT(SUBSTRING_INDEX(value, ' ', 3), ' {check}'), UTC_TIMESTAMP() + INTERVAL 500 SECOND FROM redis.keyspace")
+    assert redis("HLEN", "twin") == 100
+    assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
+    assert redis("EXISTS", "twin") == 0 and len(redis("HKEYS", "h")) == 100
+    assert redis("DEL", "h") == 1
+
+
+def test_a_read_only_cluster_evicts_nothing_for_an_administrator(cluster, redis):
+    assert write(redis, "k", 180) == {"OK"}
+    redis("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
+    cluster.mysql("SET GLOBAL read_only = ON")
+    replies = redis.pipeline([("SET", "more", VALUE * 30), "DBSIZE"])
+    cluster.mysql("SET GLOBAL read_only = OFF")
+    assert replies[0].startswith(OOM) and replies[1] == 180
 
 
 def test_the_policy_needs_an_administrator_and_survives_a_restart(cluster, redis):

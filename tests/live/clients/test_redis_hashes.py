@@ -9,6 +9,7 @@ from queries import run
 from resp import Client, Error
 
 FIELDS = {b"f%d" % i: b"%0100d" % i for i in range(200)}
+COLUMNS = {"keyspace": "db, name, is_hash, value", "keyspace_fields": "id, digest, field, value", "keyspace_hashes": "id, db, name, origin"}
 
 
 @pytest.fixture(scope="module")
@@ -152,6 +153,51 @@ def test_the_fields_need_privileges_of_their_own(cluster, redis, root):
         assert "16 MiB" in narrow("HSET", "packed", "long", bytes(16 << 20))
         assert narrow("DEL", "h") == 1
     assert wait_until(lambda: stored(root, former) == [0, 0])
+
+
+def copy(root, table, source, target):
+    run(root, f"INSERT {target}.{table} ({COLUMNS[table]}) SELECT {COLUMNS[table]} FROM {source}.{table}")
+
+
+def await_pass(redis, root):
+    """Waits until the sweeper has examined all hashes, by giving it garbage whose id is the last."""
+    fill(redis, "bait")
+    run(root, f"INSERT redis.keyspace_hashes SELECT {2 ** 63}, 0, 'gone', origin FROM redis.keyspace_hashes WHERE id = {id_of(root, 'bait')}")
+    assert wait_until(lambda: stored(root, 2 ** 63) == [0, 0])
+
+
+@pytest.mark.parametrize("emptying", [["DROP TABLE {0}", "CREATE TABLE {0} LIKE dump.{0}"], ["TRUNCATE {0}"]])
+def test_a_loader_may_insert_the_headers_last(redis, root, emptying):
+    def origin():
+        return run(root, f"SELECT origin FROM keyspace_hashes WHERE id = {loaded}")
+
+    for sql in ("USE redis", "DROP DATABASE IF EXISTS dump", "CREATE DATABASE dump"):
+        run(root, sql)
+    loaded = id_of(root, "h")
+    for table in COLUMNS:
+        run(root, f"CREATE TABLE dump.{table} LIKE {table}")
+        copy(root, table, "redis", "dump")
+        for sql in emptying:
+            run(root, sql.format(table))
+    copy(root, "keyspace_fields", "dump", "redis")
+    copy(root, "keyspace_hashes", "dump", "redis")
+    await_pass(redis, root)
+    assert stored(root, loaded) == [1, 200]
+    copied = origin()
+    copy(root, "keyspace", "dump", "redis")
+    assert pairs(redis("HGETALL", "h")) == FIELDS
+    assert wait_until(lambda: origin() != copied)
+    redis("SET", "h", 1)
+    assert wait_until(lambda: stored(root, loaded) == [0, 0])
+
+
+def test_a_cluster_with_a_channel_leaves_copied_hashes_as_they_are(redis, root):
+    run(root, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1")
+    copied = id_of(root, "h")
+    run(root, "UPDATE redis.keyspace_hashes SET origin = 7")
+    await_pass(redis, root)
+    assert run(root, f"SELECT origin FROM redis.keyspace_hashes WHERE id = {copied}")[0] == (7,)
+    run(root, "RESET REPLICA ALL")
 
 
 def test_an_account_without_create_gets_the_tables_by_its_first_write(cluster, root):
