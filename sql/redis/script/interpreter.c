@@ -271,6 +271,7 @@ void redis_script_close(struct redis_client *client) {
     struct script_run *run = client->script;
     if (run == NULL) return;
     list_remove(&run->running.link);
+    meter_refund(client->options.source, run->json_bytes);
     while (!list_is_empty(&run->large_blocks))
         give_large(run, CONTAINER_OF(list_first(&run->large_blocks), struct large_block, link));
     arena_close(&run->small_blocks);

@@ -73,22 +73,29 @@ static void measure_value(lua_State *lua, struct measure *measure, uint32_t dept
     add_bytes(measure, 3 + NULL_BYTES * (size_t)gaps);
 }
 
-/* Calls a function of CJSON that may hold memory from malloc (INTERPRETER-4). */
-static int call_json(lua_State *lua, int argument_count, struct slice input) {
+/* Calls a function of CJSON that may hold `bytes` from malloc (INTERPRETER-4). They are charged to
+ * the connection, because any number of scripts can be suspended inside CJSON. */
+static int call_json(lua_State *lua, int argument_count, struct slice input, size_t bytes) {
     struct script_run *run = script_run_of(lua);
+    struct chunk_source *source = run->group->client->options.source;
+    script_need_memory(run, bytes);
+    meter_charge(source, bytes);
+    run->json_bytes = bytes;
     run->is_in_json = true;
     run->json_input = input;
     const int status = lua_pcall(lua, argument_count, 1, 0);
     run->is_in_json = false;
     run->json_input = SLICE_EMPTY;
+    run->json_bytes = 0;
+    meter_refund(source, bytes);
     script_check(run);
     return status == 0 ? 1 : luaL_error(lua, "%s", lua_tostring(lua, -1));
 }
 
-static int convert(lua_State *lua, struct slice input) {
+static int convert(lua_State *lua, struct slice input, size_t bytes) {
     lua_pushvalue(lua, lua_upvalueindex(CONVERTER));
     lua_pushvalue(lua, 1);
-    return call_json(lua, 1, input);
+    return call_json(lua, 1, input, bytes);
 }
 
 static int guard_encode(lua_State *lua) {
@@ -98,16 +105,14 @@ static int guard_encode(lua_State *lua) {
     struct measure measure = {script_run_of(lua), lua_tonumber(lua, -2), lua_tonumber(lua, -1), 0};
     lua_settop(lua, 1);
     measure_value(lua, &measure, 1);
-    script_need_memory(measure.run, measure.bytes);
-    return convert(lua, SLICE_EMPTY);
+    return convert(lua, SLICE_EMPTY, measure.bytes);
 }
 
 static int guard_decode(lua_State *lua) {
     luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
     const struct slice input = script_check_string(lua, 1);
     script_need_stack(lua);
-    script_need_memory(script_run_of(lua), input.size); /* CJSON takes a buffer of this size. */
-    return convert(lua, input);
+    return convert(lua, input, input.size);
 }
 
 static int guard_max_depth(lua_State *lua) {
@@ -148,7 +153,7 @@ int script_open_json(lua_State *lua) {
     lua_pushinteger(lua, 3);
     try_nested_calls(lua);
     lua_pushcfunction(lua, open_without_buffer);
-    call_json(lua, 0, SLICE_EMPTY);
+    call_json(lua, 0, SLICE_EMPTY, 0);
     lua_getfield(lua, -1, "encode");
     lua_getfield(lua, -2, "encode_sparse_array");
     lua_pushcclosure(lua, guard_encode, SPARSE_SETTINGS);

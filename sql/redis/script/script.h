@@ -36,6 +36,7 @@ struct script_run {
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */
     bool is_in_json;
     struct slice json_input;
+    size_t json_bytes; /* The charge to the connection for the buffer of cjson. */
 };
 
 static inline struct script_run *script_run_of(lua_State *lua) {

@@ -133,6 +133,10 @@ def test_a_script_is_within_the_memory_limit_of_its_connection(server):
         assert server.eval("return #('x'):rep(1e5)") == 100000
         assert "needs more memory" in server.eval("return #('x'):rep(5e6)")
         assert "needs more memory" in server.eval("local t while true do t = {t} end")
+        # The result alone would fit, but not together with the buffer in which CJSON builds it.
+        encode = "local t = {('x'):rep(1e4)} for i = 1, ARGV[1] do t = {t, t} end for i = 1, ARGV[2] do cjson.encode(t) end"
+        assert "needs more memory" in server.eval(encode, 8, 1)
+        assert server.eval(encode, 4, 50) is None
     finally:
         run(server.root, "SET GLOBAL connection_memory_limit = DEFAULT")
 
