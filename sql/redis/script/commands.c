@@ -162,6 +162,10 @@ static void run_script(struct redis_group *group, const struct redis_call *call,
         redis_reply_error(group, error);
         return;
     }
+    /* Work that uses no table is charged to the CPU quota of the default database. The database
+     * stays selected, because a turn is charged after it has ended. */
+    if (session_database(group->session).size == 0)
+        session_set_database(group->session, SLICE_LITERAL(REDIS_DATABASE));
     struct script_run *run = script_open(group);
     run->name = *name;
     run->text = text;

@@ -291,6 +291,16 @@ def test_a_statement_without_tables_uses_the_share_of_its_default_database(clust
         assert wait_until(lambda: greedy.use("sql_delay_us") > 0)
 
 
+def test_a_script_without_keys_uses_the_share_of_the_redis_database(cluster):
+    root = log_in(cluster)
+    use = "SELECT sql_cpu_us FROM tessera.database_quotas WHERE database_name = 'redis'"
+    run(root, "CREATE DATABASE IF NOT EXISTS redis")
+    run(root, "ALTER DATABASE redis MAX_CPU_PERCENT = 50")
+    with resp.Client(REDIS_PORT) as redis:
+        assert wait_until(lambda: redis("EVAL_RO", "for i = 1, 1e6 do end return 1", 0) == 1 and run(root, use)[0][0] > 50000)
+    run(root, "ALTER DATABASE redis MAX_CPU_PERCENT = 0")
+
+
 def test_one_account_cannot_fill_the_table_of_digests(cluster):
     greedy, modest = Tenant(cluster, ""), Tenant(cluster, "")
     run(greedy.root, "SET GLOBAL tessera_account_max_digests = 20")
