@@ -7,6 +7,8 @@
  *       only until connect_timeout.
  *   (FRONT-REDIS-2) The memory of a connection without a session is charged to no account. Such a
  *       connection therefore holds little, and ends after connect_timeout whatever it sends.
+ *   (FRONT-REDIS-3) Sending no items asks whether the client is still there. It fails once the
+ *       client has ended its input, which is all that TCP shows of a closed connection.
  */
 #include <stdlib.h>
 
@@ -123,6 +125,7 @@ static struct session *on_session(struct redis_host *host) {
 static enum status on_send(struct redis_host *host, const struct redis_item *items, size_t count) {
     struct conversation *conversation = conversation_of_host(host);
     struct connection *connection = conversation->connection;
+    if (count == 0 && connection->has_sent_all) return STATUS_CANCELLED; /* FRONT-REDIS-3 */
     for (size_t done = 0; done < count;) {
         done += resp_write(conversation->resp, items + done, count - done);
         if (done == count) break;

@@ -297,7 +297,8 @@ static void send_replies(struct redis_group *group) {
     if (waiter->cancel == CANCEL_QUERY || waiter->cancel == CANCEL_TIMEOUT)
         waiter_clear_cancel(waiter);
     const bool is_in_doubt = session != NULL && session_is_in_doubt(session); /* REDIS-GROUP-4 */
-    if (is_in_doubt || host->send(host, group->items, group->item_count) != STATUS_OK ||
+    if (is_in_doubt ||
+        (group->item_count > 0 && host->send(host, group->items, group->item_count) != STATUS_OK) ||
         waiter->cancel >= CANCEL_CONNECTION || (session != NULL && session_must_close(session)))
         client->must_close = true;
 }

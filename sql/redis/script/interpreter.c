@@ -14,6 +14,9 @@
  *       a script that must stop only cuts cjson's input short, and ends when cjson has returned.
  *   (INTERPRETER-5) Lua 5.1 has unseeded hash functions, and rehashes a table in one step. With
  *       chosen keys that step is quadratic, so the hash part of a table has a small limit.
+ *   (INTERPRETER-6) A long script ends if its client has gone, because it would otherwise keep its
+ *       locks for ever. A short one finishes, since its client may have closed only its own
+ *       direction, or may not want the reply.
  */
 #include "sql/common/stack.h"
 #include "sql/redis/script/script.h"
@@ -25,6 +28,7 @@
 #define PERIOD_BYTES (2 * MIB) /* The product of the period and the size of the heap. */
 #define STEP_WORK    8
 #define TURN_US      500
+#define LONG_RUN_US  5000000 /* INTERPRETER-6. Redis calls a script busy after this time. */
 /* Creating a state and compiling a short script take as long as this much work (WAIT-7). */
 #define START_WORK (32 * KIB)
 /* One step of the compiler reads this many bytes. */
@@ -54,6 +58,14 @@ static void fail(struct script_run *run, const char *error) {
     if (run->group->error == NULL) run->group->error = redis_own_error(run->group, error);
 }
 
+static void fail_if_abandoned(struct script_run *run) { /* INTERPRETER-6 */
+    struct redis_client *client = run->group->client;
+    struct redis_host *host = client->options.host;
+    if (host->send(host, NULL, 0) == STATUS_OK) return; /* FRONT-REDIS-3 */
+    fail(run, "ERR the client has closed the connection during a long script, which had no effect");
+    client->must_close = true;
+}
+
 /* (fiber) Yields if that is due, and makes the attempt fail if the script must end. */
 static void take_turns(struct script_run *run) {
     struct waiter *waiter = run->group->waiter;
@@ -67,6 +79,7 @@ static void take_turns(struct script_run *run) {
     }
     if (waiter->now_us >= run->until_us)
         fail(run, "ERR the script has run for longer than max_execution_time, and had no effect");
+    if (waiter->now_us >= run->began_us + LONG_RUN_US) fail_if_abandoned(run);
     if (run->running.is_killed) fail(run, KILLED_ERROR);
     if (redis_goes_on(run->group) || run->json_input.size == 0) return;
     /* INTERPRETER-4. The input is a string of the state, which no longer matters. */
@@ -245,6 +258,7 @@ struct script_run *script_open(struct redis_group *group) {
                                .protocol = 2,
                                .period = PERIOD_MAX,
                                .steps_left = PERIOD_MAX,
+                               .began_us = group->waiter->now_us,
                                .until_us = limit_ms == 0 ? UINT64_MAX
                                                          : group->waiter->now_us + limit_ms * 1000};
     arena_open(&run->small_blocks, source, 0);

@@ -32,7 +32,7 @@ struct script_run {
     size_t large_bytes;
     bool is_copying_string;
     int period, steps_left;
-    uint64_t turn_began_us, until_us;
+    uint64_t began_us, turn_began_us, until_us;
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */
     bool is_in_json;
     struct slice json_input;

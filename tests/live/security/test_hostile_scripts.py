@@ -3,6 +3,7 @@
 The published attacks on Redis have their CVE numbers. SECURITY.md says how each of them is closed.
 """
 import contextlib
+import socket
 
 import pymysql
 import pytest
@@ -104,6 +105,17 @@ def test_a_script_ends_when_its_connection_is_killed(server):
         assert wait_until(is_running)
         run(server.root, f"KILL {number}")
         assert wait_until(lambda: not is_running())
+
+
+def test_only_a_long_script_ends_when_its_client_has_gone(server):
+    with server.tenant() as client:
+        client.send(["MULTI", ("EVAL", "for i = 1, 1e6 do end return 1", 0), "EXEC",
+                     ("EVAL", "redis.call('SET', 'written', 1) while true do end", 0), "SET written 2"])
+        client.socket.shutdown(socket.SHUT_WR)
+        assert [client.read() for _ in range(3)] == ["OK", "QUEUED", [1]]
+        assert "closed the connection" in client.read()
+        with pytest.raises(ConnectionError):
+            client.read()
 
 
 GREEDY = {
