@@ -30,9 +30,9 @@ sources = files(
     'words.c',
 )
 
-# CJSON is linked statically, so that the linker can redirect two of its calls of Lua. That lets a
+# CJSON is linked statically, so that the linker can redirect some of its calls of Lua. That lets a
 # script yield and be killed inside CJSON (script/interpreter.c).
 below = declare_dependency(
     dependencies: [below, cc.find_library('lua5.1-cjson', static: true), cc.find_library('lua5.1-bitop'),
         dependency('lua5.1')],
-    link_args: ['-Wl,--wrap=lua_next,--wrap=lua_pushlstring'])
+    link_args: ['-Wl,--wrap=lua_next,--wrap=lua_pushlstring,--wrap=lua_rawgeti,--wrap=lua_rawseti'])

@@ -105,11 +105,15 @@ void script_need_stack(lua_State *lua) {
         luaL_error(lua, "C stack overflow");
 }
 
-/* The linker sends the calls of these two functions here, also those of cjson (meson.build). They
- * are the only calls in cjson's loops whose work is not constant. */
+/* The linker sends the calls of these functions here, also those of cjson (meson.build). Each
+ * loop of cjson over a table calls one of them. */
 __typeof__(lua_next) real_next __asm__("__real_lua_next"), counted_next __asm__("__wrap_lua_next");
 __typeof__(lua_pushlstring) real_push __asm__("__real_lua_pushlstring"), counted_push
     __asm__("__wrap_lua_pushlstring");
+__typeof__(lua_rawgeti) real_get __asm__("__real_lua_rawgeti"), counted_get
+    __asm__("__wrap_lua_rawgeti");
+__typeof__(lua_rawseti) real_set __asm__("__real_lua_rawseti"), counted_set
+    __asm__("__wrap_lua_rawseti");
 
 int counted_next(lua_State *lua, int index) {
     struct script_run *run = script_run_of(lua);
@@ -125,6 +129,16 @@ void counted_push(lua_State *lua, const char *text, size_t size) {
     real_push(lua, text, size);
     run->is_copying_string = false;
     script_step(run);
+}
+
+void counted_get(lua_State *lua, int index, int place) {
+    real_get(lua, index, place);
+    script_step(script_run_of(lua));
+}
+
+void counted_set(lua_State *lua, int index, int place) {
+    real_set(lua, index, place);
+    script_step(script_run_of(lua));
 }
 
 /* ---- the heap ---- */

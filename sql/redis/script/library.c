@@ -82,10 +82,7 @@ static int unpack_elements(lua_State *lua) {
     if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
     const int count = (int)MAX(last - first + 1, (int64_t)0);
     luaL_checkstack(lua, count, "too many results to unpack");
-    for (int64_t i = first; i <= last; i++) {
-        lua_rawgeti(lua, 1, (int)i);
-        script_step(script_run_of(lua));
-    }
+    for (int64_t i = first; i <= last; i++) lua_rawgeti(lua, 1, (int)i);
     return count;
 }
 
@@ -142,7 +139,7 @@ static int open_string(lua_State *lua) {
 /* ---- table ----
  *
  * The length of a table with the keys 1, 2, 4, 8 and so on can be 2^29, so even a loop up to the
- * length must count its steps. */
+ * length must count its steps. Each lua_rawgeti is one (interpreter.c). */
 
 static int check_length(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -152,7 +149,6 @@ static int check_length(lua_State *lua) {
 static void move_element(lua_State *lua, int from, int to) {
     lua_rawgeti(lua, 1, from);
     lua_rawseti(lua, 1, to);
-    script_step(script_run_of(lua));
 }
 
 static int insert_element(lua_State *lua) {
@@ -188,7 +184,6 @@ static int join_elements(lua_State *lua) {
                               luaL_typename(lua, -1), (int)i);
         luaL_addvalue(&text);
         if (i < last) luaL_addlstring(&text, (const char *)separator.data, separator.size);
-        script_step(script_run_of(lua));
     }
     luaL_pushresult(&text);
     return 1;
