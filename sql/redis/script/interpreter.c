@@ -34,8 +34,10 @@
 /* One step of the compiler reads this many bytes. */
 #define PIECE_BYTES 64
 
-#define NODE_BYTES     40 /* The size of a key with its value in Lua 5.1. */
-#define HASH_NODES_MAX 16384
+#define NODE_BYTES       40 /* The size of a key with its value in Lua 5.1. */
+#define NODE_TYPE_OFFSET 8
+#define NODE_NEXT_OFFSET 32
+#define HASH_NODES_MAX   16384
 
 #define MEMORY_ERROR                                                                               \
     "ERR the script needs more memory than it may use: 64 MiB in all, 16 MiB for one string or "   \
@@ -124,11 +126,8 @@ int counted_next(lua_State *lua, int index) {
 }
 
 void counted_push(lua_State *lua, const char *text, size_t size) {
-    struct script_run *run = script_run_of(lua);
-    run->is_copying_string = true;
     real_push(lua, text, size);
-    run->is_copying_string = false;
-    script_step(run);
+    script_step(script_run_of(lua));
 }
 
 void counted_get(lua_State *lua, int index, int place) {
@@ -206,25 +205,44 @@ static void give_small(struct script_run *run, void *block, size_t size) {
     sanitize_poison(block, (class_of(size) + 1) * CLASS_BYTES);
 }
 
-/* Lua 5.1 does not say what a block is for, but the nodes of a table are a power of two in number.
- * A script that itself builds a string of exactly such a size is also refused. */
-static bool is_large_hash_part(const struct script_run *run, size_t size) {
+/* Lua 5.1 does not say what a block is for (INTERPRETER-5). A new block of the size of a hash part
+ * is therefore marked, and judged at the next call of the allocator, when Lua has filled it. That
+ * call comes before the table's next rehash.
+ *
+ *     node:   | value | int type at 8 | key | pointer to the next node of the chain at 32 |
+ *
+ * Every hash part passes the test. A string or a userdata has a header, which leaves a marked byte
+ * in the first node's type. An array leaves marked bytes in the second node's pointer. */
+static void suspect_hash_part(struct script_run *run, void *block, size_t size) {
     const size_t count = size / NODE_BYTES;
-    return count > HASH_NODES_MAX && size % NODE_BYTES == 0 && (count & (count - 1)) == 0 &&
-           !run->is_copying_string;
+    if (count <= HASH_NODES_MAX || size % NODE_BYTES != 0 || (count & (count - 1)) != 0) return;
+    memset(block, 0xff, 2 * (size_t)NODE_BYTES);
+    run->suspect = slice_of(block, size);
+}
+
+static void judge_suspect(struct script_run *run) {
+    const struct slice block = run->suspect;
+    const uint32_t type = load_le32(block.data + NODE_TYPE_OFFSET);
+    const uint64_t next = load_le64(block.data + NODE_BYTES + NODE_NEXT_OFFSET);
+    run->suspect = SLICE_EMPTY;
+    if (type <= LUA_TTHREAD && (next == 0 || next - (uintptr_t)block.data < block.size))
+        fail(run, HASH_ERROR);
 }
 
 static void *allocate(void *argument, void *old, size_t old_size, size_t size) {
     struct script_run *run = argument;
     void *block = NULL;
+    if (run->suspect.size > 0) judge_suspect(run);
     if (--run->steps_left <= 0) take_turns(run);
     if (size > old_size) { /* Lua assumes that a block can always shrink. */
         check_room(run, size);
-        if (old == NULL && is_large_hash_part(run, size)) fail(run, HASH_ERROR); /* INTERPRETER-5 */
-        if (run->group->error != NULL && !run->is_in_json) return NULL;          /* INTERPRETER-2 */
+        if (run->group->error != NULL && !run->is_in_json) return NULL; /* INTERPRETER-2 */
     }
     if (size > 0) block = size > SMALL_BYTES_MAX ? take_large(run, size) : take_small(run, size);
-    if (old == NULL) return block;
+    if (old == NULL) {
+        suspect_hash_part(run, block, size);
+        return block;
+    }
     if (size > 0) memcpy(block, old, MIN(size, old_size));
     if (old_size > SMALL_BYTES_MAX)
         give_large(run, (struct large_block *)old - 1);

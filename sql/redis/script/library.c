@@ -115,7 +115,7 @@ static int repeat_string(lua_State *lua) {
     const lua_Number count = floor(luaL_checknumber(lua, 2));
     const lua_Number wanted = count >= 1 && piece.size > 0 ? count * (lua_Number)piece.size : 0;
     const size_t size = (size_t)MIN(wanted, (lua_Number)SCRIPT_HEAP_BYTES_MAX);
-    uint8_t *bytes = lua_newuserdata(lua, size + 1 - size % 2); /* No hash part has an odd size. */
+    uint8_t *bytes = lua_newuserdata(lua, size);
     if (size > 0) memcpy(bytes, piece.data, piece.size);
     for (size_t done = piece.size; done < size; done *= 2)
         memcpy(bytes + done, bytes, MIN(done, size - done));
@@ -371,7 +371,9 @@ void script_open_globals(lua_State *lua) {
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
     lua_setfield(lua, LUA_REGISTRYINDEX, "_G");
 
-    lua_pushstring(lua, "");
+    /* This string makes Lua allocate its buffer for concatenations. A script's first concatenation
+     * could otherwise fill a new block with bytes that look like a hash part (INTERPRETER-5). */
+    lua_pushfstring(lua, "%s%s", "a", "b");
     lua_createtable(lua, 0, 1);
     set_function(lua, "__index", on_string_method);
     lua_setmetatable(lua, -2);

@@ -30,7 +30,7 @@ struct script_run {
     void *free_blocks[SCRIPT_SIZE_CLASSES];
     struct list large_blocks;
     size_t large_bytes;
-    bool is_copying_string;
+    struct slice suspect; /* The last block, if it has the size of a hash part above the limit. */
     int period, steps_left;
     uint64_t began_us, turn_began_us, until_us;
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */

@@ -158,8 +158,17 @@ def test_a_table_is_too_small_for_a_long_rehash(server):
     assert server.eval("local t = {} for i = 1, 16384 do t[-i] = 1 end return t[-16384]") == 1
     assert "16384 keys" in server.eval("local t = {} for i = 1, 131073 do t[2^52 + i * 262143] = 1 end")
     assert "16384 keys" in server.eval("return cjson.decode(ARGV[1])", "{" + ",".join(f'"{i}":1' for i in range(20000)) + "}")
-    for size in 40 * 32768 - 25, 40 * 32768 - 40:  # A string, and the buffer of string.rep, as large as such a table.
-        assert server.eval("return #ARGV[1] + #('x'):rep(#ARGV[1])", "x" * size) == 2 * size
+    assert "16384 keys" in server.eval("local t = {} for i = 1, 16385 do t[i + 0.5] = 'v' end")
+    assert "16384 keys" in server.eval("local a = 1 local t = {" + "a=a," * 20000 + "} return {}")
+
+
+def test_other_blocks_may_be_as_large_as_a_refused_table(server):
+    table_bytes = 40 * 32768
+    for size in table_bytes, table_bytes - 25, table_bytes - 40:  # The buffer of `..`, a string, and the buffer of rep.
+        for byte in b"\0", b"x":
+            for text in "ARGV[1] .. ARGV[2]", "ARGV[2]:rep(#ARGV[1] + 1)", "(ARGV[1] .. 'ab'):sub(2)", "table.concat(ARGV)":
+                assert server.eval(f"local s = {text} collectgarbage() return #s", byte * (size - 1), byte) == size
+    assert server.eval("local t = {" + "0," * (table_bytes // 16) + "} collectgarbage() return #t") == table_bytes // 16
 
 
 def test_stopped_conversions_leak_no_memory(server):
