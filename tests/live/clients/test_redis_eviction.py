@@ -137,3 +137,15 @@ def test_eviction_goes_on_after_a_failover(cluster, redis):
     assert wait_until(lambda: write(redis, "b", 100) == {"OK"})
     assert 150 < redis("DBSIZE") < 230
     cluster.tool("start", "store1")
+
+
+def test_a_script_is_atomic_in_a_full_cache(redis):
+    """DBSIZE sends the earlier writes, so the quota refuses the script in its middle."""
+    script = """local count = redis.call('INCR', 'count')
+        for i = 1, 20 do redis.pcall('HSET', KEYS[1], i, ARGV[1]) redis.pcall('DBSIZE') end
+        return {count, redis.call('HLEN', KEYS[1])}"""
+    assert write(redis, "k", 180, lambda i: ("EX", 1000)) == {"OK"}
+    assert redis("EVAL", script, 1, "h0", VALUE * 2).startswith(OOM)
+    assert redis.pipeline(["EXISTS count h0", "DBSIZE"]) == [0, 180]
+    redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
+    assert [redis("EVAL", script, 1, f"h{i}", VALUE * 2) for i in range(3)] == [[1, 20], [2, 20], [3, 20]]
