@@ -91,9 +91,16 @@ static struct shard_advice global_advice_of(const struct plan_scan *scan, uint32
     return (struct shard_advice){0};
 }
 
+/* The Redis port scans its keys by their database number, which nearly all of them share. */
+static bool is_redis_keyspace(const struct table_definition *table) {
+    return slice_equal(table->database, SLICE_LITERAL("redis")) &&
+           slice_equal(table->name, SLICE_LITERAL("keyspace"));
+}
+
 struct shard_advice shard_advice_of_scan(const struct plan_scan *scan) {
     const struct access_path *path = scan->path;
-    if (path->kind == ACCESS_POINT || table_is_temporary(path->table))
+    if (path->kind == ACCESS_POINT || table_is_temporary(path->table) ||
+        is_redis_keyspace(path->table->definition))
         return (struct shard_advice){0};
     const struct table_definition *table = path->table->definition;
     const struct index_definition *index = &table->indexes[path->index];

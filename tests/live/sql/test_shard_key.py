@@ -181,6 +181,16 @@ def test_the_printed_alter_brings_a_statement_to_one_shard(cluster, db, definiti
     assert [row[:3] for row in listed(db, sql)] in ([], [(2, 0, None)] * ("JOIN" in sql))
 
 
+def test_the_redis_keyspace_gets_no_advice(db):
+    """SHARD_KEY = (db) would put a whole cache into one shard, and a new cache has too few rows to show that."""
+    run(db, "CREATE DATABASE redis")
+    for table, is_advised in (("redis.keyspace", False), ("redis.other", True), ("d.keyspace", True)):
+        run(db, f"CREATE TABLE {table} (db TINYINT, name VARBINARY(30), PRIMARY KEY (db, name))")
+        sql = f"SELECT COUNT(*) FROM {table} WHERE db = 0"
+        run(db, sql)
+        assert [row[2] is not None for row in listed(db, sql)] == [is_advised], table
+
+
 def test_a_shard_of_a_commit_counts_for_the_statement_that_first_used_it(db):
     run(db, f"CREATE TABLE bought {LINES})")
     insert = "INSERT INTO bought (o, n) VALUES (1000, {})"
