@@ -241,7 +241,7 @@ components:
     Limited: {description: The account has reached a resource limit., content: *line}
     InDoubt: {description: The writes may have committed., content: *line}
     Unavailable: {description: Nothing was changed. Try again., content: *line}
-    Full: {description: There is no room for the row., content: *line}
+    Full: {description: 'There is no room for the row, or the write exceeds a quota of its database.', content: *line}
 
   schemas:
     Name: {type: string, minLength: 1, maxLength: 64}
