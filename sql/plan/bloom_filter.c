@@ -70,8 +70,9 @@ static double values_of(struct planner *planner, const struct expr *column) {
 
 /* Returns whether a Bloom filter would drop enough rows: the scan must be large, and the join's
  * `keys` must be fewer than half of the column's distinct values (PLAN-BLOOM-FILTER-2). Of two
- * joined columns, the values of the one with fewer are assumed to occur in the other. A unique inner
- * column is a parent's key, and a condition on the parent drops a like share of its children. */
+ * joined columns, the values of the one with fewer are assumed to occur in the other. A unique
+ * inner column is a parent's key, and a condition on the parent drops a like share of its
+ * children. */
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;

@@ -11,8 +11,8 @@ static void run(const char *text) {
     cr_assert(strncmp(answer, "ok", 2) == 0, "%s: %s", text, answer);
 }
 
-/* `sale` has 20 rows for each of 400 items. It uses 400 of the 8,000 days, which are 20 of their 400
- * periods, and 4 stores. */
+/* `sale` has 20 rows for each of 400 items. It uses 400 of the 8,000 days, which are 20 of their
+ * 400 periods, and 4 stores. */
 static void open_world(void) {
     world = exec_world_open();
     run("CREATE TABLE day (id INT PRIMARY KEY, period INT)");
