@@ -106,7 +106,8 @@ bool plan_cte_is_shared_in(const struct bound_select *block, const struct bound_
 
 void plan_forget_shared_ctes(struct planner *planner, const struct bound_select *block) {
     for (struct cte_planned **link = &planner->planned; *link != NULL;) {
-        if (plan_cte_is_shared_in(block, (*link)->cte))
+        const bool is_restricted = (*link)->node->query->bound != (*link)->cte->query;
+        if (is_restricted && plan_cte_is_shared_in(block, (*link)->cte))
             *link = (*link)->before;
         else
             link = &(*link)->before;

@@ -147,6 +147,7 @@ struct pushing {
     /* The conditions of each reference. A row is needed if it satisfies all of one reference. */
     const struct pushdown *pushdown;
     uint32_t reference_count;
+    bool *is_restricted; /* With several references, it is set when a block takes a condition. */
     /* A UNION, EXCEPT or INTERSECT around this block merges rows that compare equal, so a pushed
      * condition must not distinguish 'a' from 'A' (DERIVED-PUSHDOWN-3). */
     bool merges_equal_rows;
@@ -197,6 +198,7 @@ static const struct bound_select *block_with(const struct pushing *pushing,
     if (pushing->reference_count > 1) {
         struct expr *any = condition_of_references(pushing, select);
         if (any != NULL) narrower->where[narrower->where_count++] = any;
+        *pushing->is_restricted |= any != NULL;
         return narrower;
     }
     for (uint32_t i = 0; i < pushdown->count; i++) {
@@ -282,7 +284,9 @@ const struct bound_query *plan_pushdown_into_shared(struct planner *planner,
         !rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN))
         return cte->query;
     struct pushdown references[REFERENCES_MAX];
-    struct pushing pushing = {.planner = planner, .pushdown = references};
+    bool is_restricted = false;
+    struct pushing pushing = {
+        .planner = planner, .pushdown = references, .is_restricted = &is_restricted};
     for (uint32_t i = 0; i < block->table_count; i++) {
         const struct bound_table *table = block->tables[i];
         if (table->kind != BOUND_CTE || table->cte != cte || table->is_nullable) continue;
@@ -292,7 +296,8 @@ const struct bound_query *plan_pushdown_into_shared(struct planner *planner,
         references[pushing.reference_count++] = own;
     }
     bool *left = arena_alloc_zeroed(planner->arena, references[0].count * sizeof *left);
-    return query_with(&pushing, cte->query, left);
+    const struct bound_query *restricted = query_with(&pushing, cte->query, left);
+    return is_restricted ? restricted : cte->query;
 }
 
 /* ---- a filter on the query's output ---- */
