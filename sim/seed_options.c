@@ -113,6 +113,8 @@ static void draw_workloads(struct sim_cluster_options *options) {
     }
     if (has[FEATURE_OLTP]) options->oltp_client_count = seed_range(seed, "oltp clients", 2, 4);
     if (has[FEATURE_SHORT_RUNS]) options->order_run_length = seed_doubled(seed, "run length", 4, 3);
+    /* A join that looks keys up then needs several passes. */
+    if (has[FEATURE_JOINS] && seed_chance(seed, "join passes", 0.4)) options->step_rows = 8;
     /* With few rows in a step, faults strike inside scans, and lock reports take several pages. */
     if (has[FEATURE_MONITOR]) options->step_rows = 32;
     if (has[FEATURE_COLUMNS] || has[FEATURE_BUCKET_CLIENTS] || has[FEATURE_LOCK_ORDER])

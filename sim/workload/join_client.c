@@ -1,10 +1,17 @@
 /* join_client.c: the workload of joins that run in the shards. The header has the invariants. */
 #include "sim/workload/join_client.h"
 
+#include <stdio.h>
+
 #define PAUSE_US_MAX    8000
 #define HOLD_US_MAX     100000
 #define CART_COUNT      16
 #define ITEM_NUMBER_MAX 12
+/* The planner considers key lookups only for a table that takes more than two steps to scan. */
+#define PART_COUNT       (2 * STEP_ROWS_MAX + 100)
+#define PARTS_PER_INSERT 300
+/* The totals of most carts are below this, so the joins find the parts that the clients change. */
+#define CHANGED_PART_COUNT 150
 
 /* The FROM clauses, and what follows them. Each has the carts as `c` and an inner table `i`. */
 static const char *const joins[] = {
@@ -18,6 +25,13 @@ static const char *const joins[] = {
      "(SELECT * FROM items o WHERE o.cart = c.id AND o.amount > i.amount)"),
     ("items i STRAIGHT_JOIN carts c ON c.id = i.cart WHERE EXISTS "
      "(SELECT * FROM items o WHERE o.cart = i.cart AND o.number < i.number)"),
+};
+
+/* Joins that find the parts `i` by the keys of a broadcast side: an inner table and a condition. */
+static const char *const part_joins[][2] = {
+    {"carts c", "i.id = c.total"},
+    {"carts c", "i.bin = c.total"},
+    {"(SELECT cart AS id, amount AS total FROM items) c", "i.id = c.total AND i.amount < c.id"},
 };
 
 static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
@@ -60,6 +74,13 @@ static bool change_cart(struct sql_client_answer *answer) {
             sql_run(answer, "DELETE FROM items WHERE cart = %u AND number = %u", cart, number));
 }
 
+static bool change_part(struct sql_client_answer *answer) {
+    struct sql_client *client = answer->sql_client;
+    const uint32_t id = some_number(client, 1, CHANGED_PART_COUNT);
+    const uint32_t bin = some_number(client, 1, CHANGED_PART_COUNT);
+    return sql_run(answer, "UPDATE parts SET bin = %u, amount = id %% 7 WHERE id = %u", bin, id);
+}
+
 static void end_transaction(struct sql_client_answer *answer) {
     (void)sql_run(answer, "COMMIT");
     count_outcome(answer->sql_client, sql_outcome_of(answer));
@@ -70,7 +91,7 @@ static void write_carts(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     bool is_whole = sql_run(&answer, "BEGIN");
     for (uint32_t i = 0; i < 2 && is_whole; i++) is_whole = change_cart(&answer);
-    if (is_whole)
+    if (is_whole && change_part(&answer))
         end_transaction(&answer);
     else
         sql_roll_back(&answer);
@@ -90,17 +111,16 @@ static void check_totals(struct sql_client *client) {
                           (long)answer.numbers[0], (long)answer.numbers[1]);
 }
 
-/* Checks JOIN-CLIENT-2, and returns whether the rows could be read. The shards cannot compute
- * BIT_XOR, so the SQL daemon performs the second join. */
-static bool compare_places(struct sql_client_answer *answer) {
+/* Checks JOIN-CLIENT-2 on two equivalent FROM clauses, and returns whether the rows could be read.
+ * The shards cannot compute BIT_XOR, so the SQL daemon performs the second join. */
+static bool compare_places(struct sql_client_answer *answer, const char *join, const char *other) {
     struct sql_client *client = answer->sql_client;
-    const char *join = joins[random_below(&client->random, ARRAY_COUNT(joins))];
     int64_t found[2][4];
     for (uint32_t i = 0; i < ARRAY_COUNT(found); i++) {
         if (!sql_run(answer,
                      "SELECT COUNT(*), COUNT(i.amount), CAST(SUM(i.amount * c.id) AS SIGNED), "
                      "MAX(c.total)%s FROM %s",
-                     i == 0 ? "" : ", BIT_XOR(c.id)", join))
+                     i == 0 ? "" : ", BIT_XOR(c.id)", i == 0 ? join : other))
             return false;
         memcpy(found[i], answer->numbers, sizeof found[i]);
     }
@@ -113,14 +133,32 @@ static bool compare_places(struct sql_client_answer *answer) {
     return true;
 }
 
+/* The SQL daemon usually looks the parts up. Sometimes it scans them with a Bloom filter. */
+static bool compare_part_join(struct sql_client_answer *answer) {
+    struct random *random = &answer->sql_client->random;
+    const char *const *join = part_joins[random_below(random, ARRAY_COUNT(part_joins))];
+    char first[128], last[128];
+    snprintf(first, sizeof first, "parts i STRAIGHT_JOIN %s ON %s", join[0], join[1]);
+    snprintf(last, sizeof last, "%s STRAIGHT_JOIN parts i ON %s", join[0], join[1]);
+    return compare_places(answer, first, random_chance(random, 0.1) ? first : last);
+}
+
+static bool compare_some_join(struct sql_client_answer *answer) {
+    struct random *random = &answer->sql_client->random;
+    if (random_chance(random, 0.3)) return compare_part_join(answer);
+    const char *join = joins[random_below(random, ARRAY_COUNT(joins))];
+    return compare_places(answer, join, join);
+}
+
 static void compare_in_transaction(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     bool is_whole = sql_run(&answer, "START TRANSACTION WITH CONSISTENT SNAPSHOT");
     sql_client_sleep(client,
                      random_below(&client->random, HOLD_US_MAX) >> some_number(client, 0, 6));
     for (uint32_t left = some_number(client, 1, 3); is_whole && left > 0; left--) {
-        if (random_chance(&client->random, 0.3)) is_whole = change_cart(&answer);
-        is_whole = is_whole && compare_places(&answer);
+        if (random_chance(&client->random, 0.3))
+            is_whole = change_cart(&answer) && change_part(&answer);
+        is_whole = is_whole && compare_some_join(&answer);
     }
     if (is_whole)
         end_transaction(&answer);
@@ -150,6 +188,26 @@ static bool fill_tables(struct sql_client_answer *answer) {
     return is_filled;
 }
 
+static enum status ignore_row(struct result_sink *sink, const struct value *values,
+                              uint32_t count) {
+    (void)sink, (void)values, (void)count;
+    return STATUS_OK;
+}
+
+/* Adds the missing parts. The joins are valid meanwhile, but scan the table. */
+static void fill_parts(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    if (!sql_run(&answer, "SELECT MAX(id) FROM parts") || answer.numbers[0] >= PART_COUNT) return;
+    bool is_added = true;
+    for (long count = (long)answer.numbers[0]; is_added && count < PART_COUNT;
+         count += PARTS_PER_INSERT)
+        is_added = sql_run(
+            &answer, "INSERT INTO parts " NUMBERS "SELECT id + %ld, id + %ld, id %% 5 FROM ids",
+            PARTS_PER_INSERT, count, count);
+    answer.sink.row = ignore_row; /* ANALYZE TABLE returns text. */
+    if (is_added) (void)sql_run(&answer, "ANALYZE TABLE parts");
+}
+
 static void make_tables(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     client->has_tables =
@@ -160,6 +218,8 @@ static void make_tables(struct sql_client *client) {
                          "PRIMARY KEY (cart, number)) PARTITION BY KEY (cart)") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS notes (cart INT PRIMARY KEY, amount INT) "
                          "SHARD_RUN_LENGTH = 4") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS parts (id INT PRIMARY KEY, bin INT, "
+                         "amount INT, KEY (bin))") &&
         sql_run(&answer, "SELECT COUNT(*) FROM carts") &&
         (answer.numbers[0] > 0 || fill_tables(&answer));
 }
@@ -168,6 +228,7 @@ static void join_turn(struct sql_client *client) {
     const struct workload_options *options = &client->options.common;
     const uint64_t choice = random_below(&client->random, 10);
     if (*options->phase == WORKLOAD_AUDIT) return;
+    if (client->has_tables && options->makes_tables) fill_parts(client);
     if (!client->has_tables)
         make_tables(client);
     else if (options->makes_tables)

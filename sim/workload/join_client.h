@@ -1,7 +1,8 @@
 /* sim/workload/join_client.h: SQL clients whose joins run in the shards, while the rows change.
  *
  * These clients check rule K5. The table `items` is co-located with `carts`. The table `notes` has
- * the same key but another run length, so it can only be broadcast.
+ * the same key but another run length, so it can only be broadcast. The table `parts` is so large
+ * that the shards look up the keys of a broadcast side in it, in several passes.
  *
  *   (JOIN-CLIENT-1) After each commit, the total of a cart is the sum of its items' amounts. A join
  *       of the two tables therefore finds the same sum as a scan of the carts.

@@ -6,6 +6,7 @@
  */
 #include "sql/exec/broadcast.h"
 
+#include "base/planted.h"
 #include "cluster/cluster.h"
 #include "row/program/broadcast_table.h"
 #include "sql/plan/cost.h"
@@ -204,6 +205,9 @@ enum status broadcast_next_pass(struct broadcast *broadcast, struct execution *e
     list.items += first;
     list.count = broadcast->next_key - first;
     access_pack(&list, arena, keys_out);
+    if (PLANTED(JOIN_PASSES_OVERLAP) && list.count > 1 &&
+        broadcast->next_key < broadcast->keys.positions.count)
+        broadcast->next_key--;
     return STATUS_OK;
 }
 
