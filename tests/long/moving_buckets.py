@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """moving_buckets.py [SECONDS]: statements give the same results while buckets move all the time (E3a).
 
-For half of the time, clients repeat statements that reach the shards in different ways, and compare the results with
-those from before the first move. For the other half, random files of the SQL suite run. The last line is "N passed, M failed".
+For a third of the time, clients repeat statements that reach the shards in different ways, and compare the results with
+those from before the first move. For another third, large joins and groupings are compared with their results without the
+planner's rules for them. For the rest, random files of the SQL suite run. The last line is "N passed, M failed".
 """
 import os
 import pathlib
@@ -19,6 +20,8 @@ LIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live")
 sys.path[:0] = [os.path.join(LIVE, "lib"), LIVE]
 from bucket_mover import BucketMover  # noqa: E402
 from live import Cases, Cluster, expect  # noqa: E402
+from queries import run  # noqa: E402
+from replica import value  # noqa: E402
 from sqltests import FILES, SHARDED_SETTINGS, Runner  # noqa: E402
 
 SHARD_COUNT = 6
@@ -65,6 +68,27 @@ TRANSACTIONS = (
     ("DELETE FROM p WHERE b = 3", "SELECT COUNT(*) FROM p"),
     ("CHECK TABLE t",),
 )
+SALE_COUNT = 20000
+LARGE_TABLES = (
+    f"SET cte_max_recursion_depth = {SALE_COUNT}",
+    "CREATE TABLE sales (id INT PRIMARY KEY, shop INT, code VARCHAR(9), KEY (shop))",
+    f"INSERT INTO sales WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {SALE_COUNT})"
+    " SELECT i, i DIV 4, CONCAT('c', i) FROM s",
+    "CREATE TABLE items (sale INT, n INT, amount INT, PRIMARY KEY (sale, n)) PARTITION BY KEY (sale)",
+    "INSERT INTO items SELECT id, n, id % 7 + n FROM sales, (SELECT 1 AS n UNION SELECT 2) n",
+    "CREATE TABLE picks (id INT PRIMARY KEY, k INT, text TEXT)",
+    "INSERT INTO picks SELECT id, id DIV 2 * 31, CONCAT(id, REPEAT('x', 8000)) FROM sales WHERE id <= 300",
+    "ANALYZE TABLE sales, items, picks",
+)
+# Each query has the rule that it must use. The texts of `picks` are too large for one pass of key lookups.
+LARGE_READS = {
+    "SELECT COUNT(*), SUM(s.shop * p.id) FROM sales s STRAIGHT_JOIN picks p ON s.id = p.k": "join_key_lookups",
+    "SELECT COUNT(*), SUM(s.id * p.id) FROM sales s STRAIGHT_JOIN picks p ON s.shop = p.k AND p.text < s.code": "join_key_lookups",
+    "SELECT COUNT(*), SUM(amount) FROM sales s JOIN items i ON i.sale = s.id WHERE s.id % 3 = 0": "colocated_joins",
+    "SELECT SUM(amount) FROM sales h JOIN sales s ON s.shop = h.id JOIN items i ON i.sale = s.id WHERE h.shop < 300": "shard_join_order",
+    "SELECT BIT_XOR(s.id) FROM sales s STRAIGHT_JOIN picks p ON s.code = CONCAT('C', p.k)": "join_bloom_filters",
+    "SELECT sale, SUM(amount) a FROM items GROUP BY sale HAVING a > 13 ORDER BY sale": "needless_order",
+}
 
 
 def connect(port):
@@ -100,6 +124,35 @@ def same_results(cluster, seconds):
     expect(reroute_count(cluster) > 0, "no request has met a move")
 
 
+def sales_read(connection):
+    count = "SELECT COUNT_FETCH FROM performance_schema.table_io_waits_summary_by_table WHERE OBJECT_NAME = 'sales'"
+    return value(connection, count)
+
+
+def same_without_rules(cluster, seconds):
+    """A move disturbs the estimates, so not every execution needs to use its rule."""
+    cluster.mysql("CREATE DATABASE moving")
+    with connect(cluster.port) as connection:
+        results_of(connection, LARGE_TABLES)
+        rules = {*LARGE_READS.values(), "broadcast_joins", "ordered_grouping", "long_reads"}
+        run(connection, f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in rules)}'")
+        expected = {query: run(connection, query) for query in LARGE_READS}
+        run(connection, "SET tessera_switch = DEFAULT")
+        unused, reroutes, until = set(LARGE_READS), reroute_count(cluster), time.monotonic() + seconds
+        with BucketMover(cluster, SHARD_COUNT):
+            while time.monotonic() < until:
+                for query, rule in LARGE_READS.items():
+                    before = sales_read(connection)
+                    expect(run(connection, query) == expected[query], f"{query} has another result")
+                    # Only the execution decides between the key lookups and a scan.
+                    has_run = rule != "join_key_lookups" or 0 < sales_read(connection) - before < SALE_COUNT / 2
+                    if has_run and rule in value(connection, f"EXPLAIN FORMAT=TREE {query}"):
+                        unused.discard(query)
+    cluster.mysql("DROP DATABASE moving")
+    expect(not unused, f"these queries have never used their rules: {unused}")
+    expect(reroute_count(cluster) > reroutes, "no request has met a move")
+
+
 def reroute_count(cluster):
     return sum(node["detail"]["cluster"]["reroutes"] for node in cluster.status() if node["role"] == "sql")
 
@@ -113,8 +166,9 @@ def main():
     seconds, cases = int(sys.argv[1]) if len(sys.argv) > 1 else 60, Cases()
     with Cluster("--shards", str(SHARD_COUNT), "--durability", "replicated") as cluster, tempfile.TemporaryDirectory() as directory:
         cluster.mysql(SHARDED_SETTINGS)
-        cases.run("the same results", same_results, cluster, seconds / 2)
-        runner, until = Runner(directory, cluster.port), time.monotonic() + seconds / 2
+        cases.run("the same results", same_results, cluster, seconds / 3)
+        cases.run("the same results without rules", same_without_rules, cluster, seconds / 3)
+        runner, until = Runner(directory, cluster.port), time.monotonic() + seconds / 3
         with BucketMover(cluster, SHARD_COUNT):
             for path in random.sample(FILES, len(FILES)):
                 if time.monotonic() < until and not LEFT_OUT.search(pathlib.Path(path).read_bytes()):
