@@ -4,6 +4,7 @@ Each query is repeated with the joins in the SQL daemon. Both must give the same
 order, the same warnings, and the same error. Half of the queries follow writes of their transaction.
 """
 import random
+import re
 
 import pymysql
 
@@ -56,6 +57,15 @@ def outcome(client, statement):
     rows = client.fetchall()
     client.execute("SHOW WARNINGS")
     return rows, client.fetchall()
+
+
+def are_two_overflows(query, got, expected):
+    """Returns whether both outcomes are ER_DATA_OUT_OF_RANGE (1690), for two different expressions of the query.
+    If several expressions overflow, the order of the rows decides which one is evaluated first."""
+    written = set(re.findall(r"\w+\.big [*+] \w+\.n", query))
+    messages = [each[1].replace("`d`.", "").replace("`", "") for each in (got, expected) if each[0] == 1690]
+    named = {text for text in written for message in messages if message == f"BIGINT value is out of range in '({text})'"}
+    return len(named) == 2
 
 
 class ShardJoins:
@@ -129,7 +139,7 @@ class ShardJoins:
             client.execute(ON)
             got = outcome(client, query)
             self.asked += 1
-            if got != expected:
+            if got != expected and not are_two_overflows(query, got, expected):
                 client.execute("ROLLBACK")
                 raise Difference([*statements, query, f"the same after {OFF}"], got, expected)
             if is_plain:

@@ -5,6 +5,7 @@ import pytest
 
 import differential
 import variants
+from generators.shard_joins import are_two_overflows
 from live import Cluster
 
 SECONDS = 30  # The generators share this time.
@@ -33,3 +34,12 @@ def test_both_methods_give_the_same_answer(cluster, name, seconds, seed):
 
 def test_known_differences_still_occur(cluster):
     assert not differential.KNOWN.gone(differential.Client(cluster))
+
+
+def test_only_two_overflows_of_the_query_may_differ():
+    query = "SELECT SUM(x0.big + x1.n) FROM t x0 JOIN t x1 ON x1.big * x0.n > 1"
+    first, second, foreign = ((1690, f"BIGINT value is out of range in '(`d`.`{x}`.`big` {operator} `d`.`{y}`.`n`)'")
+                              for x, operator, y in (("x0", "+", "x1"), ("x1", "*", "x0"), ("x1", "+", "x0")))
+    assert are_two_overflows(query, first, second)
+    for other in (foreign, (1690, "BIGINT value is out of range"), (1105, second[1]), (((1,),), ())):
+        assert not are_two_overflows(query, first, other)
