@@ -31,8 +31,10 @@ sources = files(
 )
 
 # CJSON is linked statically, so that the linker can redirect some of its calls of Lua. That lets a
-# script yield and be killed inside CJSON (script/interpreter.c).
+# script yield and be killed inside CJSON (script/interpreter.c). gold also looks for the wrappers on
+# behalf of the shared BitOp, which never calls them, and a unit test without scripts has none.
 below = declare_dependency(
     dependencies: [below, cc.find_library('lua5.1-cjson', static: true), cc.find_library('lua5.1-bitop'),
         dependency('lua5.1')],
-    link_args: ['-Wl,--wrap=lua_next,--wrap=lua_pushlstring,--wrap=lua_rawgeti,--wrap=lua_rawseti'])
+    link_args: ['-Wl,--wrap=lua_next,--wrap=lua_pushlstring,--wrap=lua_rawgeti,--wrap=lua_rawseti',
+        '-Wl,--allow-shlib-undefined'])
