@@ -339,11 +339,14 @@ static void act_rebuild_index(struct model *model) {
     set_indexes(model, 3, INDEX_DELETE_ONLY);
     set_indexes(model, 3, INDEX_WRITE_ONLY);
     struct fragment_backfill progress = {.resume = buffer_of(&model->action_arena)};
+    fragment_follow_backfill(model->table.fragment, &progress);
+    fragment_begin_backfill(model->table.fragment, TEST_INDEX_NOTE);
     for (enum status status = STATUS_OK; status != STATUS_END;) {
         status = fragment_backfill(model->table.fragment, TEST_INDEX_NOTE, 1 + draw(model, 30),
                                    MEMORY_GROW, &progress);
         if (!has_waited(model, status)) change_a_little(model);
     }
+    fragment_follow_backfill(model->table.fragment, NULL);
     flush(model);
     set_indexes(model, 3, INDEX_PUBLIC);
 }
