@@ -17,7 +17,8 @@
  *   (DERIVED-PUSHDOWN-4) The references to a CTE share its rows, so they keep their conditions. If
  *       all are in one block and outside of outer joins, the CTE also gets the OR of these
  *       conditions (El-Helw et al., "Optimization of Common Table Expressions in MPP Database
- *       Systems", VLDB 2015). A conjunct that cannot move is left out, which only adds rows.
+ *       Systems", VLDB 2015). A conjunct that cannot move is left out, which only adds rows. A
+ *       restricted CTE may be computed twice, so a statement with a volatile call restricts none.
  *   - In a UNION, each arm takes the conditions that it can, so that an arm with a false condition
  *     is not read at all.
  */
@@ -280,7 +281,7 @@ const struct bound_query *plan_pushdown_into_shared(struct planner *planner,
     const struct bound_select *block = conditions->block;
     if (!plan_cte_is_shared_in(block, cte) || cte->reference_count > REFERENCES_MAX ||
         cte->query->is_correlated || !query_takes(cte->query) ||
-        planner->input->bound->assigns_variables ||
+        planner->input->bound->assigns_variables || planner->input->bound->has_volatile_call ||
         !rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN))
         return cte->query;
     struct pushdown references[REFERENCES_MAX];
