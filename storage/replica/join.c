@@ -149,11 +149,18 @@ void replica_propose(struct shard *shard, struct replica_peer *peer, struct effe
                           out);
 }
 
-/* Returns whether the peer lacks at most REPLICA_LAG_MAX records, not counting one batch in flight.
- */
-static bool replica_is_near(const struct shard *shard, const struct replica_peer *peer) {
-    uint64_t reaches = peer->confirmed >= peer->window ? peer->sent : peer->confirmed;
-    return reaches + REPLICA_LAG_MAX >= shard->log.appended;
+/* Returns whether commits may begin to wait for the peer, and counts its passes. On a long link, a
+ * batch is always in flight, so that batch cannot count as lag for ever. But at first it holds the
+ * rest of the backlog, which would stall the commits. Each pass over the end of the log leaves only
+ * the records that were appended meanwhile, as in the pre-copy phase of a live migration. */
+static bool replica_comes_near(const struct shard *shard, struct replica_peer *peer) {
+    const uint64_t appended = shard->log.appended;
+    if (peer->confirmed + REPLICA_LAG_MAX >= appended) return true;
+    if (peer->confirmed < MAX(peer->window, peer->pass_end) ||
+        peer->sent + REPLICA_LAG_MAX < appended)
+        return false;
+    peer->pass_end = appended;
+    return peer->pass_count++ >= REPLICA_PASS_COUNT;
 }
 
 /* Returns whether a learner that replaces a healthy replica must wait, because the binlog needs
@@ -190,7 +197,7 @@ void replica_promote(struct shard *shard, struct replica_peer *peer, struct effe
     if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
     /* The peer has received a full copy of the shard, but has not made it durable yet. */
     if (peer->confirmed < peer->base) return;
-    if (!replica_is_near(shard, peer)) return;
+    if (!replica_comes_near(shard, peer)) return;
     if (configuration_lists(shard, peer) || replica_awaits_binlog(shard, peer)) return;
     /* Commits must begin to wait for the peer before the controller is asked to add it to the
      * in-sync set (REPLICA-1). */
@@ -303,6 +310,7 @@ static void replica_begin_at(struct replica_peer *peer, uint64_t position) {
      * until that copy is durable. */
     peer->confirmed = peer->held = 0;
     peer->distance = peer->distance_max = peer->told = 0;
+    peer->pass_end = peer->pass_count = 0;
     peer->asked_us = 0;
     peer->is_matched = true;
     peer->is_closed = false;

@@ -47,6 +47,8 @@
 /* When a learner lacks at most this many records, commits begin to wait for it, and it is proposed
  * for the in-sync set. */
 #define REPLICA_LAG_MAX 64
+/* After this many passes over the end of the log, one batch in flight does not count as lag. */
+#define REPLICA_PASS_COUNT 3
 
 enum replica_peer_state {
     REPLICA_COPYING,  /* receives a full copy, while the primary retains the log that follows it */
@@ -90,6 +92,8 @@ struct replica_peer {
     uint64_t held;
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
+    /* The end of the log when a learner's present pass began, and the number of passes (join.c). */
+    uint64_t pass_end, pass_count;
     uint64_t base;      /* the log position from which the peer began to catch up */
     uint64_t joined_at; /* a learner's own log is known to have all records after this position */
     uint64_t told;      /* the last confirmed position that was announced to the peer */
