@@ -68,6 +68,7 @@ struct totals {
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
     T(full_errors, "writes refused for lack of memory")                                            \
+    T(evicted_keys, "Redis keys found evicted")                                                    \
     T(bookings, "range-locked inserts")                                                            \
     T(branches, "XA branches decided")                                                             \
     T(named_locks, "named locks granted")                                                          \

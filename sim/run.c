@@ -568,6 +568,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
         .comparisons = history->comparisons,
         .full_errors = history->full_errors,
         .bookings = history->bookings,
+        .evicted_keys = history->evicted_keys,
         .branches = sim_cluster_xa_history(run->sim_cluster)->decided_count,
         .named_locks = sim_cluster_lock_history(run->sim_cluster)->grant_count,
         .link_cuts = run->link_cuts.count,

@@ -47,6 +47,7 @@ struct seed_result {
     /* Writes that committed under the range lock of an earlier read, which book rooms in the OLTP
      * workload (OLTP-CLIENT-8). */
     uint64_t bookings;
+    uint64_t evicted_keys;
     /* Counters of the bulk workload (sim/workload/bulk_client.h). */
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;

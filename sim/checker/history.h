@@ -130,6 +130,7 @@ struct history {
      * changes, comparisons of an index with its table, and inserts or updates that committed under
      * a range lock (`bookings`). */
     uint64_t statements, errors, full_errors, changes, comparisons, bookings;
+    uint64_t evicted_keys; /* The Redis keys that a client has found evicted. */
     /* The errors that only a failure should cause, and a description of the last one. */
     uint64_t interruptions;
     char interruption[160];

@@ -421,6 +421,9 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
         return false;
     if (sim_cluster->options.has[FEATURE_EXPIRY] && !sim_cluster->is_expiry_audited) return false;
     if (sim_cluster->options.has[FEATURE_QUOTAS] && !sim_cluster->is_quota_audited) return false;
+    if (sim_cluster->options.has[FEATURE_MAXMEMORY] &&
+        !maxmemory_is_audited(&sim_cluster->maxmemory_history))
+        return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
     bool is_bulk_audited =

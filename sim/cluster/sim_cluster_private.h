@@ -5,6 +5,7 @@
 
 #include "sim/cluster/sim_cluster.h"
 #include "sim/workload/key_client.h"
+#include "sim/workload/maxmemory_client.h"
 #include "sim/workload/redis_workload.h"
 #include "sim/workload/survivor_client.h"
 #include "sim/workload/workload.h"
@@ -42,6 +43,7 @@ struct sim_cluster {
     struct key_history key_history;
     struct survivor_history survivor_history;
     struct redis_history redis_history;
+    struct maxmemory_history maxmemory_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;

@@ -57,6 +57,7 @@ struct sql_node_machine {
     struct redis_workload redis_clients[REDIS_WORKLOAD_COUNT];
     struct redis_workload redis_hash_clients[REDIS_HASH_CLIENT_COUNT];
     struct sql_client sweeper;
+    struct maxmemory_client maxmemory_clients[MAXMEMORY_CLIENT_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
@@ -212,6 +213,17 @@ static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
     const struct sql_client_options sweeper = sql_client_options(sql_node, common, 0);
     redis_workload_open_sweeper(&sql_node->sweeper, &sweeper);
     sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->sweeper;
+}
+
+static void sql_node_open_maxmemory_clients(struct sql_node_machine *sql_node,
+                                            const struct workload_options *common) {
+    for (uint32_t i = 0; i < MAXMEMORY_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct maxmemory_client *client = &sql_node->maxmemory_clients[i];
+        maxmemory_client_open(client, &sql_client, &sql_node->node->sim_cluster->maxmemory_history,
+                              sql_node->node->index * MAXMEMORY_CLIENT_COUNT + i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
 }
 
 static void sql_node_open_backup_clients(struct sql_node_machine *sql_node,
@@ -403,7 +415,9 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     sql_node_open_plain_workloads(sql_node, common, options->has);
     if (options->has[FEATURE_EXPIRY]) sql_node_open_expiry_clients(sql_node, common);
     if (options->has[FEATURE_KEYS]) sql_node_open_key_clients(sql_node, common);
-    if (options->has[FEATURE_KEYS]) sql_node_open_redis_clients(sql_node, common);
+    if (options->has[FEATURE_KEYS] || options->has[FEATURE_MAXMEMORY])
+        sql_node_open_redis_clients(sql_node, common);
+    if (options->has[FEATURE_MAXMEMORY]) sql_node_open_maxmemory_clients(sql_node, common);
     if (options->has[FEATURE_BACKUPS]) sql_node_open_backup_clients(sql_node, common);
     if (options->has[FEATURE_BUCKET_CLIENTS]) sql_node_open_bucket_clients(sql_node, common);
     if (options->has[FEATURE_REBUILD]) sql_node_open_rebuild_clients(sql_node, common);

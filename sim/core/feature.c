@@ -21,6 +21,7 @@ const struct sim_world sim_worlds[] = {
     {"replicated", "replicated"},
     {"expiry", "expiry"},
     {"keys", "keys"},
+    {"maxmemory", "maxmemory -workloads"},
     {"applier", "applier"},
     {"backups", "backups"},
     {"partitions", "partitions"},

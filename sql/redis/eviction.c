@@ -19,6 +19,7 @@
  *       database evicts nothing.
  *   (EVICTION-6) Nothing is evicted from a read-only cluster or during a restore (SWEEPER-3).
  */
+#include "base/planted.h"
 #include "cluster/database_quota.h"
 #include "cluster/rpc/sql_peer.h"
 #include "sql/redis/private.h"
@@ -235,6 +236,7 @@ static enum round evict(struct redis_sweeper *sweeper, enum policy policy, uint6
         if (policy == ALLKEYS_RANDOM || keys.rows[i * WIDTH + IS_VOLATILE].i != 0)
             add_victim(&victims, &keys.rows[i * WIDTH]);
     if (victims.count == 0) return ROUND_FOUND_NOTHING;
+    if (PLANTED(EVICT_UNLOCKED_KEYS)) session_roll_back_keys(sweeper->server->sweeper_session);
     sweeper->key_bytes = victims.bytes / victims.count;
     const uint32_t origin = redis_tables_origin(sweeper->server);
     if (origin == 0) victims.split_count = 0;

@@ -47,6 +47,7 @@ foreach seeds : [
     ['expiry', 1303, 1306, ['full']],
     ['keys', 1401, 1402, []],
     ['keys', 1403, 1406, ['full']],
+    ['maxmemory', 1453, 1453, []],
     ['binlog', 1501, 1504, []],
     ['binlog', 1505, 1512, ['full']],
     ['followed', 1601, 1601, []],
