@@ -55,7 +55,7 @@ static void isolate_host(struct sim_cluster *sim_cluster, uint32_t host) {
     sever_between(sim, inside, outside);
     sim_run_for(sim, RESOLVE_US);
     uint64_t primaries = primary_processes(sim_cluster), commits = history->commits;
-    uint64_t failovers = sim_cluster_checker(sim_cluster)->failovers;
+    const uint64_t term_sum = history->term_sum;
     if ((primaries & inside) != 0 && (other_hosts > 1 || (primaries & outside) != 0))
         history_violation(history, FOUND_PARTITION, "the isolated host %u still has a primary",
                           host);
@@ -67,7 +67,7 @@ static void isolate_host(struct sim_cluster *sim_cluster, uint32_t host) {
                           host);
     sim_cluster_quiet(sim_cluster);
     sim_run_for(sim, STABLE_US);
-    if (sim_cluster_checker(sim_cluster)->failovers != failovers)
+    if (history->term_sum != term_sum)
         history_violation(history, FOUND_PARTITION,
                           "a primary moves again while host %u is isolated", host);
     sim_rejoin_all(sim);
