@@ -9,7 +9,7 @@
 #include "server/front/rest_call.h"
 #include "server/front/rest_routes.h"
 
-/* What the operations of one shape have in common. */
+/* The operations of one shape share this state. */
 struct source {
     struct key_target target;
     /* The reason why no operation can run, or HTTP_OK. It is 0 until the source is opened. */

@@ -18,7 +18,7 @@ static const struct {
                    {"aes_decrypt", ""},
                    {"validate_password_strength", ""}};
 
-/* What the plain word PASSWORD means, which is also a common name of a column. */
+/* The unquoted word PASSWORD is also a common column name, so its context decides its meaning. */
 enum password_word {
     /* Only the former function PASSWORD('text') has a secret. */
     PASSWORD_IS_NAME,

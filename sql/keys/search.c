@@ -1,4 +1,4 @@
-/* search.c: prints a KEY_SEARCH as a SELECT with a `?` for each value, and runs it.
+/* search.c: prints a KEY_SEARCH as a parameterized SELECT, and runs it.
  *
  *     SELECT columns FROM t FORCE INDEX (i) WHERE (range OR range) AND filter ORDER BY .. LIMIT ?
  *
