@@ -22,10 +22,11 @@ client_static = static_library('tessera', client_sources, 'transport.c',
     dependencies: client_below, c_args: '-fPIC', pic: true, gnu_symbol_visibility: 'hidden', install: true)
 client_dep = declare_dependency(link_with: client_static, dependencies: client_below)
 
-# Raise the first number, which is that of the soname, when a change breaks compiled applications.
+# Raise the soversion when a change breaks compiled applications.
 # clang links the runtime of a sanitizer only into programs, so its symbols stay undefined here.
 client_shared = shared_library('tessera', link_whole: client_static, dependencies: client_below,
-    version: '0.1.0', install: true, link_args: '-shared', # This overrides the project's -pie.
+    version: meson.project_version(), soversion: '0', install: true,
+    link_args: '-shared', # This overrides the project's -pie.
     override_options: ['b_lundef=' + (get_option('b_sanitize') == 'none' and not get_option('fuzzers')).to_string()])
 
 install_headers('tessera.h')

@@ -86,7 +86,7 @@ struct tessera_error {
 
 /* Returns the name of a status, such as "NOT_FOUND". */
 TESSERA_API const char *tessera_status_name(enum tessera_status status);
-/* Returns the version of the library, such as "0.1.0". */
+/* Returns the version of the library, such as "0.9.0". */
 TESSERA_API const char *tessera_version(void);
 
 /* ---- Values ---- */

@@ -14,7 +14,7 @@
 
 #define TESSERA_MARK "-tessera-"
 
-/* The versions look like "8.4.2", "10.11.19-MariaDB-0+deb12u1" and "8.4.3-tessera-0.1". */
+/* The versions look like "8.4.2", "10.11.19-MariaDB-0+deb12u1" and "8.4.3-tessera-0.9.0". */
 static void sql_identify(struct client *client) {
     struct bench *bench = client->bench;
     const struct reply reply = bench_text(client, "SELECT @@version");

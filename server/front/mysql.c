@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/version.h"
 #include "io/entropy.h"
 #include "server/front/connection.h"
 
@@ -47,7 +48,7 @@ static void mysql_open(struct connection *connection) {
         .transport = connection->peer.is_local ? TRANSPORT_LOOPBACK : TRANSPORT_PLAIN,
         .collation_id = 255,
         .packet_bytes_max = 64 * MIB,
-        .server_version = SLICE_LITERAL(SERVER_VERSION),
+        .server_version = SLICE_LITERAL(SQL_VERSION),
         .client_host = connection_host(connection),
         .compressor = front->compressor,
     };

@@ -14,7 +14,6 @@ struct rsa_pair;
 struct worker;
 
 #define FRONT_SCRATCH_BYTES ((size_t)64 * KIB)
-#define SERVER_VERSION      "8.4.3-tessera-0.1"
 
 struct shared_listener;
 struct front_events;

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/version.h"
 #include "io/file.h"
+#include "server/process/source_commit.h"
 #include "server/process/suggestion.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
@@ -192,7 +193,11 @@ bool setting_is_help(const char *argument) {
 
 void setting_print_version(const char *program_name) {
     /* The name of a subcommand, as in "tessera up", is not part of the program's name. */
-    printf("%.*s " TESSERA_VERSION "\n", (int)strcspn(program_name, " "), program_name);
+    printf("%.*s " TESSERA_VERSION, (int)strcspn(program_name, " "), program_name);
+    if (SOURCE_COMMIT[0] == '$')
+        puts(" (built from a working tree)");
+    else
+        printf(" (commit %.12s)\n", SOURCE_COMMIT);
 }
 
 /* Prints an option, and its description in a column that is wrapped between words. */

@@ -6,6 +6,7 @@
  */
 #include "sql/query/private.h"
 
+#include "base/version.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/monitor/threads.h"

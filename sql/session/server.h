@@ -11,7 +11,6 @@
 #include "sql/session/variable.h"
 #include "sql/sql.h"
 
-#define SQL_VERSION     "8.4.3-tessera-0.1"
 #define SYSTEM_DATABASE SLICE_LITERAL("mysql")
 
 struct account_list;

@@ -8,6 +8,7 @@
 
 #include "base/grow.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "row/text/collation.h"
 #include "sql/common/sql_mode.h"
 

@@ -4,6 +4,7 @@
 #include "sql/session/log/query_log.h"
 
 #include "base/utf8.h"
+#include "base/version.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 

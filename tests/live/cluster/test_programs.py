@@ -13,6 +13,7 @@ from commands import attempt, fails, sql, succeeds
 from live import BUILD, ROOT, TOOL, Cluster, wait_until
 
 VERSION = re.search(r'TESSERA_VERSION "(.*)"', pathlib.Path(ROOT, "base/version.h").read_text())[1]
+SOURCE = r" \((built from a working tree|commit [0-9a-f]{12})\)"
 INSTALLED = ["tessera", "tessera-bench", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd"]
 PROGRAMS = [*(f"{BUILD}/bin/{name}" for name in INSTALLED), f"{BUILD}/bin/tessera-sim",
             f"{BUILD}/bin/bench_canned", f"{BUILD}/bin/bench_replay",
@@ -46,12 +47,24 @@ def has_logged(cluster, node, level, name, text):
 
 @pytest.mark.parametrize("program", PROGRAMS, ids=os.path.basename)
 def test_version_and_help(program):
-    assert succeeds(program, "--version") == f"{os.path.basename(program)} {VERSION}\n"
+    source = SOURCE if os.path.basename(program) in INSTALLED else ""
+    assert re.fullmatch(f"{os.path.basename(program)} {VERSION}{source}\n", succeeds(program, "--version"))
     assert succeeds(program, "-h", saying=os.path.basename(program)) == succeeds(program, "--help")
 
 
+@pytest.mark.parametrize("path, pattern", [
+    ("debian/changelog", r"\Atessera \((.*?)\)"), ("etc/helm/tessera/Chart.yaml", r"(?m)^(?:appV|v)ersion: (.*)"),
+    ("etc/container/compose.yaml", r"tessera:([\d.]+)"), ("docs/operating/containers.md", r"tessera:([\d.]+)")])
+def test_the_packaging_names_this_version(path, pattern):
+    assert set(re.findall(pattern, pathlib.Path(ROOT, path).read_text())) == {VERSION}
+
+
+def test_clients_see_the_version_after_that_of_mysql(cluster):
+    assert cluster.mysql("SELECT VERSION(), @@version", "-N").split() == [f"8.4.3-tessera-{VERSION}"] * 2
+
+
 def test_a_command_accepts_version_and_short_help():
-    assert succeeds(TOOL, "status", "--version") == f"tessera {VERSION}\n"
+    assert succeeds(TOOL, "status", "--version") == succeeds(TOOL, "--version")
     assert max(map(len, succeeds(TOOL, "up", "-h", saying="--durability").splitlines())) <= 100
 
 
