@@ -505,6 +505,7 @@ static bool driver_step_deadlines(struct driver *driver) {
 static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
     uint32_t guest_rounds = 0;
+    bool has_just_fired = false;
     while (driver->now_us < end_us) {
         bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_local_messages(driver);
@@ -515,13 +516,15 @@ static void driver_run(struct driver *driver) {
             if (++guest_rounds > 1) peers_flush(driver->peers);
             goes_on = true;
         }
-        if (!goes_on && driver->local_messages == NULL) goes_on = driver_step_deadlines(driver);
+        has_just_fired = !goes_on && driver->local_messages == NULL;
+        if (has_just_fired) goes_on = driver_step_deadlines(driver);
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
     /* Fire the due deadlines even though work is left. A long statement uses up the time of every
-     * iteration, and would otherwise starve them. */
-    driver_step_deadlines(driver);
+     * iteration, and would otherwise starve them. If they used up the time themselves, a second
+     * step of that length would only delay the sockets. */
+    if (!has_just_fired) driver_step_deadlines(driver);
 }
 
 static uint64_t driver_wake_at_us(struct driver *driver) {

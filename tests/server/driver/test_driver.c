@@ -294,6 +294,31 @@ Test(driver, a_busy_machine_takes_no_more_memory_and_starves_no_deadline) {
     world_close(&world);
 }
 
+/* Continues long work from its deadline, in steps that each outlast a turn. */
+static void long_work_step(void *machine, const struct event *event, struct effects *out) {
+    out->deadline_us = event->now_us;
+    if (event->kind != EVENT_DEADLINE) return;
+    while (clock_monotonic_us() < event->now_us + 3000) {}
+    ++*(uint32_t *)machine;
+}
+
+Test(driver, the_sockets_are_served_between_any_two_long_steps) {
+    struct world world;
+    struct driven *driven;
+    uint32_t step_count = 0;
+    world_open(&world);
+    struct driver *driver = world_driver(&world, NODE_TOY, "secret");
+    const struct machine_options options = {
+        .node = NODE_TOY, .step = long_work_step, .name = "long work"};
+    cr_assert_eq(driver_add(driver, &options, &driven), STATUS_OK);
+    driven_effects(driven)->deadline_us = clock_monotonic_us();
+    driven_start(driven, &step_count);
+    for (int i = 0; i < 10; i++) driver_turn(driver, 0);
+    cr_assert_eq(step_count, 10);
+    driver_close(driver);
+    world_close(&world);
+}
+
 /* Answers each BEAT after half a millisecond of work. */
 static void slow_step(void *machine, const struct event *event, struct effects *out) {
     if (event->kind != EVENT_MESSAGE || event->message->header.kind != MESSAGE_BEAT) return;
