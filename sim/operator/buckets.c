@@ -15,12 +15,18 @@
 #define SETTLE_US     30000000
 #define CALM_BEGIN_US 300000
 
+#define CALM_BUFFER_BYTES_MIN 4096u
+
 /* ---- Drawing ---- */
 
 /* Removes all random faults from a seed, and the limits that would delay clients on purpose. */
 static void buckets_draw_calm(struct sim_cluster_options *options) {
     options->dictionary_part_bytes = 0;
     options->log_held_bytes = 0;
+    /* The block cache shrinks with the write buffers. One that is too small for the blocks of all
+     * clients serves a single request at a time (LSM-CURSOR-2), with or without a move. */
+    if (options->write_buffer_bytes != 0)
+        options->write_buffer_bytes = MAX(options->write_buffer_bytes, CALM_BUFFER_BYTES_MIN);
     options->faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = 300,
