@@ -63,6 +63,7 @@ struct request {
     uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
     struct deadline timeout; /* limits a wait for an outcome, a bucket or the disk */
     uint64_t ticket;         /* the blocks for which it waits in state REQUEST_DISK */
+    uint64_t disk_since_us;  /* when it first waited for blocks after its last progress, or 0 */
     uint32_t disk_wait_count;
     struct fragment_pins pins; /* the rows that it is about to write */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),

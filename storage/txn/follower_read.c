@@ -362,6 +362,7 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
 /* Ends the waits for the disk that are over. The oldest read runs at once (LSM-CURSOR-2). */
 static void reads_wake(struct shard *shard, struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
+    request_promote_oldest(shard, &reads->disk_waiting);
     struct request *request = request_first_served(shard, &reads->disk_waiting);
     if (request != NULL) {
         request_resume(&reads->queue, request);

@@ -118,6 +118,7 @@ struct run_end long_read_yield(struct long_read *read, const struct position_sca
     if (read->work >= (uint64_t)LONG_READ_STEPS_MAX * step_rows) return run_done();
     if (!long_read_reserve(read, run, answer)) return run_done();
     long_read_save(read, scan, answer);
+    if (run->request != NULL) run->request->disk_since_us = 0; /* PARTICIPANT-LOAD-6 */
     return (struct run_end){scan->has_missed ? RUN_WAIT_DISK : RUN_YIELD, WRITER_NONE};
 }
 

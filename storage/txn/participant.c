@@ -693,6 +693,7 @@ static void participant_load_spilled(struct shard *shard, struct effects *out) {
 void participant_on_tree(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     struct request *request;
+    request_promote_oldest(shard, &participants->disk_waiting);
     for (uint32_t runs = 0;
          (request = request_first_served(shard, &participants->disk_waiting)) != NULL; runs++) {
         const bool has_budget =

@@ -11,6 +11,9 @@
  *       their eviction would count as progress after each attempt, and it would never be refused.
  *   (PARTICIPANT-LOAD-5) A request drops its pins when it waits for another transaction. That wait
  *       may take hours, and the pinned rows could leave no memory for any other client.
+ *   (PARTICIPANT-LOAD-6) A full block cache serves only the request that retries first. That is the
+ *       one which has waited longest without progress, so no request starves. A long read gives up
+ *       its place whenever it has saved some rows.
  */
 #include "storage/lsm/cursor.h"
 #include "storage/state/rows.h"
@@ -27,6 +30,7 @@
 void request_await_blocks(struct shard *shard, struct list *list, struct request *request) {
     request->ticket = shard_take_ticket(shard);
     request->disk_wait_count++;
+    if (request->disk_since_us == 0) request->disk_since_us = shard->store->now_us;
     request_wait_in(list, request, REQUEST_DISK);
 }
 
@@ -34,6 +38,18 @@ struct request *request_first_served(struct shard *shard, const struct list *lis
     if (list_is_empty(list)) return NULL;
     struct request *request = CONTAINER_OF(list_first(list), struct request, link);
     return shard_awaits_ticket(shard, request->ticket) ? NULL : request;
+}
+
+void request_promote_oldest(struct shard *shard, struct list *list) {
+    struct request *oldest = NULL;
+    LIST_EACH(link, list) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        if (!lsm_ticket_is_served(shard->store->lsm, request->ticket)) break;
+        if (oldest == NULL || request->disk_since_us < oldest->disk_since_us) oldest = request;
+    }
+    if (oldest == NULL) return;
+    list_remove(&oldest->link);
+    list_push_first(list, &oldest->link);
 }
 
 static void explain(struct shard *shard, const struct message *request, const char *text,

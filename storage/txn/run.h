@@ -222,6 +222,8 @@ void run_pin_rows(const struct run *run, struct request *request);
 void request_await_blocks(struct shard *shard, struct list *list, struct request *request);
 /* Returns the first request of such a list if its ticket is served, and otherwise NULL. */
 struct request *request_first_served(struct shard *shard, const struct list *list);
+/* Moves the served request that has waited longest to the front (PARTICIPANT-LOAD-6). */
+void request_promote_oldest(struct shard *shard, struct list *list);
 /* Tells the sender of a request why the holder of its lock cannot end (PARTICIPANT-END-4). */
 void request_explain_stuck(struct shard *shard, const struct request *request, uint64_t file_number,
                            struct effects *out);

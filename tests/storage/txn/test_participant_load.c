@@ -197,6 +197,39 @@ Test(participant_load, a_write_larger_than_the_block_cache_loads_each_row_once) 
     world_close(world);
 }
 
+static struct message *send_scattered_read(struct shard_world *world, uint32_t number) {
+    struct buffer positions = buffer_of(&world->arena);
+    for (uint32_t key = 0; key < 12; key++)
+        pack_point(&positions, world_key(world, (number * 34 + key * 200) % ID_END));
+    struct message *read = world_read_message(world, 1, 0, 0);
+    read->read.positions = buffer_slice(&positions);
+    world_send(world, read);
+    return read;
+}
+
+/* The disk completes one read at a time, so the tickets alone would reorder the waiting requests.
+ * Each client sends its next request as soon as it has an answer. */
+Test(participant_load, no_request_starves_at_a_full_block_cache) {
+    enum { CLIENT_COUNT = 40, READ_COUNT = 400 };
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    struct message *reads[CLIENT_COUNT] = {0};
+    uint32_t numbers[CLIENT_COUNT] = {0}, sent_count = 0, age_max = 0;
+    while (sent_count < READ_COUNT) {
+        for (uint32_t i = 0; i < CLIENT_COUNT; i++) {
+            if (reads[i] == NULL || world_answer(world, reads[i]) != NULL)
+                reads[i] = send_scattered_read(world, numbers[i] = sent_count++);
+            age_max = MAX(age_max, sent_count - numbers[i]);
+        }
+        world->nodes[0].disk->passed_read_count = 1;
+        world_run_for(world, 100);
+    }
+    cr_assert_leq(age_max, 4 * CLIENT_COUNT, "A request saw %u later ones", age_max);
+    release_reads(world, 0);
+    world_close(world);
+}
+
 Test(participant_load, the_keys_and_the_ranges_of_a_read_are_requested_together) {
     for (uint8_t kind = POSITION_POINTS; kind <= POSITION_RANGES; kind++) {
         struct shard_world *world = world_with_rows(1, 1);
