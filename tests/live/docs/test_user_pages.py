@@ -6,6 +6,7 @@ MySQL, Redis and HTTP clients. The last two are open only if the page's options 
 
     ```sql       Every statement must succeed.
     ```sh        The script must succeed.
+    ```python    The program must succeed.
     ```console   A transcript. "$ " starts a shell command. "mysql> ", "A> " and "B> " start a
                  statement in the session of that name. The lines up to the next prompt are the
                  expected output, in which "..." matches any text. A statement without expected
@@ -38,8 +39,8 @@ import live  # noqa: E402
 from transcripts import INTERACTIVE_CLIENT, Block, Mismatch, output_matches, parse_blocks, parse_transcript  # noqa: E402
 
 ROOT = pathlib.Path(live.ROOT)
-PAGES = [ROOT / "README.md", ROOT / "docs/start.md", *sorted(ROOT.glob("docs/concepts/*.md")),
-         *sorted(ROOT.glob("docs/interfaces/*.md")), *sorted(ROOT.glob("docs/operating/*.md"))]
+PAGES = [ROOT / "README.md", ROOT / "docs/start.md",
+         *(page for folder in ("concepts", "developing", "interfaces", "operating") for page in sorted(ROOT.glob(f"docs/{folder}/*.md")))]
 DEFAULT_CLUSTER = "--storage 2 --shards 1 --sql 1"
 TIMEOUT_SECONDS = 120
 ATTEMPTS = 3
@@ -158,6 +159,8 @@ class Reader:
             self.step("mysql>", statement, "")
         if block.language == "sh":
             self.shell(block.text, check=True)
+        elif block.language == "python":
+            self.shell(shlex.join([sys.executable, "-c", block.text]), check=True)
         elif block.language == "sql":
             for statement in re.split(r";[ \t]*(?:-- .*)?$", block.text, flags=re.M):
                 if statement.strip():
@@ -201,7 +204,7 @@ def test_page(path):
     run_blocks(blocks)
 
 
-@pytest.mark.parametrize("page", ["```\nls\n```\n", "```python\nprint()\n```\n", "Text.\n\n    ls\n",
+@pytest.mark.parametrize("page", ["```\nls\n```\n", "```ruby\nputs\n```\n", "Text.\n\n    ls\n",
                                   "<!-- not run: -->\n```text\nls\n```\n", "```console\nls\n```\n",
                                   "```sh\nls\n"])
 def test_a_block_that_would_not_run_is_refused(page):
@@ -210,7 +213,7 @@ def test_a_block_that_would_not_run_is_refused(page):
 
 
 def test_a_wrong_example_is_detected():
-    examples = [("sql", "SELECT 1;\nSELECT * FROM missing;\n"), ("sh", "false\ntrue\n"),
+    examples = [("sql", "SELECT 1;\nSELECT * FROM missing;\n"), ("sh", "false\ntrue\n"), ("python", "assert False\n"),
                 ("console", "$ echo 1\n2\n"), ("console", "$ echo 1; echo 2\n1\n"),
                 ("console", "mysql> DELETE FROM orders WHERE id = 1;\nQuery OK, 2 rows affected\n"),
                 ("console", "A> SELECT 1;\n(waits)\nA> (continues)\n")]

@@ -35,7 +35,7 @@ def parse_blocks(page):
                       re.findall(r"<!-- *(.*?) *-->", match[1]), match[2].strip(), match[3])
         if block.comment("not run:"):
             continue
-        assert block.language in ("sql", "sh", "console"), \
+        assert block.language in ("sql", "sh", "python", "console"), \
             f"line {block.line}: the block is neither run nor marked <!-- not run: REASON -->"
         assert block.language != "console" or PROMPT.match(block.text), \
             f"line {block.line}: a transcript must start with a prompt"
