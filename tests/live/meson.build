@@ -68,6 +68,7 @@ live_tests = {
     'cluster/upgrade': [],
     'cluster/upgrade_hosts': ['full'],
     'cluster/zones': ['full'],
+    'docs/lists': [],
     'docs/quickstart': [],
     'docs/user_pages': [],
     'failures/backup': [],
