@@ -55,6 +55,7 @@ live_tests = {
     'cluster/ready': [],
     'cluster/cluster_stop': ['extended'],
     'cluster/recovery_progress': ['extended'],
+    'cluster/releases': [],
     'cluster/run': [],
     'cluster/scale': ['full'],
     'cluster/service': [],

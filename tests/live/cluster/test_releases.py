@@ -1,0 +1,61 @@
+"""Opens the data directories and restores the backups that each release has written (tests/releases/fixtures.py).
+
+A failure here means that a change has broken a promise of docs/operating/upgrading.md. Do not write the fixtures again.
+"""
+import contextlib
+import pathlib
+import tarfile
+
+import pytest
+
+from live import Cluster, import_from, wait_until
+
+[fixtures] = import_from("releases", "fixtures")
+ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
+ER_NO_SUCH_TABLE = 1146
+each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
+
+
+def unpack(archive, directory):
+    with tarfile.open(archive) as files:
+        for member in files:
+            path = pathlib.Path(directory, member.name)
+            for parent in reversed(path.parents):
+                parent.mkdir(0o700, exist_ok=True)
+            path.write_bytes(files.extractfile(member).read())
+            path.chmod(0o600)
+
+
+@each_archive
+def test_a_directory_of_a_release_opens(archive):
+    cluster = Cluster()
+    with contextlib.ExitStack() as stack:
+        stack.push(cluster)
+        Cluster.running.append(cluster)
+        unpack(archive, cluster.directory)
+        cluster.tool("up", "--background", "--no-console", "--port", str(cluster.port), "--redis-port", str(fixtures.redis_port(cluster)),
+                     *fixtures.key_options(cluster.directory))
+        session = stack.enter_context(fixtures.Session(cluster))
+        session.check(archive.parent / "answers.txt")
+        assert session.answer("XA RECOVER") == ["1|9|0|undecided"]
+        assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["1"]
+        assert session.answer("XA COMMIT 'undecided'") == []
+        assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["9"]
+        uuid, number = pathlib.Path(cluster.directory, "until").read_text().split(":")
+        assert wait_until(lambda: session.answer(f"SELECT GTID_SUBSET('{uuid}:1-{int(number) + 3}', @@gtid_executed)") == ["1"])
+
+
+@each_archive
+def test_a_backup_of_a_release_is_restored_to_a_moment(archive, tmp_path):
+    unpack(archive, tmp_path)
+    cluster = Cluster("--storage", "2", "--shards", "3", "--memory", "512M", "--no-console")
+    cluster.options += ("--redis-port", str(fixtures.redis_port(cluster)))
+    with cluster:
+        cluster.tool("restore", f"{tmp_path}/backup", "--until", (tmp_path / "until").read_text(), *fixtures.key_options(tmp_path))
+        with fixtures.Session(cluster) as session:
+            session.check(archive.parent / "answers.txt")
+            assert session.answer("SELECT * FROM shop.latest") == [f"ERROR {ER_NO_SUCH_TABLE}"]
+
+
+def test_the_first_release_has_its_fixtures():
+    assert {path.name for path in ARCHIVES if path.parent.name == "0.9.0"} == {"replicated.tar.xz", "encrypted.tar.xz"}
