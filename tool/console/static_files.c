@@ -5,11 +5,12 @@
  */
 #include <stdlib.h>
 
+#include "server/process/program.h"
 #include "tool/console/embedded_files.h"
 #include "tool/console/private.h"
 
 #define CHART_LIBRARY_NAME "dygraph.min.js"
-#define CHART_LIBRARY_PATH "/usr/share/javascript/dygraphs/" CHART_LIBRARY_NAME
+#define CHART_LIBRARY_PATH "/share/javascript/dygraphs/" CHART_LIBRARY_NAME
 /* A developer sets this variable to a folder, to see changes of the pages without a new build. */
 #define PAGES_VARIABLE "TESSERA_CONSOLE_PAGES"
 #define FILE_BYTES_MAX ((size_t)4 * MIB)
@@ -35,14 +36,20 @@ static void file_send(struct exchange *exchange, const char *path, const char *m
     free((void *)(uintptr_t)bytes.data);
 }
 
+/* Sends the system's copy, or else the one that the binary tarball has beside the programs. */
+static void chart_library_send(struct exchange *exchange) {
+    char path[PATH_MAX] = "/usr" CHART_LIBRARY_PATH;
+    if (!file_exists(path)) program_path(".." CHART_LIBRARY_PATH, path);
+    file_send(exchange, path, "The chart library is missing. Run `apt install libjs-dygraphs`.");
+}
+
 void static_files_get(struct exchange *exchange, const char *path) {
     const char *name = strcmp(path, "/") == 0 ? "index.html" : path + (path[0] == '/');
     const char *folder = getenv(PAGES_VARIABLE);
     const struct embedded_file *file = embedded_files;
     while (file->name != NULL && strcmp(file->name, name) != 0) file++;
     if (strcmp(name, CHART_LIBRARY_NAME) == 0)
-        file_send(exchange, CHART_LIBRARY_PATH,
-                  "The chart library is missing. Run `apt install libjs-dygraphs`.");
+        chart_library_send(exchange);
     else if (file->name == NULL)
         exchange_fail(exchange, HTTP_NOT_FOUND, 0, "The console has no such page.");
     else if (folder != NULL)
