@@ -72,6 +72,10 @@ bool database_quota_use(const struct cluster *cluster, struct slice database,
  * set after OK and TIMEOUT. Concurrent callers share a measurement. */
 MUST_USE enum status database_quota_measure(struct cluster *cluster, struct waiter *waiter,
                                             struct slice database, struct database_use *use_out);
+/* Suspends the fiber for at most a second, and returns the part of stored_bytes that these tables
+ * have. It leaves out the shards that do not answer, and the tables that exceed one request. */
+uint64_t database_quota_measure_tables(struct cluster *cluster, struct waiter *waiter,
+                                       const struct table *const *tables, uint32_t count);
 /* Adds the member "database_quotas" to the daemon's status report, if any database has a quota. */
 void database_quota_describe(const struct cluster *cluster, struct json_builder *json);
 

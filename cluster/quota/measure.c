@@ -244,3 +244,32 @@ enum status database_quota_measure(struct cluster *cluster, struct waiter *waite
     limited_database_release(cluster, database);
     return status;
 }
+
+uint64_t database_quota_measure_tables(struct cluster *cluster, struct waiter *waiter,
+                                       const struct table *const *tables, uint32_t count) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    if (configuration == NULL || count == 0) return 0;
+    struct buffer ids = buffer_of(cluster->out->arena);
+    for (uint32_t i = 0; i < count && ids.size < STEP_TABLES * sizeof(uint32_t); i++)
+        for (struct physical_table at = {0}; table_next_physical(tables[i]->definition, &at);)
+            pack_u32(&ids, (uint32_t)at.id);
+    struct call_arena *call = call_arena_take(cluster);
+    struct rpc *rpcs = arena_array(&call->arena, struct rpc, configuration->shard_count);
+    uint32_t rpc_count = 0;
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        const uint16_t shard = configuration->shards[i].shard;
+        if (!route_needs_shard(&cluster->route, shard)) continue;
+        rpcs[rpc_count] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter};
+        rpc_to_shard(cluster, &rpcs[rpc_count++], MESSAGE_QUOTA_USE, shard)->quota_use =
+            (struct quota_use){.table_ids = buffer_slice(&ids)};
+    }
+    const enum status status = rpc_wait_all(rpcs, rpc_count, waiter, AWAIT_US_MAX / 1000);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < rpc_count; i++) {
+        const struct quota_used *reply = reply_of(&rpcs[i]);
+        if (status == STATUS_OK && reply != NULL) bytes += reply->stored_bytes;
+        rpc_forget(cluster, &rpcs[i]);
+    }
+    call_arena_give(cluster, call);
+    return bytes;
+}

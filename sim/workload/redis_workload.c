@@ -129,6 +129,10 @@ static void read_counter(struct redis_workload *client) {
 /* Checks the reply of EXEC to HLEN and HKEYS. */
 static void check_fields(struct redis_exchange *exchange, const struct redis_item *items,
                          size_t count) {
+    /* No client puts a header back here, so the refusal of SPLIT-HASH-5 means a lost hash. */
+    if (count > 0 && items[0].kind == REDIS_ERROR &&
+        text_mentions(items[0].text, "may lack fields"))
+        history_violation(history_of(exchange), FOUND_LOST, "a split hash has lost its owner");
     if (count < 3 || items[1].kind != REDIS_INTEGER || items[2].kind != REDIS_ARRAY) return;
     history_of(exchange)->comparisons++;
     if (items[1].number != items[2].number) /* REDIS-WORKLOAD-5 */

@@ -18,6 +18,8 @@
  *   (EVICTION-5) A writer waits for at most ROOM_WAIT_US. A write that could not fit into an empty
  *       database evicts nothing.
  *   (EVICTION-6) Nothing is evicted from a read-only cluster or during a restore (SWEEPER-3).
+ *   (EVICTION-7) Nothing is evicted while other tables take more than half of the quota. A growing
+ *       table would otherwise displace all keys, and no client would get an error.
  */
 #include "base/planted.h"
 #include "cluster/database_quota.h"
@@ -49,11 +51,9 @@ static struct redis_client *client_of(struct list_link *link) {
     return CONTAINER_OF(link, struct redis_client, room.link);
 }
 
-static bool wait_in_queue(struct redis_group *group) {
+static void wait_in_queue(struct redis_group *group, struct redis_room_request *request) {
     struct sql_server *server = group->session->server;
-    struct redis_room_request *request = &group->client->room;
     struct waiter *waiter = group->waiter;
-    *request = (struct redis_room_request){.bytes = group->write_bytes};
     list_push_last(&server->redis_room_requests, &request->link);
     if (server->sweeper_waiter != NULL) waiter_wake(server->sweeper_waiter);
     while (list_holds(&request->link) && waiter->now_us < group->room_until_us) {
@@ -62,7 +62,6 @@ static bool wait_in_queue(struct redis_group *group) {
     }
     waiter->deadline_us = UINT64_MAX;
     if (list_holds(&request->link)) list_remove(&request->link);
-    return request->is_granted;
 }
 
 bool redis_await_room(struct redis_group *group) {
@@ -74,16 +73,23 @@ bool redis_await_room(struct redis_group *group) {
         !database_quota_use(session_cluster(group->session), DATABASE, &use))
         return false;
     if (group->room_until_us == 0) group->room_until_us = group->waiter->now_us + ROOM_WAIT_US;
+    struct redis_room_request *request = &group->client->room;
+    *request = (struct redis_room_request){.bytes = group->write_bytes};
     if (policy_of(group->session->server) != NO_EVICTION &&
-        group->write_bytes < use.quota.stored_bytes_max && wait_in_queue(group)) /* EVICTION-5 */
-        return true;
+        group->write_bytes < use.quota.stored_bytes_max) /* EVICTION-5 */
+        wait_in_queue(group, request);
+    if (request->outcome == REDIS_ROOM_GRANTED) return true;
+    const char *cause = request->outcome == REDIS_ROOM_TAKEN_BY_TABLES
+                            ? "No key is evicted, because other tables take most of the quota; "
+                              "move them to another database. "
+                            : "";
     group->error = NULL;
     if (!redis_goes_on(group)) return false;
     struct key_error *error = arena_new(group->arena, struct key_error);
     *error = *refusal;
     error->message = slice_of_text(
-        arena_printf(group->arena, "command not allowed when used memory > 'maxmemory'. %s",
-                     arena_text(group->arena, refusal->message)));
+        arena_printf(group->arena, "command not allowed when used memory > 'maxmemory'. %s%s",
+                     cause, arena_text(group->arena, refusal->message)));
     group->error = error;
     return false;
 }
@@ -102,7 +108,7 @@ static uint64_t grant_room(struct sql_server *server, const struct database_use 
         if (bytes_max != 0 && bytes + request->bytes > bytes_max)
             return bytes + request->bytes - bytes_max;
         bytes += request->bytes;
-        request->is_granted = true;
+        request->outcome = REDIS_ROOM_GRANTED;
         dismiss_first(server);
     }
     return 0;
@@ -252,6 +258,19 @@ static enum round evict(struct redis_sweeper *sweeper, enum policy policy, uint6
     return await_applied(sweeper, &victims) ? ROUND_EVICTED : ROUND_FAILED;
 }
 
+/* Refuses all waiting writers and returns true if EVICTION-7 forbids an eviction. */
+static bool refuse_for_other_tables(struct sql_server *server, const struct database_use *use) {
+    if (redis_other_tables_bytes(server->sweeper_session, &server->sweeper_arena) <=
+        use->quota.stored_bytes_max / 2)
+        return false;
+    while (!list_is_empty(&server->redis_room_requests)) {
+        client_of(list_first(&server->redis_room_requests))->room.outcome =
+            REDIS_ROOM_TAKEN_BY_TABLES;
+        dismiss_first(server);
+    }
+    return true;
+}
+
 bool redis_eviction_round(struct redis_sweeper *sweeper) {
     struct sql_server *server = sweeper->server;
     struct cluster *cluster = server->options.cluster;
@@ -261,7 +280,7 @@ bool redis_eviction_round(struct redis_sweeper *sweeper) {
     if (status != STATUS_NOT_FOUND && (status != STATUS_OK || use.measured_us < began_us))
         return false; /* EVICTION-1 */
     const uint64_t lacking_bytes = grant_room(server, &use);
-    if (lacking_bytes == 0) return true;
+    if (lacking_bytes == 0 || refuse_for_other_tables(server, &use)) return true;
     const uint64_t daemon_count = MAX(cluster_sql_daemon_count(cluster), 1u); /* EVICTION-2 */
     const uint64_t bytes =
         (lacking_bytes + use.quota.stored_bytes_max / HEADROOM_DIVISOR) / daemon_count + 1;

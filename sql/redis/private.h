@@ -128,6 +128,7 @@ struct redis_split {
     /* The last key that has had the hash. If it no longer points to it, the hash is dropped. */
     struct redis_entry *owner;
     const struct redis_entry *stored_owner; /* The key that keyspace_hashes names, or NULL. */
+    bool is_unchecked; /* The group has read the header, but not the owner (SPLIT-HASH-5). */
     struct redis_split *next;
 };
 
@@ -191,7 +192,7 @@ struct redis_ticket {
 struct redis_room_request {
     struct list_link link;
     uint64_t bytes;
-    bool is_granted;
+    enum { REDIS_ROOM_LACKING, REDIS_ROOM_GRANTED, REDIS_ROOM_TAKEN_BY_TABLES } outcome;
 };
 
 struct redis_client {
@@ -364,6 +365,8 @@ bool redis_may_clean(struct sql_server *server);
 bool redis_may(struct session *session, uint64_t privileges, const char *table);
 /* (fiber) Sets server->redis_stored_bytes, unless a shard does not answer. */
 void redis_measure_tables(struct session *session, struct arena *arena);
+/* (fiber) Returns the bytes that the quota counts for the database's other tables, or less. */
+uint64_t redis_other_tables_bytes(struct session *session, struct arena *arena);
 const struct key_error *redis_table_altered(struct redis_group *group, const char *table);
 /* (fiber) Runs a statement without rows outside any transaction. Returns its error, or NULL. */
 const struct key_error *redis_run_sql(struct redis_group *group, const char *text);
@@ -389,7 +392,8 @@ uint64_t redis_split_header_id(struct slice text);
 static inline uint64_t redis_split_bytes(uint64_t bytes, uint32_t field_count) {
     return bytes + (uint64_t)field_count * 80;
 }
-/* (fiber) Reads the fields of split hashes that the calls name, unless they are in memory. */
+/* (fiber) Reads the fields of split hashes that the calls name, unless they are in memory. The
+ * attempt fails if a call needs a hash whose fields may be missing (SPLIT-HASH-5). */
 void redis_split_fetch(struct redis_group *group, const struct redis_call *calls, uint32_t count);
 /* (fiber) These two return a part of a split hash, or NULL if the attempt has failed. The first has
  * about `count` fields from a cursor of HSCAN on, and sets the next cursor. The second has `count`

@@ -15,6 +15,8 @@
  *       names the key that has the header, and changes in the same transaction (SWEEPER-1).
  *   (SPLIT-HASH-4) The hash in memory has only the fields that the group has named, including the
  *       absent ones. Its present_count is that of the whole hash.
+ *   (SPLIT-HASH-5) SQL can put a header back after the sweeper has deleted fields. A group thus
+ *       uses a hash only if its row in keyspace_hashes still names the key (SWEEPER-7).
  */
 #include <inttypes.h>
 
@@ -33,6 +35,7 @@
 
 enum { HEADER_ID, HEADER_FIELDS, HEADER_BYTES, HEADER_CHECK, HEADER_WIDTH };
 enum { FIELD, VALUE, DIGEST, PAGE_WIDTH };
+enum { OWNER_DB, OWNER_NAME, OWNER_ORIGIN };
 
 static const struct slice field_columns[] = {REDIS_NAME("field"), REDIS_NAME("value")};
 static const struct slice owner_columns[] = {REDIS_NAME("db"), REDIS_NAME("name"),
@@ -113,10 +116,17 @@ void redis_split_take(struct redis_group *group, struct redis_entry *entry) {
     entry->hash->present_count = header.field_count;
     struct redis_split *split = attach(group, entry, header.id, header.bytes);
     split->stored_owner = entry;
+    split->is_unchecked = true;
     note_stored(split);
 }
 
 /* ---- reading ---- */
+
+static const struct value *id_value(struct redis_group *group, const struct redis_split *split) {
+    struct value *id = arena_alloc(group->arena, sizeof *id);
+    *id = value_of_uint(split->id);
+    return id;
+}
 
 static const struct value *field_key(struct redis_group *group, uint64_t id, struct slice name) {
     struct value *key = arena_alloc(group->arena, 2 * sizeof *key);
@@ -136,7 +146,7 @@ static bool has_header_transaction(struct redis_group *group) {
     return false;
 }
 
-/* The field in memory that a read fills. */
+/* The field in memory that a read fills, or the hash whose owner it checks. */
 struct fetch {
     struct redis_hash *hash;
     uint32_t place;
@@ -146,6 +156,51 @@ struct fetches {
     struct redis_operations reads;
     struct buffer places; /* It has a struct fetch for each read. */
 };
+
+/* A call that only deletes or overwrites the key must work for a broken hash too. */
+static bool needs_fields(const struct redis_definition *definition) {
+    if (definition->run == redis_watch) return false;
+    return (definition->columns != REDIS_NO_ROWS && definition->columns != REDIS_NO_COLUMNS) ||
+           definition->run == redis_rename || definition->run == redis_renamenx ||
+           definition->run == redis_move || definition->run == redis_copy;
+}
+
+static void add_owner_fetch(struct redis_group *group, const struct redis_call *call,
+                            struct fetches *fetches) { /* SPLIT-HASH-5 */
+    if (!needs_fields(call->definition) || !redis_is_split(call->keys[0])) return;
+    const struct fetch fetch = {.hash = call->keys[0]->hash};
+    if (!fetch.hash->split->is_unchecked || !has_header_transaction(group)) return;
+    fetch.hash->split->is_unchecked = false;
+    buffer_append(&fetches->places, slice_of(&fetch, sizeof fetch));
+    *redis_add_operation(group, &fetches->reads) =
+        (struct key_operation){.kind = group->locks ? KEY_READ_SHARED : KEY_READ,
+                               .target = &owners_target,
+                               .key = id_value(group, fetch.hash->split)};
+}
+
+static void take_owner(struct redis_group *group, const struct redis_split *split,
+                       const struct key_operation *read) {
+    const struct value *row = read->rows;
+    if (read->row_count > 0 && row[OWNER_DB].u == split->stored_owner->database &&
+        row[OWNER_NAME].kind == VALUE_STRING &&
+        slice_equal(value_slice(&row[OWNER_NAME]), split->stored_owner->name))
+        return;
+    group->error = redis_own_error(
+        group, "ERR this large hash may lack fields, because " REDIS_HASHES " has no row for it; "
+               "wait if a load is running, and otherwise delete the key, or TRUNCATE the three "
+               "tables and load them again");
+}
+
+static void take_field(struct redis_group *group, struct redis_field *field,
+                       const struct key_operation *read) {
+    if (read->row_count == 0) return;
+    if (read->rows[VALUE].kind != VALUE_STRING) {
+        group->error = redis_table_altered(group, REDIS_FIELDS);
+        return;
+    }
+    field->value = value_slice(&read->rows[VALUE]);
+    field->is_present = true;
+}
 
 static void add_fetches(struct redis_group *group, const struct redis_call *call,
                         struct fetches *fetches) {
@@ -172,19 +227,18 @@ void redis_split_fetch(struct redis_group *group, const struct redis_call *calls
     struct fetches fetches = {.places = buffer_of(group->arena)};
     for (uint32_t i = 0; i < count && group->error == NULL; i++)
         add_fetches(group, &calls[i], &fetches);
+    for (uint32_t i = 0; i < count && group->error == NULL; i++)
+        add_owner_fetch(group, &calls[i], &fetches);
     if (fetches.reads.count == 0 || !redis_read(group, &fetches.reads)) return;
-    for (uint32_t i = 0; i < fetches.reads.count; i++) {
+    for (uint32_t i = 0; i < fetches.reads.count && group->error == NULL; i++) {
         const struct key_operation *read = &fetches.reads.items[i];
         struct fetch fetch;
         waiter_count(group->waiter, REDIS_ITEM_WORK);
-        if (read->row_count == 0) continue;
-        if (read->rows[VALUE].kind != VALUE_STRING) {
-            group->error = redis_table_altered(group, REDIS_FIELDS);
-            return;
-        }
         memcpy(&fetch, fetches.places.data + i * sizeof fetch, sizeof fetch);
-        fetch.hash->fields[fetch.place].value = value_slice(&read->rows[VALUE]);
-        fetch.hash->fields[fetch.place].is_present = true;
+        if (read->target == &owners_target)
+            take_owner(group, fetch.hash->split, read);
+        else
+            take_field(group, &fetch.hash->fields[fetch.place], read);
     }
 }
 
@@ -334,18 +388,12 @@ void redis_split_copy(struct redis_group *group, const struct redis_hash *from,
 
 /* ---- writing ---- */
 
-static const struct value *id_value(struct redis_group *group, const struct redis_split *split) {
-    struct value *id = arena_alloc(group->arena, sizeof *id);
-    *id = value_of_uint(split->id);
-    return id;
-}
-
 static void write_owner(struct redis_group *group, struct redis_split *split) { /* SPLIT-HASH-3 */
     struct value *values = arena_alloc(group->arena, ARRAY_COUNT(owner_columns) * sizeof *values);
     if (PLANTED(FORGET_REDIS_RENAME) && split->stored_owner != NULL) return;
-    values[0] = value_of_uint(split->owner->database);
-    values[1] = value_of_binary(split->owner->name);
-    values[2] = value_of_uint(redis_tables_origin(group->session->server));
+    values[OWNER_DB] = value_of_uint(split->owner->database);
+    values[OWNER_NAME] = value_of_binary(split->owner->name);
+    values[OWNER_ORIGIN] = value_of_uint(redis_tables_origin(group->session->server));
     *redis_add_operation(group, &group->writes) =
         (struct key_operation){.kind = KEY_UPSERT,
                                .target = &owners_target,
@@ -380,11 +428,20 @@ static void write_fields(struct redis_group *group, const struct redis_split *sp
 static void drop(struct redis_group *group, const struct redis_split *split) {
     static const struct key_statement deletion = {
         REDIS_NAME("DELETE FROM " REDIS_FIELDS " WHERE id = ?"), 1};
-    if (split->stored_bytes > DROPPED_BYTES_MAX - group->dropped_bytes ||
-        !has_tables(group->session) || !may_write_tables(group->session))
-        return;
-    group->dropped_bytes += split->stored_bytes;
+    static const struct key_statement adoption = {
+        REDIS_NAME("UPDATE " REDIS_HASHES " SET origin = ? WHERE id = ?"), 2};
+    if (!has_tables(group->session) || !may_write_tables(group->session)) return;
     const struct value *id = id_value(group, split);
+    if (split->stored_bytes > DROPPED_BYTES_MAX - group->dropped_bytes) {
+        /* The hash may be a copy, which the sweeper would never delete (SWEEPER-5). */
+        struct value *values = arena_alloc(group->arena, 2 * sizeof *values);
+        values[0] = value_of_uint(redis_tables_origin(group->session->server));
+        values[1] = *id;
+        *redis_add_operation(group, &group->writes) =
+            (struct key_operation){.kind = KEY_STATEMENT, .statement = &adoption, .values = values};
+        return;
+    }
+    group->dropped_bytes += split->stored_bytes;
     *redis_add_operation(group, &group->writes) =
         (struct key_operation){.kind = KEY_STATEMENT, .statement = &deletion, .values = id};
     *redis_add_operation(group, &group->writes) =

@@ -16,6 +16,8 @@
  *       a row has another origin, until the sweeper has seen its header and *adopts* it.
  *   (SWEEPER-6) A cluster adopts nothing while it has a replication channel or no Redis clients.
  *       A copy that is not in use thus stays equal to its source.
+ *   (SWEEPER-7) A transaction that deletes fields also deletes the owner, or moves it to a database
+ *       that no client can select. A header that returns thus never yields a part of a hash.
  *
  * On every SQL daemon, the same task runs eviction.c and measures the tables for the metrics.
  */
@@ -140,10 +142,10 @@ static bool delete_some(struct redis_sweeper *sweeper, uint64_t id, bool *is_gon
                            values, &deletion))
         return false;
     *is_gone_out = deletion.row_count == 0;
-    return !*is_gone_out ||
-           redis_sweeper_run(sweeper,
-                             REDIS_STATEMENT("DELETE FROM " REDIS_HASHES " WHERE id = ?", 1),
-                             values, &deletion);
+    const struct key_statement disowning = /* SWEEPER-7 */
+        *is_gone_out ? REDIS_STATEMENT("DELETE FROM " REDIS_HASHES " WHERE id = ?", 1)
+                     : REDIS_STATEMENT("UPDATE " REDIS_HASHES " SET db = 255 WHERE id = ?", 1);
+    return redis_sweeper_run(sweeper, disowning, values, &deletion);
 }
 
 bool redis_sweeper_delete_hash(struct redis_sweeper *sweeper, uint32_t origin, uint64_t id) {

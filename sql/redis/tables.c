@@ -17,22 +17,27 @@
 
 static const char *const names[] = {REDIS_KEYSPACE_TABLE, REDIS_FIELDS_TABLE, REDIS_HASHES_TABLE};
 
+/* The most other tables of the database whose sizes an eviction asks for. */
+#define OTHER_TABLES_MAX 256
+
 /* `version` changes with every write, so that WATCH notices one that stores the same value again.
- * `position` orders the keys for SCAN, whose cursor must be a number. */
-static const char *const keyspace_definitions[] = {
-    "CREATE DATABASE IF NOT EXISTS " REDIS_DATABASE,
-    "CREATE TABLE IF NOT EXISTS " REDIS_KEYSPACE " ("
-    "db TINYINT UNSIGNED NOT NULL DEFAULT 0, "
-    "name VARBINARY(3000) NOT NULL, "
-    "is_hash BOOLEAN NOT NULL DEFAULT FALSE, "
-    "value LONGBLOB NOT NULL, "
-    "expires_at DATETIME(3), "
-    "version BIGINT NOT NULL DEFAULT 0, "
-    "position INT UNSIGNED AS (CRC32(name)) VIRTUAL INVISIBLE, "
-    "PRIMARY KEY (db, name), KEY by_position (db, position), KEY by_expiry (expires_at)"
-    ") COMMENT 'NDB_TABLE=TTL=0@expires_at'",
-    NULL,
-};
+ * `position` orders the keys for SCAN, whose cursor must be a number. The constraint repeats
+ * header_check of split_hash.c, because a hash whose row SQL had renamed would lose its fields. Its
+ * name ends with a number, since a former keyspace may have kept its own under another name. */
+#define KEYSPACE_DEFINITION                                                                        \
+    "CREATE TABLE IF NOT EXISTS " REDIS_KEYSPACE " ("                                              \
+    "db TINYINT UNSIGNED NOT NULL DEFAULT 0, "                                                     \
+    "name VARBINARY(3000) NOT NULL, "                                                              \
+    "is_hash BOOLEAN NOT NULL DEFAULT FALSE, "                                                     \
+    "value LONGBLOB NOT NULL, "                                                                    \
+    "expires_at DATETIME(3), "                                                                     \
+    "version BIGINT NOT NULL DEFAULT 0, "                                                          \
+    "position INT UNSIGNED AS (CRC32(name)) VIRTUAL INVISIBLE, "                                   \
+    "PRIMARY KEY (db, name), KEY by_position (db, position), KEY by_expiry (expires_at), "         \
+    "CONSTRAINT rename_or_copy_large_hashes_with_redis_commands_%u CHECK (is_hash <> 2 OR "        \
+    "SUBSTRING_INDEX(value, ' ', -1) = "                                                           \
+    "CONV(HEX(REVERSE(UNHEX(LEFT(SHA2(CONCAT(CHAR(db), name), 256), 8)))), 16, 10))"               \
+    ") COMMENT 'NDB_TABLE=TTL=0@expires_at'"
 static_assert(REDIS_KEY_BYTES_MAX == 3000, "the size of the columns `name`");
 
 static const char *const split_definitions[] = {
@@ -133,6 +138,32 @@ void redis_measure_tables(struct session *session, struct arena *arena) {
     if (is_known) session->server->redis_stored_bytes = bytes;
 }
 
+static bool is_own_table(struct slice name) {
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (slice_equal(name, slice_of_text(names[i]))) return true;
+    return false;
+}
+
+uint64_t redis_other_tables_bytes(struct session *session, struct arena *arena) {
+    struct cluster *cluster = session_cluster(session);
+    const struct slice database = SLICE_LITERAL(REDIS_DATABASE);
+    const struct table **tables = arena_array(arena, const struct table *, OTHER_TABLES_MAX);
+    struct schema_cursor cursor = {0};
+    struct slice name;
+    uint32_t count = 0;
+    CHECK(session->schema == NULL);
+    session->schema = schema_hold(cluster);
+    while (count < OTHER_TABLES_MAX &&
+           schema_next_table(session->schema, database, &cursor, &name)) {
+        tables[count] = is_own_table(name) ? NULL : schema_table(session->schema, database, name);
+        count += tables[count] != NULL;
+    }
+    const uint64_t bytes = database_quota_measure_tables(cluster, session->waiter, tables, count);
+    schema_release(cluster, session->schema);
+    session->schema = NULL;
+    return bytes;
+}
+
 const struct key_error *redis_table_altered(struct redis_group *group, const char *table) {
     return redis_own_error(
         group, arena_printf(group->arena,
@@ -186,7 +217,13 @@ static bool create(struct redis_group *group, const char *table, const char *con
 }
 
 bool redis_create_keyspace(struct redis_group *group) {
-    return create(group, REDIS_KEYSPACE_TABLE, keyspace_definitions);
+    const struct schema *schema = schema_current(session_cluster(group->session));
+    const char *const definitions[] = {
+        "CREATE DATABASE IF NOT EXISTS " REDIS_DATABASE,
+        arena_printf(group->arena, KEYSPACE_DEFINITION,
+                     schema == NULL ? 0 : (unsigned)schema_version(schema)),
+        NULL};
+    return create(group, REDIS_KEYSPACE_TABLE, definitions);
 }
 
 bool redis_create_split_tables(struct redis_group *group) {

@@ -17,6 +17,8 @@
  *   (INTERPRETER-6) A long script ends if its client has gone, because it would otherwise keep its
  *       locks for ever. A short one finishes, since its client may have closed only its own
  *       direction, or may not want the reply.
+ *   (INTERPRETER-7) Every script has a time limit. The default is below innodb_lock_wait_timeout,
+ *       so that the writers that wait for the keys of an endless script still succeed.
  */
 #include "sql/common/stack.h"
 #include "sql/redis/script/script.h"
@@ -24,11 +26,12 @@
 #define CLASS_BYTES     16
 #define SMALL_BYTES_MAX (CLASS_BYTES * SCRIPT_SIZE_CLASSES)
 
-#define PERIOD_MAX   128       /* The most steps between two checks. */
-#define PERIOD_BYTES (2 * MIB) /* The product of the period and the size of the heap. */
-#define STEP_WORK    8
-#define TURN_US      500
-#define LONG_RUN_US  5000000 /* INTERPRETER-6. Redis calls a script busy after this time. */
+#define PERIOD_MAX       128       /* The most steps between two checks. */
+#define PERIOD_BYTES     (2 * MIB) /* The product of the period and the size of the heap. */
+#define STEP_WORK        8
+#define TURN_US          500
+#define LONG_RUN_US      5000000 /* INTERPRETER-6. Redis calls a script busy after this time. */
+#define DEFAULT_LIMIT_MS 30000   /* INTERPRETER-7 */
 /* Creating a state and compiling a short script take as long as this much work (WAIT-7). */
 #define START_WORK (32 * KIB)
 /* One step of the compiler reads this many bytes. */
@@ -45,7 +48,7 @@
 #define KILLED_ERROR "ERR Script killed by user with SCRIPT KILL"
 #define HASH_ERROR   "ERR a table of the script has more than 16384 keys that are not array indexes"
 static_assert(SCRIPT_HEAP_BYTES_MAX == 64 * MIB && SCRIPT_BLOCK_BYTES_MAX == 16 * MIB &&
-                  HASH_NODES_MAX == 16384,
+                  HASH_NODES_MAX == 16384 && DEFAULT_LIMIT_MS == 30000,
               "the error messages state the limits");
 
 /* The header of a block above SMALL_BYTES_MAX. */
@@ -80,7 +83,8 @@ static void take_turns(struct script_run *run) {
         if (clock_us != NULL) run->turn_began_us = clock_us();
     }
     if (waiter->now_us >= run->until_us)
-        fail(run, "ERR the script has run for longer than max_execution_time, and had no effect");
+        fail(run, "ERR the script has run for longer than max_execution_time, or 30 s if that is "
+                  "0, and had no effect");
     if (waiter->now_us >= run->began_us + LONG_RUN_US) fail_if_abandoned(run);
     if (run->running.is_killed) fail(run, KILLED_ERROR);
     if (redis_goes_on(run->group) || run->json_input.size == 0) return;
@@ -284,15 +288,15 @@ int script_compile(lua_State *lua, struct slice text, const char *chunk_name) {
 struct script_run *script_open(struct redis_group *group) {
     struct redis_client *client = group->client;
     struct chunk_source *source = client->options.source;
-    const uint64_t limit_ms = group->session->settings->max_execution_ms;
+    const uint64_t set_ms = group->session->settings->max_execution_ms;
+    const uint64_t limit_ms = set_ms == 0 ? DEFAULT_LIMIT_MS : set_ms;
     struct script_run *run = client->script = source->take(source, sizeof *run);
     *run = (struct script_run){.group = group,
                                .protocol = 2,
                                .period = PERIOD_MAX,
                                .steps_left = PERIOD_MAX,
                                .began_us = group->waiter->now_us,
-                               .until_us = limit_ms == 0 ? UINT64_MAX
-                                                         : group->waiter->now_us + limit_ms * 1000};
+                               .until_us = group->waiter->now_us + limit_ms * 1000};
     arena_open(&run->small_blocks, source, 0);
     list_open(&run->large_blocks);
     random_open(&run->random, random_u64(&group->session->random));

@@ -104,10 +104,29 @@ def test_evicting_a_forged_header_leaves_the_fields_to_their_key(cluster, redis)
     check = int.from_bytes(hashlib.sha256(b"\0twin").digest()[:4], "little")
     cluster.mysql("INSERT redis.keyspace (name, is_hash, value, expires_at) SELECT 'twin', 2, "
                   f"CONCAT(SUBSTRING_INDEX(value, ' ', 3), ' {check}'), UTC_TIMESTAMP() + INTERVAL 500 SECOND FROM redis.keyspace")
-    assert redis("HLEN", "twin") == 100
+    assert "may lack fields" in redis("HLEN", "twin")
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis("EXISTS", "twin") == 0 and len(redis("HKEYS", "h")) == 100
     assert redis("DEL", "h") == 1
+
+
+def test_other_tables_cannot_displace_all_keys(cluster, redis):
+    def add_rows(count):
+        cluster.mysql("INSERT redis.other (pad) VALUES " + ",".join(["(REPEAT('x', 5000))"] * count))
+
+    redis("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
+    cluster.mysql("CREATE TABLE redis.other (id SERIAL, pad BLOB)")
+    try:
+        add_rows(40)
+        assert write(redis, "k", 200) == {"OK"}
+        redis("FLUSHALL")
+        add_rows(100)
+        assert write(redis, "k", 40) == {"OK"}
+        assert wait_until(lambda: info(redis, "used_memory") > 900000)
+        refusal, count = redis.pipeline([("SET", "more", VALUE * 40), "DBSIZE"])
+        assert refusal.startswith(OOM) and "other tables take most of the quota" in refusal and count == 40
+    finally:
+        cluster.mysql("DROP TABLE redis.other")
 
 
 def test_a_read_only_cluster_evicts_nothing_for_an_administrator(cluster, redis):

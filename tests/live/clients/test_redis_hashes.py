@@ -117,7 +117,11 @@ def test_the_sweeper_deletes_the_fields_of_former_hashes_and_no_others(redis, ro
 def test_a_copy_is_independent_and_a_header_that_sql_copies_is_refused(redis, root):
     assert redis.pipeline(["HSET h a 1", "COPY h g", "HSET g a 2", "HDEL h f1", "HMGET h a f1", "HMGET g a f1"])[-2:] == [
         [b"1", None], [b"2", FIELDS[b"f1"]]]
-    run(root, "INSERT redis.keyspace (name, is_hash, value) SELECT 'twin', 2, value FROM redis.keyspace WHERE name = 'h'")
+    for sql in ("INSERT redis.keyspace (name, is_hash, value) SELECT 'twin', 2, value FROM redis.keyspace WHERE name = 'h'",
+                "UPDATE redis.keyspace SET name = 'twin' WHERE name = 'h'", "UPDATE redis.keyspace SET db = 1 WHERE name = 'h'"):
+        with pytest.raises(pymysql.MySQLError, match="rename_or_copy_large_hashes_with_redis_commands"):
+            run(root, sql)
+    run(root, "INSERT redis.keyspace (name, is_hash, value) VALUES ('twin', 1, 'x')")
     assert "not a valid hash" in redis("HSET", "twin", "a", 3)
     assert redis.pipeline(["DEL twin", "HGET h a"]) == [1, b"1"]
 
@@ -189,6 +193,38 @@ def test_a_loader_may_insert_the_headers_last(redis, root, emptying):
     assert wait_until(lambda: origin() != copied)
     redis("SET", "h", 1)
     assert wait_until(lambda: stored(root, loaded) == [0, 0])
+
+
+def test_a_header_that_returns_after_its_fields_were_swept_gives_an_error(redis, root):
+    former, [[header]] = id_of(root, "h"), run(root, "SELECT value FROM redis.keyspace")
+    run(root, "DELETE FROM redis.keyspace")
+    assert wait_until(lambda: stored(root, former) == [0, 0])
+    run(root, f"INSERT redis.keyspace (name, is_hash, value) VALUES ('h', 2, '{header.decode()}')")
+    for reply in redis.pipeline(["HGET h f1", "HGETALL h", "HLEN h", "HSET h a 1", "RENAME h g", "COPY h g"]):
+        assert isinstance(reply, Error) and "may lack fields" in reply
+    assert redis("DEL", "h") == 1
+
+
+def test_a_header_that_returns_in_the_middle_of_a_sweep_gives_an_error(redis, root):
+    former, [[header]] = id_of(root, "h"), run(root, "SELECT value FROM redis.keyspace")
+    run(root, "CREATE TRIGGER redis.hold BEFORE DELETE ON redis.keyspace_hashes FOR EACH ROW SIGNAL SQLSTATE '45000'")
+    try:
+        run(root, "DELETE FROM redis.keyspace")
+        assert wait_until(lambda: stored(root, former) == [1, 0])
+        run(root, f"INSERT redis.keyspace (name, is_hash, value) VALUES ('h', 2, '{header.decode()}')")
+        assert "may lack fields" in redis("HGETALL", "h")
+    finally:
+        run(root, "DROP TRIGGER redis.hold")
+
+
+def test_a_copied_hash_is_swept_after_del_although_it_was_never_adopted(redis, root):
+    run(root, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1")
+    fill(redis, "huge", {b"%d" % i: b"v" * 40000 for i in range(30)})
+    copied = id_of(root, "huge")
+    run(root, f"UPDATE redis.keyspace_hashes SET origin = 7 WHERE id = {copied}")
+    assert redis("DEL", "huge") == 1
+    run(root, "RESET REPLICA ALL")
+    assert wait_until(lambda: stored(root, copied) == [0, 0])
 
 
 def test_a_cluster_with_a_channel_leaves_copied_hashes_as_they_are(redis, root):

@@ -233,6 +233,12 @@ def test_script_kill_undoes_a_script_of_the_same_account_on_any_daemon(redis, fa
     assert "killed" in reader.read()
 
 
+@pytest.mark.slow
+def test_an_endless_script_ends_by_default(redis):
+    assert "30 s" in redis("EVAL", "redis.call('SET', KEYS[1], 1) while true do end", 1, "endless")
+    assert redis("EXISTS", "endless") == 0
+
+
 def test_max_execution_time_ends_a_script(cluster, redis, root):
     run(root, "SET GLOBAL max_execution_time = 50")
     try:
