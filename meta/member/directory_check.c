@@ -310,8 +310,16 @@ enum node_action directory_action_of(struct controller *controller, const struct
     *reason_out = NULL;
     if (meta_node_is_admitted(node))
         return node->revision_max == REVISION_ANY ? NODE_ACTION_SERVE : NODE_ACTION_RECORD;
-    if (node->left_group != 0) return departure_action(controller, node, reason_out);
     enum directory_state state = directory_state_of(controller, node);
+    /* A damaged directory does not tell whose rows it has (LOST-GROUP-4). */
+    if (state == DIRECTORY_DAMAGED && node->group == 0 &&
+        controller->state.placement.intact_table_id_min != 0) {
+        *reason_out =
+            "the directory is damaged, and may have the last copy of rows of a node group "
+            "that was given up. Move it away or delete it, and start the daemon again.";
+        return NODE_ACTION_REFUSE;
+    }
+    if (node->left_group != 0) return departure_action(controller, node, reason_out);
     if (state == DIRECTORY_UNKNOWN) return NODE_ACTION_WAIT;
     if (state == DIRECTORY_USABLE) return NODE_ACTION_RECORD;
     return action_without_data(controller, node, reason_out);

@@ -208,10 +208,12 @@ static void plan_add_members(struct controller *controller, const struct placeme
         buffer_append(text, node->name);
         if (node->host.size > 0)
             buffer_printf(text, " on the host %s", arena_text(text->arena, node->host));
-        buffer_printf(text, " %s.\n",
-                      node_may_have_rows(controller, placement, node)
-                          ? "does not run, so ITS FILES MAY BE INTACT"
-                          : "has started without them");
+        const char *state = "has started without them";
+        if (node_may_have_rows(controller, placement, node))
+            state = "does not run, so ITS FILES MAY BE INTACT";
+        else if (directory_state_of(controller, node) == DIRECTORY_DAMAGED)
+            state = "has a damaged directory, whose other FILES MAY BE INTACT";
+        buffer_printf(text, " %s.\n", state);
     }
 }
 

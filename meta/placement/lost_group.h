@@ -10,7 +10,7 @@
  *   (LOST-GROUP-3) The incarnations of all SQL daemons end, so no transaction spans the loss.
  *   (LOST-GROUP-4) The members become spares. Their files count as an old copy if they turn up, so
  *       they are not used (N4a). They may be the last copy, so the daemon is then refused, and only
- *       the operator removes them.
+ *       the operator removes them. So is every spare whose directory is damaged.
  *   (LOST-GROUP-5) The binlog begins anew, because it has no events for the lost rows.
  *   (LOST-GROUP-6) A lost system shard is not removed. It begins again in a surviving group, as a
  *       loading shard without buckets and with a higher term (R16).
