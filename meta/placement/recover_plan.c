@@ -9,8 +9,9 @@
  *       replica must be intact, because any of them may have been the last in-sync replica.
  *   (RECOVER-PLAN-2) The id of a plan is a hash of its text. A confirmation therefore applies only
  *       to what the operator has read.
- *   (RECOVER-PLAN-3) The accounts are suspended if the system shard loses commits and no intact
- *       replica is known to have been in sync. A dropped account could otherwise log in again.
+ *   (RECOVER-PLAN-3) The accounts are suspended if the system shard may lose commits, unless
+ *       the current placement has an intact replica in sync. A dropped account could otherwise log
+ *       in again.
  */
 #include "base/hash.h"
 #include "base/planted.h"
@@ -28,7 +29,7 @@ struct recover_planner {
     struct recover_inventory *inventory;
     struct arena *arena;
     struct buffer text, losses;
-    bool is_needed, may_lose_accounts;
+    bool is_needed;
 };
 
 static const struct register_node *report_of(const struct recover_planner *planner,
@@ -213,7 +214,6 @@ static uint16_t replica_choose(const struct recover_planner *planner, uint16_t s
 struct commit_holders {
     struct buffer flawed_names;
     uint32_t intact_count, flawed_count, absent_count;
-    bool has_intact_in_sync; /* According to the newest configuration, which may be outdated. */
 };
 
 static struct commit_holders holders_of(const struct recover_planner *planner,
@@ -227,8 +227,6 @@ static struct commit_holders holders_of(const struct recover_planner *planner,
         if (inventory->is_placement_current && configuration_replica_find(shard, number) == NULL)
             continue;
         holders.intact_count += node->flaw == NULL;
-        holders.has_intact_in_sync |=
-            node->flaw == NULL && configuration_replica_find(shard, number) != NULL;
         if (node->flaw == NULL) continue;
         const struct register_node *report = report_of(planner, node_storage_index(number));
         holders.absent_count += report == NULL || (node->report == NULL && report->cluster_id != 0);
@@ -247,11 +245,8 @@ static void shard_judge(struct recover_planner *planner, const struct configurat
     if (holders.flawed_count == 0 || (has_member && is_sync)) return;
     struct buffer *losses = &planner->losses;
     planner->is_needed |= !has_member || holders.absent_count > 0;
-    if (shard->shard == SHARD_SYSTEM && !has_member) { /* RECOVER-PLAN-3 */
-        planner->may_lose_accounts = true;
-        planner->inventory->rolls_dictionary_back =
-            !holders.has_intact_in_sync && !PLANTED(REVIVE_ACCOUNTS);
-    }
+    if (shard->shard == SHARD_SYSTEM && !has_member) /* RECOVER-PLAN-3 */
+        planner->inventory->rolls_dictionary_back = !PLANTED(REVIVE_ACCOUNTS);
     buffer_printf(losses, "  shard %u: the commits after position %llu that only ", shard->shard,
                   (unsigned long long)log->position);
     buffer_append(losses, buffer_slice(&holders.flawed_names));
@@ -364,9 +359,6 @@ static enum recover_state plan_conclude(struct recover_planner *planner) {
     if (planner->inventory->rolls_dictionary_back)
         buffer_printf(text, SUSPENSION_TEXT "\nReplication channels are stopped, and preserved "
                                             "one-time events are disabled.\n");
-    else if (planner->may_lose_accounts)
-        buffer_printf(text, "WARNING: if shard 1 loses commits, dropped accounts and old passwords "
-                            "work again. Check the accounts before clients can connect.\n");
     return RECOVER_LOSSY;
 }
 

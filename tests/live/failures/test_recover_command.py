@@ -117,6 +117,22 @@ def test_an_old_directory_of_the_system_shard_revives_no_account():
         assert cluster.has_all_rows()
 
 
+def test_no_account_is_revived_if_the_placement_is_lost_with_the_last_in_sync_replica():
+    with Directories() as cluster:
+        cluster.mysql("CREATE USER former")
+        assert wait_until(cluster.are_all_in_sync)
+        cluster.tool("kill", "store1")
+        cluster.mysql("DROP USER former")
+        cluster.tool("down")
+        shutil.rmtree(cluster.path("store2"))
+        for path in cluster.path("meta1").glob("meta.sqlite*"):
+            path.unlink()
+        assert "tessera reset-root" in cluster.tool("recover", "--accept-loss")
+        cluster.up()
+        with pytest.raises(pymysql.OperationalError, match="Account is locked"):
+            cluster.log_in("former")
+
+
 def test_other_groups_keep_their_rows_when_the_system_shard_goes_back():
     with Directories("--storage", "2", "--replicas", "1") as cluster:
         cluster.tool("down")
