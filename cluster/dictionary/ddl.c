@@ -241,16 +241,36 @@ static bool relies_on_caller(const struct ddl_change *change) {
            (change->holds_lock || change->copying != NULL || change->kind == DDL_ALTER_TABLE);
 }
 
-/* Returns whether the change must reach a shard that has long been out of reach. Its job would wait
- * for that shard, and hold a slot and the table's name meanwhile. */
-static bool meets_outage(const struct cluster *cluster, const struct ddl_change *change) {
+/* Returns OK if all shards can be reached, UNAVAILABLE if one has long been out of reach, and
+ * otherwise BUSY. */
+static enum status shards_look(const struct cluster *cluster) {
     const struct route *route = &cluster->route;
-    if (change->definition == NULL || table_is_in_system_shard(change->definition)) return false;
-    for (uint32_t i = 0; route->configuration != NULL && i < route->configuration->shard_count; i++)
-        if (reach_has_timed_out(cluster, route->shards[i].shard) &&
-            route_needs_shard(route, route->shards[i].shard))
-            return true;
-    return false;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; route->configuration != NULL && i < route->configuration->shard_count;
+         i++) {
+        const uint16_t shard = route->shards[i].shard;
+        if (!reach_is_blocked(cluster, shard) || !route_needs_shard(route, shard)) continue;
+        if (reach_has_timed_out(cluster, shard)) return STATUS_UNAVAILABLE;
+        status = STATUS_BUSY;
+    }
+    return status;
+}
+
+/* Waits out a failover, and returns UNAVAILABLE if the outage lasts. A job that began now would
+ * instead wait for the shard until lock_wait_timeout, and hold a slot and the table's name. */
+static enum status ddl_await_shards(const struct ddl_call *call) {
+    struct cluster *cluster = call->cluster;
+    uint64_t wait_us = cluster_scaled(cluster, REQUEST_TIMEOUT_US);
+    if (call->ddl.wait_s != 0) wait_us = MIN(wait_us, (uint64_t)call->ddl.wait_s * 1000000);
+    const uint64_t until_us = cluster->now_us + wait_us;
+    enum status status;
+    while ((status = shards_look(cluster)) == STATUS_BUSY) {
+        if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
+        status =
+            cluster_wait_change(cluster, call->waiter, WAIT_FAILOVER, cluster->now_us + RETRY_US);
+        if (status != STATUS_OK) return status;
+    }
+    return status;
 }
 
 enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
@@ -287,12 +307,13 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .logged = arena_copy(arena, change->logged),
         .is_marked = cluster_format_level(cluster) >= FORMAT_LEVEL_ARTIFICIAL,
     };
-    const bool is_blocked = meets_outage(cluster, change);
+    const bool needs_shards =
+        change->definition != NULL && !table_is_in_system_shard(change->definition);
     if (change->held != NULL) schema_release(cluster, change->held);
     bool is_too_large = call.ddl.definition.size + call.ddl.rename.size > DEFINITION_BYTES_MAX;
-    enum status status = is_too_large ? STATUS_TOO_LARGE
-                         : is_blocked ? STATUS_UNAVAILABLE
-                                      : ddl_run(&call);
+    enum status status = is_too_large ? STATUS_TOO_LARGE : STATUS_OK;
+    if (status == STATUS_OK && needs_shards) status = ddl_await_shards(&call);
+    if (status == STATUS_OK) status = ddl_run(&call);
     call_arena_give(cluster, memory);
     if (change->refused_out != NULL) *change->refused_out = call.done.table_id;
     if (status == STATUS_DENIED && change->excess_out != NULL)

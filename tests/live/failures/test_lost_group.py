@@ -148,7 +148,8 @@ def test_ddl_fails_and_names_the_shard_while_a_group_is_down():
         connection = cluster.log_in("root")
         query(connection, "SET lock_wait_timeout = 60")
         cluster.tool("kill", "store2")
-        changes = ("DROP PROCEDURE d.p", "DROP VIEW d.v", "CREATE TABLE d.fresh (id INT)", "ALTER TABLE d.t ADD c INT",
+        assert wait_until(lambda: "shard" in cluster.tool("health", "ready", check=False))
+        changes = ("CREATE TABLE d.fresh (id INT)", "DROP PROCEDURE d.p", "DROP VIEW d.v", "ALTER TABLE d.t ADD c INT",
                    "ALTER TABLE d.t MODIFY id BIGINT", "TRUNCATE d.t", "RENAME TABLE d.t TO d.u", "DROP DATABASE d")
         for sql in (*changes, "LOCK TABLES d.t WRITE", "FLUSH TABLES WITH READ LOCK"):
             with pytest.raises(pymysql.MySQLError, match="because store2, the primary of shard ., is down"):
@@ -158,6 +159,16 @@ def test_ddl_fails_and_names_the_shard_while_a_group_is_down():
         assert cluster.has_all_rows()
         for sql in changes:
             query(connection, sql)
+
+
+def test_a_damaged_directory_of_a_group_that_was_given_up_is_left_alone():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2") as cluster:
+        cluster.tool("kill", "store2")
+        shutil.rmtree(cluster.path("store2/redo"))
+        cluster.tool("recover", "--give-up", "store2", "--destroyed", "store2", "--accept-loss", check=False)
+        cluster.tool("start", "store2", check=False)
+        assert wait_until(lambda: "may have the last copy" in cluster.log("store2"))
+        assert cluster.path("store2/has-redo").exists() and not cluster.path("store2/discarded").exists()
 
 
 def test_an_outdated_copy_of_the_accounts_gives_no_access():
