@@ -72,6 +72,20 @@ enum status ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
         ddl_text(table, foreign_key->name));
 }
 
+/* West of Greenwich, a row that has the local time would expire hours too early. */
+static void warn_of_local_time(const struct ddl_table *table) {
+    const struct time_zone *zone = table->session->settings->zone;
+    const int64_t now_s = (int64_t)(table->session->server->wall_us / 1000000);
+    const int64_t half_year_s = (int64_t)183 * 24 * 3600;
+    if (time_zone_offset(zone, now_s) == 0 && time_zone_offset(zone, now_s + half_year_s) == 0)
+        return;
+    diagnostics_warn_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                          "The TTL column '%.64s' is a DATETIME, which is read as UTC and not in "
+                          "the session's time zone; fill it with UTC_TIMESTAMP(), or make it a "
+                          "TIMESTAMP",
+                          ddl_text(table, table->expiry_column));
+}
+
 enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *definition) {
     definition->options &= ~(uint32_t)TABLE_EXPIRES;
     if (table->expiry_column.size == 0) return STATUS_OK;
@@ -85,6 +99,7 @@ enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *
     if (!expiry_type_is_legal(&column->type))
         return refuse_column(table, "must be a DATETIME or a TIMESTAMP");
     if (column->options & COLUMN_GENERATED_VIRTUAL) return refuse_column(table, "is VIRTUAL");
+    if (table->names_expiry && column->type.kind != COLUMN_TIMESTAMP) warn_of_local_time(table);
     definition->options |= TABLE_EXPIRES;
     definition->expiry_column = (uint16_t)place;
     return STATUS_OK;
