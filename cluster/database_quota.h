@@ -18,6 +18,7 @@ struct cpu_share;
 struct json_builder;
 struct schema;
 struct table;
+struct table_definition;
 struct txn;
 
 /* The limits of one database. The value 0 means that there is no such limit. */
@@ -81,10 +82,16 @@ void database_quota_describe(const struct cluster *cluster, struct json_builder 
 
 /* ---- refusals ---- */
 
-/* Returns OK if the table's database is likely to have room for this many new indexes of it, and
- * otherwise DISK_FULL or CANCELLED. It suspends the fiber if the database has a size limit. */
+/* Estimates the entries of those indexes of `pending` that have no id yet, from the table's sample
+ * rows. The estimate is 0 without a size limit. Returns OK if the database has room for them, and
+ * otherwise DISK_FULL or CANCELLED. It may suspend the fiber. */
 MUST_USE enum status database_quota_check_entries(struct cluster *cluster, struct waiter *waiter,
-                                                  const struct table *table, uint32_t index_count);
+                                                  const struct table *table,
+                                                  const struct table_definition *pending,
+                                                  uint64_t *bytes_out);
+/* Measures the table's database. Returns DISK_FULL if it is above its limit, OK or CANCELLED. */
+MUST_USE enum status database_quota_check_size(struct cluster *cluster, struct waiter *waiter,
+                                               const struct table *table);
 /* Returns whether a change must not be pushed down, because a quota needs the sizes of its rows.
  * No row grows by more than row_growth_max bytes. */
 bool txn_quota_needs_rows(struct txn *txn, const struct change_spec *spec, uint64_t row_growth_max);
@@ -101,6 +108,9 @@ void database_quota_exempt(struct cluster *cluster, const struct waiter *waiter)
 
 /* Returns whether any database has a CPU quota. */
 bool database_quota_divides_cpu(const struct cluster *cluster);
+/* Returns the cluster's own copy of the name if the database has a CPU quota, and otherwise an
+ * empty slice. It is valid until the next cluster_step. */
+struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice database);
 /* Returns the share of the first database with a CPU quota whose tables the fiber has used, or else
  * that of `default_database`, or NULL. It is valid until the next cluster_step. */
 struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,

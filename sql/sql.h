@@ -122,7 +122,8 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
  * connection. Returns NULL if there is none. It only reads, so a crash handler may call it. */
 const char *sql_server_running_statement(const struct sql_server *server,
                                          uint64_t *connection_id_out);
-/* Returns the default database of the session that runs on this fiber. It is empty without one. */
+/* Returns the default database of the session that runs on this fiber. Without an ordinary one, it
+ * returns a database whose CPU quota confines the account, or else an empty slice. */
 struct slice sql_server_default_database(const struct sql_server *server,
                                          const struct waiter *waiter);
 

@@ -9,8 +9,8 @@
 #include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
-/* The cost of an index entry whose key is not known. */
-#define ENTRY_BYTES_GUESS 16u
+/* The size of an indexed value that no sample row shows. */
+#define PART_BYTES_GUESS 8u
 /* A write waits at most this long for a measurement that only replaces an old one. */
 #define RENEWAL_US_MAX 50000
 
@@ -115,17 +115,73 @@ static enum status room_check(struct cluster *cluster, struct waiter *waiter,
     return database->ended_count == 0 ? STATUS_OK : refuse(cluster, waiter, database, REFUSED_SIZE);
 }
 
+/* ---- new indexes ---- */
+
+struct sample {
+    const struct table *table;
+    struct slice rows[SAMPLE_ROWS_ALL];
+    uint32_t count;
+};
+
+/* Returns the average size of the values that an index of `pending` has for the sample rows. */
+static uint64_t sample_key_bytes(const struct sample *sample,
+                                 const struct table_definition *pending, uint32_t index) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < pending->indexes[index].part_count; i++) {
+        const struct index_part *part = &pending->indexes[index].parts[i];
+        const int32_t column = table_same_column(pending, part->column, sample->table->definition);
+        const size_t size_max = part->prefix_chars == 0 ? SIZE_MAX : part->prefix_chars;
+        uint64_t sum = 0;
+        struct slice value;
+        for (uint32_t k = 0; k < sample->count && column >= 0; k++)
+            if (row_stored_bytes(sample->table->layout, sample->rows[k], (uint32_t)column, &value))
+                sum += MIN(value.size, size_max);
+        bytes += sum == 0 ? PART_BYTES_GUESS : (sum + sample->count - 1) / sample->count;
+    }
+    return bytes;
+}
+
+static uint64_t new_entries_bytes(const struct table_statistics *statistics,
+                                  const struct table *table,
+                                  const struct table_definition *pending) {
+    struct sample sample = {.table = table};
+    uint64_t bytes = 0;
+    if (statistics != NULL) sample.count = statistics_rows(statistics, table, sample.rows);
+    for (uint32_t i = 1; i < pending->index_count; i++)
+        if (pending->indexes[i].id == 0)
+            bytes +=
+                (sample_key_bytes(&sample, pending, i) + sample_key_bytes(&sample, pending, 0)) *
+                (index_has_table(&pending->indexes[i]) ? 2 : 1);
+    return bytes * (statistics == NULL ? 1 : statistics->rows);
+}
+
 enum status database_quota_check_entries(struct cluster *cluster, struct waiter *waiter,
-                                         const struct table *table, uint32_t index_count) {
+                                         const struct table *table,
+                                         const struct table_definition *pending,
+                                         uint64_t *bytes_out) {
     struct limited_database *database = database_quotas_enter(cluster, waiter, table);
+    *bytes_out = 0;
     if (database == NULL || database->quota.stored_bytes_max == 0) return STATUS_OK;
     database->ref_count++;
     enum status status = cluster_statistics_refresh(cluster, waiter, table);
-    const struct table_statistics *statistics = cluster_statistics(cluster, table);
-    const uint64_t row_count = statistics == NULL ? 1 : statistics->rows;
+    *bytes_out = new_entries_bytes(cluster_statistics(cluster, table), table, pending);
     if (status != STATUS_CANCELLED) status = quota_measure_await(cluster, waiter, database);
+    if (status != STATUS_CANCELLED) status = room_check(cluster, waiter, database, *bytes_out);
+    limited_database_release(cluster, database);
+    return status;
+}
+
+enum status database_quota_check_size(struct cluster *cluster, struct waiter *waiter,
+                                      const struct table *table) {
+    struct limited_database *database = database_quotas_enter(cluster, waiter, table);
+    if (database == NULL) return STATUS_OK;
+    database->ref_count++;
+    enum status status = quota_measure_await(cluster, waiter, database);
+    const uint64_t bytes_max = database->quota.stored_bytes_max;
     if (status != STATUS_CANCELLED)
-        status = room_check(cluster, waiter, database, row_count * index_count * ENTRY_BYTES_GUESS);
+        status = bytes_max != 0 && database->stored_bytes > bytes_max
+                     ? refuse(cluster, waiter, database, REFUSED_SIZE)
+                     : STATUS_OK;
     limited_database_release(cluster, database);
     return status;
 }

@@ -204,6 +204,11 @@ bool database_quota_divides_cpu(const struct cluster *cluster) {
     return cluster->quotas.cpu_count > 0;
 }
 
+struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice name) {
+    const struct limited_database *database = slice_map_find(&cluster->quotas.by_name, name);
+    return database == NULL || database->share.percent == 0 ? SLICE_EMPTY : database->name;
+}
+
 struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
                                            const struct waiter *waiter,
                                            struct slice default_database) {

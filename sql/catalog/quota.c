@@ -4,10 +4,13 @@
 
 #include <stdio.h>
 
+#include "cluster/database_quota.h"
 #include "cluster/fault.h"
 #include "cluster/rpc/sql_peer.h"
 #include "cluster/xa.h"
 #include "sql/catalog/account.h"
+#include "sql/catalog/built_in.h"
+#include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 
@@ -24,6 +27,60 @@ bool quota_is_administrator(const struct holders *holders) {
     uint64_t held = 0;
     for (uint32_t i = 0; i < holders->count; i++) held |= holders->items[i]->global;
     return (held & (PRIVILEGE(CONNECTION_ADMIN) | PRIVILEGE(SUPER))) != 0;
+}
+
+/* ---- the CPU ---- */
+
+static bool has_only_monitoring(struct slice database) {
+    return catalog_is_virtual(database) || slice_equal(database, SYS_DATABASE) ||
+           slice_equal(database, TESSERA_DATABASE);
+}
+
+/* Takes the pattern for a plain name, which is how `_` is mostly meant. */
+static struct slice limited_of_pattern(const struct cluster *cluster, struct slice pattern) {
+    uint8_t name[256];
+    size_t size = 0;
+    for (size_t i = 0; i < pattern.size && size < sizeof name; i++) {
+        if (pattern.data[i] == '\\' && i + 1 < pattern.size) i++;
+        name[size++] = pattern.data[i];
+    }
+    return database_quota_cpu_name(cluster, slice_of(name, size));
+}
+
+/* Returns whether all grants of the account are in databases with a CPU quota. If it has any, it
+ * sets *name_io to one of those. */
+static bool has_only_limited(const struct cluster *cluster, const struct account *account,
+                             struct slice *name_io) {
+    bool is_limited = (account->global & privilege_of_level(PRIVILEGE_DATABASE)) == 0;
+    for (uint32_t i = 0; i < account->database_count && is_limited; i++) {
+        if (has_only_monitoring(account->databases[i].pattern)) continue;
+        *name_io = limited_of_pattern(cluster, account->databases[i].pattern);
+        is_limited = name_io->size > 0;
+    }
+    for (uint32_t i = 0; i < account->table_count && is_limited; i++) {
+        if (has_only_monitoring(account->tables[i].database)) continue;
+        *name_io = database_quota_cpu_name(cluster, account->tables[i].database);
+        is_limited = name_io->size > 0;
+    }
+    return is_limited;
+}
+
+struct slice quota_cpu_database(const struct session *session) {
+    const struct cluster *cluster = session->server->options.cluster;
+    const struct account_name *own = &session->client.account;
+    const struct slice database = session_database(session);
+    if ((database.size > 0 && !has_only_monitoring(database)) ||
+        session->client.kind != PRINCIPAL_CLIENT || session->quota.is_administrator)
+        return database;
+    const struct account *account =
+        account_list_find(session->server->accounts, own->user, own->host);
+    struct slice name = SLICE_EMPTY;
+    bool is_limited = account != NULL && has_only_limited(cluster, account, &name);
+    /* Inactive roles count too, because SET ROLE would otherwise evade the quota. */
+    for (uint32_t i = 0; is_limited && i < account->role_count; i++)
+        if (account->roles[i].account != NULL)
+            is_limited = has_only_limited(cluster, account->roles[i].account, &name);
+    return is_limited ? name : SLICE_EMPTY;
 }
 
 /* ---- connections ---- */

@@ -14,6 +14,11 @@
  * which exempts it from the per-account limits (QUOTA-2). */
 bool quota_is_administrator(const struct holders *holders);
 
+/* Returns the database whose CPU quota pays for work that uses no table. It is the default database
+ * if that is an ordinary one. Otherwise it is one of the account's databases if they all have such
+ * a quota. */
+struct slice quota_cpu_database(const struct session *session);
+
 /* Admits one more prepared XA branch of the session's account, or puts an error into the
  * diagnostics. May suspend the fiber. After OK the caller prepares the branch and then calls
  * quota_branch_end. */

@@ -3,6 +3,7 @@
  * Each function sends the change to the controller and does the work that the controller hands
  * back, such as copying or validating rows. alter_method.c chooses between them.
  */
+#include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "cluster/statistics.h"
 #include "cluster/table.h"
@@ -72,9 +73,9 @@ static bool changes_more(const struct ddl_alter *alter, const struct table_defin
 }
 
 /* Does the statement's part of a step before the commit. It validates the new constraints if the
- * step has them, and locks the table if the commit comes next. */
+ * step has them. If the commit comes next, it checks the quota and locks the table. */
 static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change *change,
-                                uint64_t violation_count) {
+                                uint64_t violation_count, uint64_t entry_bytes) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
     if (table == NULL) return STATUS_ABORTED;
@@ -86,7 +87,10 @@ static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change
         status = ddl_validation_run(session, table, change->name,
                                     &session->frame->answer->affected_rows);
     if (status != STATUS_OK || !is_last || !change->confirms) return status;
-    return alter_confirm(alter, change, violation_count);
+    table = schema_table_by_id(session->schema, alter->old->id);
+    if (entry_bytes > 0 && table != NULL)
+        status = database_quota_check_size(session_cluster(session), session->waiter, table);
+    return status == STATUS_OK ? alter_confirm(alter, change, violation_count) : status;
 }
 
 enum status alter_in_place(struct ddl_alter *alter, const struct table_definition *pending) {
@@ -96,15 +100,17 @@ enum status alter_in_place(struct ddl_alter *alter, const struct table_definitio
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
     change.copying = &step;
     change.duplicate_out = &duplicate;
-    change.confirms = alter_may_be_violated(pending) || changes_more(alter, pending);
-    uint64_t violation_count = 0;
-    enum status status = ddl_quota_check_indexes(session, &change);
+    uint64_t violation_count = 0, entry_bytes;
+    enum status status = ddl_quota_check_indexes(session, &change, &entry_bytes);
+    /* The estimate may be too low, so the commit must wait for a measurement. */
+    change.confirms =
+        entry_bytes > 0 || alter_may_be_violated(pending) || changes_more(alter, pending);
     if (status == STATUS_OK && alter_may_be_violated(pending))
         status = alter_count_violations(alter, &violation_count);
     if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
     status = alter_change(alter, &change);
     while (status == STATUS_BUSY) {
-        enum status outcome = prepare_step(alter, &change, violation_count);
+        enum status outcome = prepare_step(alter, &change, violation_count, entry_bytes);
         /* A failure that is not due to the rows does not wait for the rollback. */
         bool has_given_up = outcome != STATUS_OK && outcome != STATUS_INVALID;
         status = dictionary_copied(session, &step, has_given_up ? STATUS_CANCELLED : outcome);

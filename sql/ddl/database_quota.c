@@ -61,12 +61,15 @@ void ddl_quota_print(struct database_quota quota, struct buffer *out) {
     buffer_append_text(out, " */");
 }
 
-enum status ddl_quota_check_indexes(struct session *session, const struct ddl_change *change) {
+enum status ddl_quota_check_indexes(struct session *session, const struct ddl_change *change,
+                                    uint64_t *bytes_out) {
+    *bytes_out = 0;
     if (session_follows_binlog(session)) return STATUS_OK;
     const struct table *table = schema_table(session->schema, change->database, change->name);
     uint32_t count = 0;
     for (uint32_t i = 1; i < change->definition->index_count; i++)
         count += change->definition->indexes[i].id == 0;
     if (table == NULL || count == 0) return STATUS_OK;
-    return database_quota_check_entries(session_cluster(session), session->waiter, table, count);
+    return database_quota_check_entries(session_cluster(session), session->waiter, table,
+                                        change->definition, bytes_out);
 }

@@ -15,6 +15,6 @@ MUST_USE enum status ddl_quota_options(struct session *session, struct slice dat
 void ddl_quota_print(struct database_quota quota, struct buffer *out);
 /* Returns as database_quota_check_entries, for the indexes that an ALTER TABLE in place adds. */
 MUST_USE enum status ddl_quota_check_indexes(struct session *session,
-                                             const struct ddl_change *change);
+                                             const struct ddl_change *change, uint64_t *bytes_out);
 
 #endif

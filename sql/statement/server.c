@@ -18,6 +18,7 @@
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/quota.h"
 #include "sql/catalog/script_cache.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
@@ -154,7 +155,7 @@ void sql_server_close(struct sql_server *server) {
 struct slice sql_server_default_database(const struct sql_server *server,
                                          const struct waiter *waiter) {
     const struct session *session = session_of_waiter(server, waiter);
-    return session == NULL ? SLICE_EMPTY : session_database(session);
+    return session == NULL ? SLICE_EMPTY : quota_cpu_database(session);
 }
 
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us) {

@@ -120,7 +120,7 @@ void table_sizes_on_quota_use(struct shard *shard, const struct message *message
     uint64_t bytes = 0;
     for (size_t at = 0; at < ids.size; at += sizeof(uint32_t)) {
         const struct shard_table *table = schema_peek(&shard->schema, load_le32(ids.data + at));
-        if (table != NULL) bytes += fragment_stored_bytes(table->fragment);
+        if (table != NULL) bytes += fragment_stored_bytes(table->fragment) + table->branch_bytes;
     }
     struct quota_used reply = {.status = STATUS_OK, .stored_bytes = owned_part(shard, bytes)};
     struct cpu_shares *shares = &shard->store->cpu_shares;

@@ -189,6 +189,17 @@ void fragment_begin_backfill(struct fragment *fragment, uint32_t index) {
     fragment->indexes[index].is_backfilling = true;
 }
 
+uint64_t fragment_row_stored_bytes(struct fragment *fragment, struct slice key, struct slice row) {
+    uint64_t bytes = key.size + row.size;
+    for (uint32_t i = 1; i < fragment->index_count && is_table_row(row); i++) {
+        struct fragment_entries entries = {
+            .fragment = fragment, .index = i, .key = key, .row = row};
+        while (fragment_entries_next(&entries, &fragment->owner->key))
+            bytes += fragment->owner->key.size;
+    }
+    return bytes;
+}
+
 uint64_t fragment_stored_bytes(const struct fragment *fragment) {
     if (fragment->stored_count == 0) return 0;
     uint64_t bytes = fragment->indexes[0].stored_bytes;

@@ -28,6 +28,8 @@ void fragment_follow_backfill(struct fragment *fragment, const struct fragment_b
 void fragment_begin_backfill(struct fragment *fragment, uint32_t index);
 /* Returns the bytes of the keys and rows of all live entries, resident or cold. */
 uint64_t fragment_stored_bytes(const struct fragment *fragment);
+/* Returns the bytes that a new row with its index entries would add to that figure. */
+uint64_t fragment_row_stored_bytes(struct fragment *fragment, struct slice key, struct slice row);
 /* Returns whether a new index has met a key that is too long for it (FRAGMENT-INDEX-4). */
 bool fragment_has_omitted_key(const struct fragment *fragment, uint32_t index_id);
 /* Returns the key space of an index, or 0 if nothing was ever appended to it. */

@@ -49,7 +49,8 @@ struct shard_table {
     uint32_t previous; /* the oldest version that is still valid (ROWS-SCHEMA-1) */
     /* The last version that moved or dropped columns, or 0 (ROWS-SCHEMA-6). */
     uint32_t columns_version;
-    uint32_t use_count; /* open transactions that have written to the table */
+    uint32_t use_count;    /* open transactions that have written to the table */
+    uint64_t branch_bytes; /* the rows of prepared XA branches; only a primary counts them */
     bool is_closing; /* a schema change waits for use_count to reach 0; new writers are refused */
     bool is_dropped; /* hidden from lookups; schema_work frees the fragment */
     bool is_used;    /* looked up since the last eviction pass */

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "storage/replica/durable.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/txn/orphan_resolver.h"
 #include "wire/pack.h"
 
@@ -94,6 +95,30 @@ void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t tab
     struct shard_table *table =
         transaction_is_branch(txn) ? schema_peek(&shard->schema, table_id) : NULL;
     if (table != NULL) txn_note_table(txn, table);
+}
+
+void branch_charge_op(struct shard *shard, struct shard_txn *txn, const struct record_op *op) {
+    if (!transaction_is_branch(txn) || op->kind != RECORD_OP_PUT) return;
+    struct shard_table *table = schema_find(&shard->schema, op->table_id);
+    if (table == NULL) return;
+    struct branch_charge *charge = txn->branch_charges;
+    while (charge != NULL && charge->table_id != op->table_id) charge = charge->next;
+    if (charge == NULL) {
+        charge = arena_new(&txn->transaction_arena, struct branch_charge);
+        *charge = (struct branch_charge){.next = txn->branch_charges, .table_id = op->table_id};
+        txn->branch_charges = charge;
+    }
+    const uint64_t bytes = fragment_row_stored_bytes(table->fragment, op->key, op->row);
+    charge->bytes += bytes;
+    table->branch_bytes += bytes;
+}
+
+void branch_end_charges(struct shard *shard, struct shard_txn *txn) {
+    for (struct branch_charge *at = txn->branch_charges; at != NULL; at = at->next) {
+        struct shard_table *table = schema_peek(&shard->schema, at->table_id);
+        if (table != NULL) table->branch_bytes -= MIN(table->branch_bytes, at->bytes);
+        at->bytes = 0;
+    }
 }
 
 void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out) {

@@ -58,6 +58,10 @@ void branch_take_name(struct shard_txn *txn, struct slice ops);
 /* Returns `ops` preceded by an operation that holds the XA branch's XID and the account that owns
  * it. */
 struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena);
+/* Counts a row that an XA branch prepares towards the quota of its table's database. The branch may
+ * outlast the SQL daemon that has admitted the row. */
+void branch_charge_op(struct shard *shard, struct shard_txn *txn, const struct record_op *op);
+void branch_end_charges(struct shard *shard, struct shard_txn *txn);
 /* Records that all participants of an XA branch have prepared. It runs in the branch's first shard,
  * which logs the decision, and commits the branch if XA COMMIT is already waiting. */
 void branch_on_all_prepared(struct shard *shard, struct shard_txn *txn, struct effects *out);

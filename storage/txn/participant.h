@@ -92,6 +92,12 @@ struct table_intention {
     uint32_t table_id;
     enum lock_mode mode;
 };
+/* A prepared XA branch's part of the branch_bytes of one table. */
+struct branch_charge {
+    struct branch_charge *next;
+    uint32_t table_id;
+    uint64_t bytes;
+};
 /* How far a transaction in several shards is through a lazy second phase (lazy_commit.h). */
 enum laziness {
     LAZINESS_NONE,
@@ -184,9 +190,10 @@ struct shard_txn {
     /* the XID if it is a prepared XA transaction (branch), and otherwise empty */
     struct slice branch;
     struct slice branch_owner; /* the account that prepared the XA branch; in transaction_arena */
-    uint8_t branch_state;      /* enum branch_state */
-    bool is_daemon_gone;       /* whether its SQL daemon is dead or disconnected (X4) */
-    uint64_t ordinal;          /* how many transactions the shard had opened before this one */
+    struct branch_charge *branch_charges; /* in transaction_arena */
+    uint8_t branch_state;                 /* enum branch_state */
+    bool is_daemon_gone;                  /* whether its SQL daemon is dead or disconnected (X4) */
+    uint64_t ordinal; /* how many transactions the shard had opened before this one */
     /* the state of the inquiries about its outcome (orphan_resolver.c), or NULL */
     struct orphan *orphan;
     /* the state of the controller's change of the data dictionary (dictionary.c), or NULL */

@@ -154,6 +154,7 @@ static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
         if (shard_has_binlog(shard)) status = txn_add_before(shard, txn, &written, part);
         if (status == STATUS_OK) status = part_ops_add(part, &op);
         if (status != STATUS_OK) return status;
+        branch_charge_op(shard, txn, &op);
         txn->logged = cursor;
         txn->is_before_logged = false;
         txn->before_parts_logged = 0;

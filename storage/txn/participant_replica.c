@@ -166,6 +166,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     participants->by_slot[txn->slot] = NULL;
     txn->slot = WRITER_NONE;
     txn->restored_count = txn->restored_bytes = 0;
+    branch_end_charges(shard, txn); /* The next attempt to restore it counts the rows again. */
 }
 
 static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
@@ -276,6 +277,7 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                                    .statement = 1,
                                    .need = MEMORY_APPLY};
     status = fragment_write(table->fragment, &write);
+    if (status == STATUS_OK) branch_charge_op(shard, txn, op);
     /* NOT_FOUND only means that a DELETE found its row already absent. */
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

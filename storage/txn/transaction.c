@@ -8,6 +8,7 @@
  * participant.c runs the requests of a transaction, and participant_commit.c and participant_end.c
  * end it.
  */
+#include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/hot_keys.h"
@@ -168,6 +169,7 @@ void txn_leave_tables(struct shard *shard, struct shard_txn *txn) {
         if (table != NULL && table->use_count > 0) table->use_count--;
     }
     txn->table_count = 0;
+    branch_end_charges(shard, txn);
 }
 
 void txn_free(struct shard *shard, struct shard_txn *txn) {

@@ -198,6 +198,35 @@ def test_indexes_partitions_and_renames_count(cluster):
     assert (tenant.use(), other.use()) == (0, plain)
 
 
+def test_a_new_index_cannot_exceed_the_quota(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 150K")
+    tenant.run(rows(0, 100))
+    plain = tenant.expect_size(100_000, 105_000)
+    with pytest.raises(pymysql.Error, match=f"it stores {plain} bytes"):  # The build has not begun.
+        tenant.run("CREATE INDEX i ON t (pad)")
+    tenant.run("CREATE INDEX i ON t (pad(100))")
+    tenant.run("DROP TABLE t")
+    # The weights of a collation are longer than the text, from which the estimate is made.
+    tenant.run("CREATE TABLE t (id INT PRIMARY KEY, n INT, pad VARCHAR(600) COLLATE utf8mb4_0900_as_cs)")
+    tenant.run(rows(0, 100, size=600))
+    plain = tenant.expect_size(60_000, 65_000)
+    tenant.expect_refusal("CREATE INDEX i ON t (pad)")
+    tenant.expect_size(plain, plain)
+
+
+def test_a_prepared_branch_counts_until_it_ends(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 200K")
+    tenant.run("CREATE INDEX i ON t (pad)")
+    for sql in ("XA START 'big'", rows(0, 60), "XA END 'big'", "XA PREPARE 'big'"):
+        tenant.run(sql)
+    size = tenant.expect_size(120_000, 126_000)
+    cluster.tool("restart", "store1")
+    tenant.expect_size(size, size)
+    tenant.expect_refusal(rows(100, 60), link=tenant.connect(daemon=1))
+    tenant.run("XA ROLLBACK 'big'")
+    tenant.expect_size(0, 0)
+
+
 def test_the_redis_port_names_the_full_database(cluster):
     root = log_in(cluster)
     run(root, "CREATE DATABASE IF NOT EXISTS redis")
@@ -289,6 +318,19 @@ def test_a_statement_without_tables_uses_the_share_of_its_default_database(clust
     greedy = Tenant(cluster, "MAX_CPU_PERCENT = 1")
     with repeating([greedy.connect()], "DO BENCHMARK(1000, MD5('a'))"):
         assert wait_until(lambda: greedy.use("sql_delay_us") > 0)
+
+
+@pytest.mark.parametrize("database", [None, "information_schema"])
+def test_a_statement_without_a_database_uses_the_share_that_confines_its_account(cluster, database):
+    greedy = Tenant(cluster, "MAX_CPU_PERCENT = 1")
+    run(greedy.root, f"GRANT SELECT ON tessera.* TO {greedy.name}")
+    before = greedy.use("sql_cpu_us")
+    with repeating([log_in(cluster, greedy.name, database)], "DO BENCHMARK(1000, MD5('a'))"):
+        assert wait_until(lambda: greedy.use("sql_cpu_us") > before)
+    run(greedy.root, f"GRANT SELECT ON unlimited.* TO {greedy.name}")
+    before = greedy.use("sql_cpu_us")
+    run(log_in(cluster, greedy.name, database), "DO BENCHMARK(1000, MD5('a'))")
+    assert greedy.use("sql_cpu_us") == before
 
 
 def test_a_script_without_keys_uses_the_share_of_the_redis_database(cluster):
