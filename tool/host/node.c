@@ -199,8 +199,8 @@ bool cluster_stop_own_host(const struct deployment *deployment) {
 }
 
 /* If the master key is lost, the running daemons are the last way to the data. Returns false after
- * printing a message. */
-static bool down_check_key(const struct deployment *deployment) {
+ * printing a message, which names the command `override`. */
+static bool stop_check_key(const struct deployment *deployment, const char *override) {
     if (deployment_master_key(deployment) == NULL) return true;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
@@ -208,7 +208,8 @@ static bool down_check_key(const struct deployment *deployment) {
         if (up_key_check(deployment)) return true;
         log_error("no daemon could start again without the right master key, so none was stopped. "
                   "Put the key back. If it is lost, take a backup into a new store with "
-                  "--key-file. `tessera down --force` stops the daemons anyway.");
+                  "--key-file. `tessera %s` does not check the key.",
+                  override);
         return false;
     }
     return true;
@@ -237,7 +238,7 @@ int tool_down(int argument_count, char **arguments) {
                  .what = "SECONDS",
                  .help = "With --cluster, the longest wait for such replicas. Default: 600."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!options.is_forced && !down_check_key(&call.deployment)) return 1;
+    if (!options.is_forced && !stop_check_key(&call.deployment, "down --force")) return 1;
     if (is_for_cluster) return cluster_stop(&call.deployment, &options) ? 0 : 1;
     if (!tool_end_all(&call.deployment)) {
         log_error("some daemons did not stop. `tessera status` shows which.");
@@ -297,6 +298,10 @@ static int node_do(const struct node_call *call, const char *command) {
         log_error("%s is not running. `tessera start` starts it.", call->node.name);
         return 1;
     }
+    const bool has_rows = call->node.role == ROLE_STORAGE || call->deployment.is_embedded;
+    if (strcmp(command, "stop") == 0 && pid != 0 && has_rows &&
+        !stop_check_key(&call->deployment, "kill"))
+        return 1;
     if (strcmp(command, "stop") == 0) return node_end(call, pid, SUPERVISOR_DRAIN_NODE);
     if (strcmp(command, "kill") == 0) return node_end(call, pid, SUPERVISOR_KILL_NODE);
     if (strcmp(command, "pause") == 0) return node_signal(call, pid, SIGSTOP, "paused");

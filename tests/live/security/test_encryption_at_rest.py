@@ -150,6 +150,7 @@ def test_a_missing_or_wrong_key_changes_nothing(key):
         assert "none was stopped" in cluster.fails("down")
         key.write_text(NEW)
         key.chmod(0o600)
+        assert "no master key in" in cluster.fails("stop", "store1")
         assert "no master key in" in cluster.fails("down") and cluster.has_all_rows()
         assert "is down" in cluster.tool("down", "--force") and "is down" in cluster.tool("down")
         kept.rename(key)
