@@ -18,7 +18,7 @@ static const char usage[] =
     "Runs the MySQL command-line client, `mysql` or `mariadb`, as root@localhost on the cluster.\n"
     "All other arguments go to the client, such as -e 'SELECT 1', --user=NAME or --password.";
 
-enum { ADDED_ARGUMENTS_MAX = 6, OPTION_BYTES_MAX = DEPLOYMENT_PATH_BYTES_MAX + 32 };
+enum { ADDED_ARGUMENTS_MAX = 7, OPTION_BYTES_MAX = DEPLOYMENT_PATH_BYTES_MAX + 32 };
 
 struct argument_list {
     char **words;
@@ -84,6 +84,8 @@ static void sql_execute(const struct deployment *deployment, const struct argume
     static char programs[][8] = {"mysql", "mariadb"};
     char socket_option[OPTION_BYTES_MAX], file_option[OPTION_BYTES_MAX];
     char path[DEPLOYMENT_PATH_BYTES_MAX], protocol[] = "--protocol=socket", user[] = "--user=root";
+    /* MariaDB's client would remove the comments in which a dump has shard keys and quotas. */
+    char comments[] = "--comments";
     if (!sql_find_socket(deployment, socket_option)) return;
     deployment_path(deployment, NULL, ROOT_PASSWORD_FILE, path);
     if (!ownership_check_entry(path)) return;
@@ -100,6 +102,7 @@ static void sql_execute(const struct deployment *deployment, const struct argume
     list.words[list.count++] = protocol;
     list.words[list.count++] = socket_option;
     list.words[list.count++] = user;
+    list.words[list.count++] = comments;
     while (next < passed->count) list.words[list.count++] = passed->words[next++];
     (void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     for (size_t i = 0; i < ARRAY_COUNT(programs); i++) {

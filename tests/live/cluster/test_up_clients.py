@@ -29,6 +29,8 @@ def test_up_tells_how_to_connect_and_whether_root_has_a_password():
         tool, *words = shlex.split(re.search(r"^connect with: (.*)", said, re.MULTILINE)[1])
         assert tool == "tessera" and succeeds(TOOL, *words, "-BN", input="SELECT CURRENT_USER()") == "root@localhost\n"
         succeeds(*re.search(r"^ +or: (.*)", said, re.MULTILINE)[1].split(), "-e", "SELECT 'reached'", saying="reached")
+        dump = "-- A dump\n\nCREATE DATABASE kept /*T![quota] MAX_CPU_PERCENT=7 */;\nSHOW CREATE DATABASE kept;\n-- The end\n"
+        assert "MAX_CPU_PERCENT=7" in succeeds(TOOL, *words, input=dump)
         query(cluster, "ALTER USER root@localhost IDENTIFIED BY 'word'")
         said = cluster.tool("up", "--background")
         assert "no password" not in said and "--password" in said
