@@ -7,6 +7,8 @@
  * needs its functions, other views and their definers, and a grant needs its object. Events come
  * late because they run at once, and variables last because they may limit the restore itself.
  */
+#include <ctype.h>
+
 #include "row/mysql_error.h"
 #include "tool/backup/restore_private.h"
 
@@ -81,6 +83,30 @@ static bool table_has_failed(const struct restore *restore, const struct backup_
     return false;
 }
 
+/* Searches the text without parsing it, so a string or a comment can match too. */
+static bool names_own_database(const struct backup_item *item) {
+    const struct slice text = item->bytes, name = item->database;
+    for (size_t at = 1; at + name.size + 1 < text.size; at++) {
+        const uint8_t before = text.data[at - 1], *after = text.data + at + name.size;
+        const bool is_quoted = (before == '`' || before == '"') && after[0] == before;
+        if (!isalnum(before) && before != '_' && after[is_quoted] == '.' &&
+            memcmp(text.data + at, name.data, name.size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A program of a copy that names the original database would change the live rows. */
+static void warn_of_live_names(struct restore *restore, const struct backup_item *item) {
+    const struct target target = restore_target_of(restore, item);
+    if (item->kind < ITEM_PROCEDURE || item->kind > ITEM_EVENT ||
+        slice_equal(target.database, item->database) || !names_own_database(item))
+        return;
+    log_warning("%s: its text names the database %s, so it still uses the tables there.",
+                target_action(&restore->main, backup_item_noun(item->kind), target),
+                arena_text(&restore->main.arena, item->database));
+}
+
 /* Databases and triggers are not recorded, because they must come back with a table that is
  * dropped and loaded again. An account is complete with its grants. */
 static bool item_create(struct restore *restore, uint32_t place, uint32_t flags) {
@@ -95,6 +121,7 @@ static bool item_create(struct restore *restore, uint32_t place, uint32_t flags)
         return true;
     if (status == STATUS_OK && item->kind == ITEM_ACCOUNT && (flags & RESTORE_LOGS_GRANTS) == 0)
         return true;
+    if (status == STATUS_OK) warn_of_live_names(restore, item);
     if (status == STATUS_OK && item->kind >= ITEM_VIEW && item->kind != ITEM_TRIGGERS)
         status = restore_record(restore, job, place);
     restore->states[place] = status != STATUS_OK   ? ITEM_HAS_FAILED

@@ -44,6 +44,7 @@ CREATE TRIGGER counts BEFORE INSERT ON parent FOR EACH ROW SET NEW.late = NEW.la
 CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM nothing;
 CREATE FUNCTION half(n INT) RETURNS INT DETERMINISTIC RETURN n DIV 2;
 CREATE VIEW z_inner AS SELECT half(id) AS h FROM parent; CREATE VIEW a_outer AS SELECT * FROM z_inner;
+CREATE PROCEDURE qualified() DELETE FROM `shop`.parent WHERE FALSE;
 SET sql_mode = 'ANSI_QUOTES'; CREATE PROCEDURE names() SELECT "name" FROM parent;
 CREATE ROLE readers; GRANT SELECT ON shop.* TO readers; CREATE USER ann IDENTIFIED BY 'it''s' DEFAULT ROLE readers;
 GRANT UPDATE (name) ON shop.parent TO ann; GRANT EXECUTE ON PROCEDURE shop.names TO ann
@@ -152,7 +153,9 @@ def test_a_table_or_database_is_restored_beside_the_live_one(cluster, store):
     assert "CHECK" in created and "FOREIGN" not in created and created.endswith("\n4\n")
     restore = "restore", store, "--database", "shop", "--as", "shop_then", *data
     cluster.mysql("CREATE DATABASE shop_then; CREATE PROCEDURE shop_then.names() SELECT 1")
-    assert "1 of the backup's objects failed" in fail(*restore)
+    said = fail(*restore)
+    assert "1 of the backup's objects failed" in said
+    assert said.count("names the database shop") == said.count("shop_then.qualified: its text names") == 1, said
     cluster.mysql("DROP PROCEDURE shop_then.names")
     assert "8012 rows" in succeed(*restore)  # The rows of the first run count too.
     assert cluster.mysql("INSERT INTO shop_then.parent VALUES (0, 8, 'c'); SELECT MAX(h) FROM shop_then.a_outer;"
