@@ -7,6 +7,7 @@
 #include "io/entropy.h"
 #include "io/file.h"
 #include "server/process/secret.h"
+#include "wire/admin_command.h"
 
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
 /* A daemon on a busy machine may need a while, and a missing reply counts against its health. */
@@ -21,6 +22,19 @@ static enum status request_on(struct daemon_link *link, const struct message *qu
     if (status == STATUS_OK) *reply_out = message_copy(arena, &reply);
     daemon_link_close(link);
     return status;
+}
+
+bool request_finds_empty_host(const struct status_target *target, struct arena *arena) {
+    struct daemon_link *link = NULL;
+    const struct message *reply;
+    struct message probe = {.header = {.kind = MESSAGE_ADMIN}};
+    probe.admin = (struct admin){.nonce = 1, .command = ADMIN_JOIN};
+    return daemon_link_open_as_guest(target->address, NULL,
+                                     timeout_scaled(target->timeout_scale, TIMEOUT_US),
+                                     &link) == STATUS_OK &&
+           request_on(link, &probe, arena, &reply) == STATUS_OK &&
+           reply->header.kind == MESSAGE_ADMIN_REPLY &&
+           reply->admin_reply.status == STATUS_NOT_FOUND;
 }
 
 enum status request_exchange(const struct status_target *target, const struct message *query,

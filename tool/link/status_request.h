@@ -19,6 +19,9 @@ MUST_USE enum status request_json(const struct status_target *target, const stru
 MUST_USE enum status request_exchange(const struct status_target *target,
                                       const struct message *query, struct arena *arena,
                                       const struct message **reply_out);
+/* Returns whether an empty host of `tessera run` answers at a controller's address. The answer is
+ * not authenticated (tool/members/run_peers.c), so it serves only to explain a failure. */
+bool request_finds_empty_host(const struct status_target *target, struct arena *arena);
 /* Works like request_status, for a node of a cluster on this machine. */
 MUST_USE enum status request_state(const struct deployment *deployment,
                                    const struct deployment_node *node, struct arena *arena,

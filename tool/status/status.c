@@ -221,6 +221,9 @@ static void report_note(struct status_report *report, struct node_state *node) {
     const struct json *skew = clock_skew_of(report, node);
     if (!is_up && node->supervisor.last_exit[0] != '\0')
         node_note(node, "%s", node->supervisor.last_exit);
+    else if (node->is_host_empty)
+        node_note(node,
+                  "has lost its host's directory, and `tessera run` waits there to be admitted");
     else if (node->mismatch != NULL)
         node_note(node, "%s.%s", node->mismatch,
                   node->is_remote ? "" : " Run `tessera down`, then `tessera up`.");

@@ -27,6 +27,7 @@ const char *report_host_state(const struct status_report *report, const char *na
     for (uint32_t i = 0; i < report->count; i++) {
         const struct node_state *node = &report->nodes[i];
         if (strcmp(node->host, name) != 0) continue;
+        if (node->is_host_empty) return "empty";
         count++;
         answer_count += node->reply != NULL;
         is_remote |= node->is_remote;

@@ -30,6 +30,7 @@ struct node_state {
     bool is_out_of_reach;
     const struct json *reply; /* The daemon's status reply, or NULL if it sent none. */
     const char *mismatch;     /* Why the daemon and this tool cannot talk, or NULL. */
+    bool is_host_empty; /* In place of this controller, `tessera run` waits without any files. */
     struct supervisor_view supervisor;
     /* Each daemon is asked by its own thread, so it needs its own memory for the reply. */
     struct heap heap;
@@ -119,7 +120,7 @@ struct blockers report_blockers(struct status_report *report, enum blocker_actio
 
 /* Reads an element of "hosts" in a daemon's reply. Its texts end with a NUL. */
 struct host_record report_host(struct status_report *report, const struct json *host);
-/* Returns "up", "partly up", "down" or "unreachable". */
+/* Returns "up", "partly up", "down", "empty" or "unreachable". */
 const char *report_host_state(const struct status_report *report, const char *name);
 /* Returns the names of the host's daemons, such as "meta2* store3 sql2". A star marks the
  * leading controller. */

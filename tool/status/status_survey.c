@@ -117,11 +117,16 @@ static void *inquiry_run(void *argument) {
     struct inquiry *inquiry = argument;
     inquiry->status =
         request_status(&inquiry->target, &inquiry->node->arena, &inquiry->node->reply);
+    inquiry->node->is_host_empty =
+        inquiry->status == STATUS_DENIED && inquiry->node->node.role == ROLE_META &&
+        strncmp(inquiry->target.address, "unix:", 5) != 0 &&
+        request_finds_empty_host(&inquiry->target, &inquiry->node->arena);
     return NULL;
 }
 
 static const char *mismatch_of(const struct inquiry *inquiry) {
     enum status status = inquiry->status;
+    if (inquiry->node->is_host_empty) return NULL;
     if (status == STATUS_DENIED && strncmp(inquiry->target.address, "unix:", 5) != 0)
         return "refuses this host's secret or certificate";
     if (status == STATUS_NOT_FOUND) return "runs with a secret whose file is missing";

@@ -23,6 +23,7 @@ enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 95, DISK_FREE_BYTES_MIN = 1 << 20 };
 enum problem {
     PROBLEM_DISK_FULL,
     PROBLEM_DISK_STALLED,
+    PROBLEM_HOST_EMPTY,
     PROBLEM_MISMATCH,
     PROBLEM_EXITED,
     PROBLEM_DOWN,
@@ -50,6 +51,8 @@ static const struct {
                            "free space on the disk of"},
     [PROBLEM_DISK_STALLED] = {"has a stalled disk", "have a stalled disk", NULL,
                               "check the disk of"},
+    [PROBLEM_HOST_EMPTY] = {"is on an empty host", "are on empty hosts", NULL,
+                            "read the log of tessera run on the host of"},
     [PROBLEM_MISMATCH] = {"has another secret or release", "have another secret or release", "logs",
                           "check the secret and the release of"},
     [PROBLEM_EXITED] = {"has exited", "have exited", "logs", "read the log of"},
@@ -123,6 +126,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node->reply == NULL && node_is_told_to_exit(report, node)) return PROBLEM_NONE;
     if (node_has_full_disk(report, node) || disk_note_is_full(store)) return PROBLEM_DISK_FULL;
     if (disk_note_is_stalled(store)) return PROBLEM_DISK_STALLED;
+    if (node->is_host_empty) return PROBLEM_HOST_EMPTY;
     if (node->mismatch != NULL) return PROBLEM_MISMATCH;
     if (!node->is_running)
         return node->supervisor.last_exit[0] != '\0' ? PROBLEM_EXITED : PROBLEM_DOWN;
@@ -210,6 +214,13 @@ static const char *next_of(struct status_report *report, const struct cause *cau
                            const char *data_option) {
     struct arena *arena = &report->arena;
     const char *command = problems[cause->problem].command;
+    /* Two empty hosts leave the cluster's own etcd without the majority that would admit them. */
+    if (cause->problem == PROBLEM_HOST_EMPTY && cause->count > 1 && !report->is_remote &&
+        report->deployment.etcd.urls[0] == '\0')
+        return arena_printf(arena,
+                            "if their directories are lost for good, run tessera recover --etcd%s "
+                            "on the third voting host",
+                            data_option);
     if (report->is_remote || command == NULL)
         return arena_printf(arena, "%s %s", problems[cause->problem].instruction,
                             cause_names(arena, cause));

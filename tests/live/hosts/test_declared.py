@@ -83,6 +83,18 @@ def test_no_cluster_is_founded_until_all_peers_have_the_same_declaration():
         assert [set(os.listdir(hosts.data_of(number))) for number in (1, 2, 3)] == [LOCK_FILES] * 3
 
 
+@pytest.mark.slow
+def test_status_names_the_hosts_that_wait_with_empty_directories():
+    with Declared(3) as hosts:
+        hosts.form()
+        for number in (2, 3):
+            hosts.wipe(number)
+        hosts.start(2, 3)
+        assert wait_until(lambda: "meta2 and meta3 are on empty hosts" in hosts[1].tool("status", check=False), 60)
+        said = hosts[1].tool("status", check=False)
+        assert "tessera recover --etcd" in said and said.count("  empty  ") == 2 and "secret" not in said, said
+
+
 def test_mistakes_in_the_declaration_are_named():
     with Declared(1) as hosts:
         assert "is a directory" in hosts[1].tool("run", "--peers", "a,b,c", "--secret-file", DISK, check=False)

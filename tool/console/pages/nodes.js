@@ -8,7 +8,7 @@ import { badge, bar, emptyState, muted, stacked, usageTone } from './widgets.js'
 const ROLE_NAMES = { sql: 'SQL', meta: 'Controller' };
 const STATE_TONES = {
     serving: 'good', up: 'good', spare: 'neutral', down: 'bad', exited: 'bad', unreachable: 'bad',
-    silent: 'bad', 'cut-off': 'bad',
+    empty: 'bad', silent: 'bad', 'cut-off': 'bad',
 };
 
 const stateBadge = ({ state }) => badge(STATE_TONES[state] ?? 'warning', state);
