@@ -30,7 +30,8 @@ struct txn_options {
     /* Its requests do not count as those of clients, and its owner obeys background_resume_us. */
     bool is_background;
     /* txn_commit returns only when the commit is durable, also with `replicated` durability. A
-     * schema change needs that for the rows that it will publish (D5). */
+     * schema change needs that for the rows that it will publish, and a loader for those on which
+     * its next transaction builds (D5). */
     bool awaits_sync;
     uint32_t lock_wait_ms;
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
@@ -49,5 +50,7 @@ struct txn_options {
 /* Opens a transaction, and begins a statement in it, for some writes of the running statement of
  * `from`. It commits separately and durably, but appears in the binlog with the same settings. */
 struct txn *txn_open_writer(const struct txn *from);
+/* Sets the option awaits_sync of an open transaction. Call it before the write that needs it. */
+void txn_await_sync(struct txn *txn);
 
 #endif

@@ -296,6 +296,8 @@ struct txn *txn_open_writer(const struct txn *from) {
     return txn;
 }
 
+void txn_await_sync(struct txn *txn) { txn->options.awaits_sync = true; }
+
 void txn_share_snapshot(struct txn *txn, struct txn *from) {
     if (txn->snapshot != 0 || from->snapshot == 0) return;
     snapshot_share(txn, from);

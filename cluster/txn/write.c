@@ -413,7 +413,7 @@ static enum status batch_interrupt(struct write_batch *batch, enum status status
 static bool batch_is_whole_transaction(const struct write_batch *batch) {
     return batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(batch->txn) &&
            batch->write_end - batch->write_first == batch->spec->count && !batch->checks_entries &&
-           batch->long_count == 0;
+           batch->long_count == 0 && !batch->txn->options.awaits_sync;
 }
 
 static enum status batch_send_with_commit(struct write_batch *batch) {

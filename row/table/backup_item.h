@@ -64,6 +64,8 @@ MUST_USE bool backup_item_decode(struct reader *reader, struct backup_item *item
 /* A restore records its progress in a table of the database `mysql`, whose name begins like this.
  * The table's comment has the options of the restore. */
 #define RESTORE_TABLE_PREFIX "tessera_restore_"
+/* An import records its progress in this database, or in one whose name begins like this. */
+#define IMPORT_DATABASE "tessera_import"
 /* The active archiver of a backup schedule holds a named lock whose name begins like this. */
 #define ARCHIVER_LOCK_PREFIX "tessera_archiver_"
 

@@ -149,6 +149,7 @@ enum status replica_state_write(const struct replica_state *state, struct replic
         write.kind = entry_io->row.size > 0 ? ROW_UPDATE : ROW_INSERT;
     }
     const struct write_spec spec = {.table = table, .writes = &write, .count = 1};
+    txn_await_sync(state->txn); /* The applier would go on after a lost batch (D5). */
     txn_begin_statement(state->txn);
     enum status status = txn_write(state->txn, &spec, state->arena);
     txn_end_statement(state->txn);

@@ -91,6 +91,8 @@ void durable_send(struct shard *shard, const struct message *message, uint64_t p
         leader_check_answer(shard, message, check, out);
         return;
     }
+    /* A session waits for this reply, so it is worth a sync of its own. */
+    if (message->header.kind == MESSAGE_OUTCOME) durable_expedite(shard, position);
     struct durable *durable = shard->durable;
     struct durable_held *held =
         durable->held_bytes < DURABLE_HELD_BYTES_MAX ? pool_take(&durable->pool) : NULL;

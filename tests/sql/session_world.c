@@ -174,25 +174,31 @@ static void open_server(struct session_world *world, struct chunk_source *source
     for (uint32_t i = 0; i < SESSION_WORLD_SESSIONS; i++) open_session(world, i);
 }
 
-static struct session_world *world_new(void) {
+static struct session_world *world_new(struct sql_pool *pool) {
     struct session_world *world = calloc(1, sizeof *world);
     CHECK(world != NULL);
     world->sink = (struct result_sink){on_columns, on_row,         on_end,        on_ok,
                                        on_error,   on_infile_open, on_infile_read};
-    world->pool = sql_pool_open(1);
+    world->pool = pool;
     arena_open(&world->arena, sql_pool_source(world->pool), ANSWER_BYTES_MAX);
     return world;
 }
 
 struct session_world *session_world_open(void) {
-    struct session_world *world = world_new();
+    struct session_world *world = world_new(sql_pool_open(1));
     open_server(world, sql_pool_source(world->pool));
     return world;
 }
 
 struct session_world *session_world_open_crashing(void) {
-    struct session_world *world = world_new();
+    struct session_world *world = world_new(sql_pool_open(1));
     open_server(world, sql_pool_daemon_source(world->pool));
+    return world;
+}
+
+struct session_world *session_world_open_replicated(void) {
+    struct session_world *world = world_new(sql_pool_open_replicated(1));
+    open_server(world, sql_pool_source(world->pool));
     return world;
 }
 

@@ -19,6 +19,8 @@ struct session_world *session_world_open(void);
 /* The same for a test that crashes the SQL daemon (sql_pool_crash_at). The interrupted statement
  * gives "closed", and all sessions are opened anew. This fixture does not check for leaks. */
 struct session_world *session_world_open_crashing(void);
+/* Opens the sessions on the cluster of sql_pool_open_replicated. */
+struct session_world *session_world_open_replicated(void);
 void session_world_close(struct session_world *world);
 struct sql_pool *session_world_pool(struct session_world *world);
 /* Closes the session, and opens a new one in its place. */

@@ -14,6 +14,13 @@
 
 #define STORE_MEMORY_BYTES ((size_t)64 << 20)
 #define PATIENCE_US        ((uint64_t)600 * 1000000)
+#define SECOND_STORE       (POOL_DAEMON + 1) /* The process of the backup replicas. */
+
+struct pool_store {
+    uint16_t node;
+    uint32_t start_count;
+    void *memory;
+};
 
 struct sql_pool {
     struct sim *sim;
@@ -21,7 +28,9 @@ struct sql_pool {
     struct wait_queue queue;
     struct waiter waiter;
     struct fiber fiber;
-    void *stack, *memory;
+    void *stack;
+    struct pool_store stores[2];
+    uint16_t store_count;
     struct cluster *cluster;
     void (*function)(void *argument);
     bool is_running;
@@ -44,30 +53,34 @@ static void *open_meta(void *context, struct chunk_source *source, uint64_t now_
                        struct effects *out) {
     struct sql_pool *pool = context;
     uint32_t start = pool->start_counts[POOL_CONTROLLER]++;
+    const enum durability durability =
+        pool->store_count > 1 ? DURABILITY_REPLICATED : DURABILITY_SYNC;
     const struct controller_options options = {.node = NODE_META_FIRST,
                                                .node_name = SLICE_LITERAL("meta1"),
                                                .node_address = SLICE_LITERAL("sim:1"),
                                                .registration_nonce = 1 + 10 * start,
                                                .source = source,
                                                .seed = 1 + 1000000 * start,
-                                               .storage_node_count = 1,
-                                               .replica_count = 1,
+                                               .storage_node_count = pool->store_count,
+                                               .replica_count = pool->store_count,
                                                .shards_per_group = 2,
-                                               .durability = DURABILITY_SYNC};
+                                               .durability = durability};
     return controller_open(&options, now_us, out);
 }
 
 static void *open_store(void *context, struct chunk_source *source, uint64_t now_us,
                         struct effects *out) {
-    const struct sql_pool *pool = context;
-    const struct store_options options = {.node = NODE_STORAGE_FIRST,
-                                          .node_name = SLICE_LITERAL("store1"),
-                                          .node_address = SLICE_LITERAL("sim:11"),
-                                          .registration_nonce = 2,
-                                          .memory = pool->memory,
-                                          .memory_bytes = STORE_MEMORY_BYTES,
-                                          .source = source,
-                                          .seed = 2};
+    struct pool_store *store = context;
+    const bool is_first = store->node == NODE_STORAGE_FIRST;
+    const struct store_options options = {
+        .node = store->node,
+        .node_name = slice_of_text(is_first ? "store1" : "store2"),
+        .node_address = slice_of_text(is_first ? "sim:11" : "sim:12"),
+        .registration_nonce = 2 + 10 * store->start_count++,
+        .memory = store->memory,
+        .memory_bytes = STORE_MEMORY_BYTES,
+        .source = source,
+        .seed = 2};
     return store_open(&options, now_us, out);
 }
 
@@ -132,10 +145,13 @@ static void crash(struct sql_pool *pool) {
         fiber_abandon(&pool->fiber);
         pool->is_running = false;
     }
+    const bool has_second = pool->crashing == POOL_STORE && pool->store_count > 1;
     sim_crash(pool->sim, pool->crashing);
+    if (has_second) sim_crash(pool->sim, SECOND_STORE);
     const uint64_t until_us = sim_now(pool->sim) + pool->outage_us;
     while (pool->outage_us > 0 && sim_step(pool->sim, until_us)) continue;
     sim_start(pool->sim, pool->crashing);
+    if (has_second) sim_start(pool->sim, SECOND_STORE);
     if (pool->crashing == POOL_DAEMON) sql_pool_run(pool, wait_ready, pool);
 }
 
@@ -161,12 +177,15 @@ void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void 
 
 /* ---- opening and closing ---- */
 
-struct sql_pool *sql_pool_open(uint64_t seed) {
+static struct sql_pool *pool_open_with(uint64_t seed, uint16_t store_count) {
     struct sql_pool *pool = calloc(1, sizeof *pool);
     CHECK(pool != NULL);
     pool->chunks = chunks_open();
     pool->stack = aligned_alloc(4096, FIBER_STACK_BYTES);
-    pool->memory = row_memory_open(STORE_MEMORY_BYTES);
+    pool->store_count = store_count;
+    for (uint32_t i = 0; i < store_count; i++)
+        pool->stores[i] = (struct pool_store){.node = (uint16_t)(NODE_STORAGE_FIRST + i),
+                                              .memory = row_memory_open(STORE_MEMORY_BYTES)};
     CHECK(pool->stack != NULL);
     wait_queue_open(&pool->queue);
     pool->sim = sim_open(seed, &quiet);
@@ -177,18 +196,28 @@ struct sql_pool *sql_pool_open(uint64_t seed) {
                                         .step = step_cluster,
                                         .after = after_cluster};
     sim_add_node(pool->sim, NODE_META_FIRST, 0, &meta, pool);
-    sim_add_node(pool->sim, NODE_STORAGE_FIRST, 1, &store, pool);
+    sim_add_node(pool->sim, NODE_STORAGE_FIRST, 1, &store, &pool->stores[0]);
     sim_add_node(pool->sim, NODE_SQL_FIRST, 2, &cluster, pool);
-    for (uint32_t process = 0; process < 3; process++) sim_start(pool->sim, process);
+    if (store_count > 1)
+        sim_add_node(pool->sim, pool->stores[1].node, SECOND_STORE, &store, &pool->stores[1]);
+    for (uint32_t process = 0; process < 2u + store_count; process++) sim_start(pool->sim, process);
     sql_pool_run(pool, wait_ready, pool);
     return pool;
+}
+
+struct sql_pool *sql_pool_open(uint64_t seed) {
+    return pool_open_with(seed, 1);
+}
+struct sql_pool *sql_pool_open_replicated(uint64_t seed) {
+    return pool_open_with(seed, 2);
 }
 
 void sql_pool_close(struct sql_pool *pool) {
     sim_close(pool->sim);
     CHECK(pool->chunks.out_bytes == 0);
     free(pool->stack);
-    row_memory_close(pool->memory, STORE_MEMORY_BYTES);
+    for (uint32_t i = 0; i < pool->store_count; i++)
+        row_memory_close(pool->stores[i].memory, STORE_MEMORY_BYTES);
     free(pool);
 }
 
@@ -210,6 +239,10 @@ void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause) {
 void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count) {
     pool->crashing = process;
     pool->crash_at = wait_count;
+}
+void sql_pool_crash_stores(struct sql_pool *pool) {
+    pool->crashing = POOL_STORE;
+    crash(pool);
 }
 void sql_pool_set_outage(struct sql_pool *pool, uint64_t us) { pool->outage_us = us; }
 uint32_t sql_pool_start_count(const struct sql_pool *pool) {

@@ -18,6 +18,8 @@ struct sql_pool;
 
 /* Starts the cluster, and runs it until every shard has a primary and the dictionary is loaded. */
 struct sql_pool *sql_pool_open(uint64_t seed);
+/* The same with two storage nodes and `replicated` durability. Both lose power in a crash. */
+struct sql_pool *sql_pool_open_replicated(uint64_t seed);
 void sql_pool_close(struct sql_pool *pool);
 struct cluster *sql_pool_cluster(struct sql_pool *pool);
 struct waiter *sql_pool_waiter(struct sql_pool *pool);
@@ -35,6 +37,8 @@ enum sql_pool_process { POOL_CONTROLLER, POOL_STORE, POOL_DAEMON };
  * handle.
  */
 void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count);
+/* Crashes and restarts the storage nodes now, before any further time passes. */
+void sql_pool_crash_stores(struct sql_pool *pool);
 /* Sets how long a crashed process stays down. The default is 0. */
 void sql_pool_set_outage(struct sql_pool *pool, uint64_t us);
 /* Returns how often the SQL daemon has started. */

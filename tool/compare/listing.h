@@ -6,10 +6,10 @@
 #ifndef TOOL_COMPARE_LISTING_H
 #define TOOL_COMPARE_LISTING_H
 
+#include "row/table/backup_item.h"
 #include "row/table/table.h"
 #include "tool/link/query.h"
 
-#define IMPORT_DATABASE "tessera_import" /* Holds the progress of an import. */
 /* A condition on mysql.user. Each server has its own system accounts and root@localhost. */
 #define COPIED_ACCOUNTS                                                                            \
     "NOT (host = 'localhost' AND user IN ('root', 'mysql.sys', 'mysql.session', "                  \

@@ -238,3 +238,60 @@ Test(atomic, a_rebuild_that_renames_its_table) {
     expect_atomic("ALTER TABLE t MODIFY c BIGINT, RENAME TO x, LOCK = NONE", "ok");
     expect_atomic("ALTER TABLE t MODIFY c BIGINT, RENAME TO x, ALGORITHM = COPY", "ok 3");
 }
+
+/* ---- power failures with `replicated` durability (D5) ---- */
+
+static void open_replicated(void) { world = session_world_open_replicated(); }
+TestSuite(power, .init = open_replicated, .fini = close_world, .timeout = 240);
+
+/* Waits until the shards serve again after a power failure, and returns the query's answer. */
+static const char *ask_afterwards(const char *query) {
+    sql_pool_crash_at(session_world_pool(world), POOL_STORE, 0);
+    session_world_query(world, OTHER, "DO SLEEP(2)");
+    return session_world_query(world, OTHER, query);
+}
+
+Test(power, create_table_select_publishes_no_table_without_its_rows) {
+    struct sql_pool *pool = session_world_pool(world);
+    run("CREATE TABLE t (id INT PRIMARY KEY) SELECT 1 AS id UNION SELECT 2 UNION SELECT 3");
+    bool has_ended = false;
+    for (uint32_t attempt = 0; !has_ended; attempt++) {
+        const uint32_t wait_count = 1 + attempt / 8; /* A disk may keep an unsynced write. */
+        cr_assert_leq(wait_count, WAITS_MAX);
+        sql_pool_crash_at(pool, POOL_STORE, wait_count);
+        const char reply = session_world_query(world, VICTIM, "CREATE TABLE x SELECT * FROM t")[0];
+        has_ended = sql_pool_wait_count(pool) < wait_count;
+        const char *count = ask_afterwards("SELECT COUNT(*) FROM x");
+        cr_assert(strcmp(count, "3") == 0 || (reply != 'o' && strcmp(count, "error 1146") == 0),
+                  "a failure at wait %u leaves %s", wait_count, count);
+        if (reply == 'c') session_world_reconnect(world, VICTIM);
+        run("DROP TABLE IF EXISTS x");
+    }
+}
+
+/* Returns how many inserts into the table a power failure directly after their commit loses. */
+static uint32_t count_lost(const char *table, const char *gtid_uuid) {
+    enum { INSERT_COUNT = 16 };
+    char text[128];
+    snprintf(text, sizeof text, "CREATE TABLE %s (id INT PRIMARY KEY)", table);
+    run(text);
+    for (uint32_t id = 1; id <= INSERT_COUNT; id++) {
+        snprintf(text, sizeof text, "SET gtid_next = '%s:%u'", gtid_uuid != NULL ? gtid_uuid : "",
+                 id);
+        if (gtid_uuid != NULL) run(text);
+        snprintf(text, sizeof text, "INSERT INTO %s VALUES (%u)", table, id);
+        run(text);
+        sql_pool_crash_stores(session_world_pool(world));
+        ask_afterwards("SET gtid_next = AUTOMATIC");
+    }
+    snprintf(text, sizeof text, "SELECT COUNT(*) FROM %s", table);
+    return INSERT_COUNT - (uint32_t)strtoul(ask_afterwards(text), NULL, 10);
+}
+
+Test(power, a_commit_with_the_progress_of_a_load_is_never_lost) {
+    run("CREATE DATABASE tessera_import_1");
+    cr_assert_gt(count_lost("ordinary", NULL), 0);
+    cr_assert_eq(count_lost("tessera_import_1.steps", NULL), 0);
+    cr_assert_eq(count_lost("mysql.tessera_restore_1", NULL), 0);
+    cr_assert_eq(count_lost("applied", "3e11fa47-71ca-11e1-9e33-c80aa9429562"), 0);
+}
