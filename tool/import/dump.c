@@ -29,7 +29,7 @@ struct dump {
     struct buffer name;
     struct buffer probe; /* The last query of IMPORT-DUMP-4. */
     uint64_t probe_result;
-    bool is_in_system_database;
+    bool is_in_system_database, has_bypassed_binlog;
 };
 
 enum action { ACTION_REFUSE, ACTION_OMIT, ACTION_SET, ACTION_USE, ACTION_CHANGE, ACTION_DEFINE };
@@ -132,13 +132,14 @@ static struct dump_dialect dialect_of(struct slice mode, struct slice charset) {
 }
 
 static enum status session_capture(struct dump *dump, struct job *job) {
-    enum { DATABASE, MODE, CHARSET, FIXED_COUNT };
+    enum { DATABASE, MODE, CHARSET, BYPASSES_BINLOG, FIXED_COUNT };
     struct load_session *session = &dump->load->session;
     const uint32_t count = FIXED_COUNT + 2 * dump->variable_count;
     struct slice *fields = arena_array(&job->arena, struct slice, count);
     struct buffer query = buffer_of(&job->arena), *out = &session->assignments;
     buffer_append_text(&query,
-                       "SELECT CAST(DATABASE() AS BINARY), @@sql_mode, @@character_set_client");
+                       "SELECT CAST(DATABASE() AS BINARY), @@sql_mode, @@character_set_client, "
+                       "@@log_bin AND @@sql_log_bin = 0");
     for (uint32_t i = 0; i < dump->variable_count; i++) {
         const char *name = dump->variables[i];
         buffer_printf(&query, ", %s, CONCAT('_', CHARSET(%s), ' x''', HEX(%s), '''')", name, name,
@@ -148,6 +149,12 @@ static enum status session_capture(struct dump *dump, struct job *job) {
     enum status status = sql_link_query(&job->link, buffer_slice(&query));
     if (status == STATUS_OK) status = sql_link_next(&job->link, fields, count);
     if (status != STATUS_OK) return status;
+    if (slice_is_word(fields[BYPASSES_BINLOG], "1") && !dump->has_bypassed_binlog) {
+        dump->has_bypassed_binlog = true;
+        printf("  warning: %s:%" PRIu64 ": the dump turns sql_log_bin off, so this cluster's "
+               "replicas and point-in-time restores will lack its rows\n",
+               dump->load->input.name, dump->load->line);
+    }
     dump->dialect = dialect_of(fields[MODE], fields[CHARSET]);
     buffer_replace(&session->database, fields[DATABASE]);
     dump->load->is_serial =

@@ -12,7 +12,7 @@ import pymysql
 import pytest
 
 from database_contents import Server, expect_same
-from live import PROGRAMS, REPLICATED, TOOL, Cluster, wait_until
+from live import EMBEDDED, PROGRAMS, REPLICATED, TOOL, Cluster, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -64,6 +64,15 @@ def test_a_dump_brings_back_rows_and_stored_programs(cluster, sql):
     assert "Resuming" in load(cluster, gzip.compress(dump))
     expect_same(before, server.contents("d"))
     assert sql("SHOW DATABASES LIKE 'tessera_import%'") == []
+
+
+def test_a_dump_that_bypasses_the_binlog_gets_a_warning(cluster, sql):
+    dump = "SET @@SESSION.SQL_LOG_BIN = 0; SET NAMES latin1; CREATE TABLE t (i INT);\n"
+    assert "warning" not in load(cluster, dump)
+    with Cluster(*EMBEDDED, "--binlog") as logging:
+        logging.mysql("CREATE DATABASE d")
+        assert "warning" not in load(logging, "SET NAMES latin1;\n")
+        assert load(logging, dump).count("turns sql_log_bin off") == 1
 
 
 def test_the_session_decides_how_strings_are_read(cluster, sql):
