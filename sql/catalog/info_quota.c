@@ -76,6 +76,7 @@ static enum status add_daemons(struct usage_table *table, struct session *sessio
     enum status status = sql_peers_query(session, SQL_PEER_QUOTA_USE, SLICE_EMPTY, &answers);
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
         add_report(table, answers.items[i].text);
+    if (status == STATUS_OK) sql_peers_warn(session, &answers);
     return status;
 }
 

@@ -366,6 +366,8 @@ def test_a_silent_daemon_causes_a_warning(scene, pair, tessera_only):
     try:
         assert summary(pair[0], POINT)["count_star"] == 1
         assert "SQL daemons did not answer" in run(pair[0], "SHOW WARNINGS")[0][2]
+        run(pair[0], "SELECT * FROM information_schema.ACCOUNT_RESOURCE_USAGE")
+        assert "SQL daemons did not answer" in run(pair[0], "SHOW WARNINGS")[0][2]
     finally:
         scene.cluster.tool("resume", "sql2")
 
