@@ -167,14 +167,14 @@ static bool upserts_by_insert(const struct write_step *step) {
     }
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
+        if (is_given[i] || (column->options & COLUMN_GENERATED) != 0) continue;
         bool is_required = column->default_kind == DEFAULT_NONE &&
                            !column_type_is_nullable(&column->type) &&
-                           (column->options & (COLUMN_GENERATED | COLUMN_AUTO_INCREMENT)) == 0;
-        if (is_required && !is_given[i]) return false;
+                           (column->options & COLUMN_AUTO_INCREMENT) == 0;
+        /* A CHECK constraint would see the proposed row, in which this column has its default. */
+        if (is_required || table->check_count > 0) return false;
     }
-    /* A CHECK constraint sees the proposed row, in which the other columns have their defaults. */
-    return table->check_count == 0 ||
-           step->given->key_count + step->column_count == table_visible_column_count(table);
+    return true;
 }
 
 /* Converts the operation's key into parameters that do not refer to the dictionary. */
