@@ -10,7 +10,7 @@ from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_uint32, c_uint64
 
 from live import BUILD
 
-PATH = os.path.join(BUILD, "client", "libtessera.so.0.1.0")
+PATH = os.path.join(BUILD, "client", "libtessera.so.0")
 AUTOCOMMIT, NO_COMMIT, COMMIT, ROLLBACK = range(4)
 SHARED, EXCLUSIVE = 1, 2
 TLS_DISABLED, TLS_REQUIRED, TLS_VERIFY_CA, TLS_VERIFY_IDENTITY = range(1, 5)
