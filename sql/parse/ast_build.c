@@ -44,6 +44,12 @@ static void error_near(struct parser *p, const char *what, const uint8_t *at) {
 }
 
 void build_syntax_error(struct parser *p, const struct token *token) {
+    if (token->flags & (TOKEN_FLAG_BEYOND_DOUBLE | TOKEN_FLAG_BEYOND_DECIMAL)) {
+        build_mysql_error(p, ER_ILLEGAL_VALUE_FOR_TYPE,
+                          token->flags & TOKEN_FLAG_BEYOND_DOUBLE ? "double" : "decimal",
+                          arena_text(p->arena, slice_of(token->data, MIN(token->size, 192u))));
+        return;
+    }
     if (token->kind == TOKEN_PACKED_ROWS) p->is_packed_misplaced = true;
     const uint8_t *at = token->data == NULL ? p->text.data + p->text.size : token->data;
     error_near(

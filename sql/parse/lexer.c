@@ -26,6 +26,7 @@
 #include "base/yielding_copy.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
+#include "sql/parse/number_range.h"
 #include "sql/parse/parse.h"
 
 #define EXECUTABLE_VERSION 80403 /* MySQL 8.4.3, the version that the server announces. */
@@ -406,7 +407,8 @@ static struct token scan_fraction(struct lexer *lexer, size_t size) {
     size++;
     while (is_class(peek(lexer, size), CLASS_DIGIT)) size++;
     size_t exponent = exponent_size(lexer, size);
-    return take(lexer, size + exponent, exponent > 0 ? TOKEN_FLOAT_NUMBER : TOKEN_DECIMAL_NUMBER);
+    return number_range_check(
+        take(lexer, size + exponent, exponent > 0 ? TOKEN_FLOAT_NUMBER : TOKEN_DECIMAL_NUMBER));
 }
 
 /* Returns the length of a literal such as 0x1F or 0b01 at the current position. Returns 0 if there
@@ -432,10 +434,11 @@ static struct token scan_number(struct lexer *lexer) {
     while (is_class(peek(lexer, size), CLASS_DIGIT)) size++;
     if (peek(lexer, size) == '.') return scan_fraction(lexer, size);
     size_t exponent = exponent_size(lexer, size);
-    if (exponent > 0) return take(lexer, size + exponent, TOKEN_FLOAT_NUMBER);
+    if (exponent > 0) return number_range_check(take(lexer, size + exponent, TOKEN_FLOAT_NUMBER));
     /* Digits followed by a letter, as in 1a, are an identifier (LEXER-2). */
     if (is_class(peek(lexer, size), CLASS_NAME)) return scan_word(lexer);
-    return take(lexer, size, integer_kind(lexer->at, size));
+    const struct token token = take(lexer, size, integer_kind(lexer->at, size));
+    return token.kind == TOKEN_INTEGER_NUMBER ? token : number_range_check(token);
 }
 
 static struct token scan_dot(struct lexer *lexer) {

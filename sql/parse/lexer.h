@@ -18,6 +18,9 @@ enum token_flag {
     /* The token joins adjacent string literals, and the first of them is inside an executable
      * comment, whose content MySQL treats as SQL. */
     TOKEN_FLAG_IN_EXECUTABLE = 1 << 4,
+    /* The illegal token is a number beyond the range of its type. */
+    TOKEN_FLAG_BEYOND_DOUBLE = 1 << 5,
+    TOKEN_FLAG_BEYOND_DECIMAL = 1 << 6,
 };
 
 struct token {

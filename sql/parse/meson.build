@@ -16,6 +16,7 @@ sources = files(
     'lexer.c',
     'lift.c',
     'normalise.c',
+    'number_range.c',
     'packed_rows.c',
     'parse.c',
     'statement_digest.c',

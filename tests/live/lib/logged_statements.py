@@ -112,7 +112,6 @@ UNFOLLOWED = (
     (f"CREATE TABLE many (id INT PRIMARY KEY, {', '.join(f'c{i} INT UNIQUE' for i in range(64))})", "64 keys"),
     ("CREATE TABLE old (a VARCHAR(255) UNIQUE) ROW_FORMAT COMPACT", "767"),
     ("CREATE TABLE blocks (a INT) KEY_BLOCK_SIZE 3", "KEY_BLOCK_SIZE"),
-    ("CREATE VIEW huge AS SELECT 1e999 AS a", "DOUBLE"),
     ("CREATE TABLE attributed (a INT SECONDARY_ENGINE_ATTRIBUTE '{')", "JSON"),
     ("CREATE TABLE mysql.func (a INT)", "system tables"),
     ("GRANT ALL ON performance_schema.* TO root@localhost", "performance_schema"),
