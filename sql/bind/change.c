@@ -68,11 +68,25 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return bind_scalar(binder, *out);
 }
 
+/* Returns whether a column is that of a base table, possibly passed on by derived tables. */
+static bool is_of_base_table(const struct expr *column) {
+    while (column->kind == EXPR_COLUMN && column->table != NULL) {
+        const struct bound_table *table = column->table;
+        if (table->base != NULL) return true;
+        /* The first operand of a CTE cannot read that CTE, so the loop ends. */
+        const struct bound_query *query = table->cte != NULL ? table->cte->query : table->query;
+        if (query == NULL || query->arms[0].select == NULL) return false;
+        column = query->arms[0].select->items[column->column].expr;
+    }
+    return false;
+}
+
 /* Returns whether a BIT value comes from a column. A literal such as X'41' also has the type
  * BIT. */
 static bool is_bit_column(const struct expr *expr) {
     if (expr->type.kind != COLUMN_BIT) return false;
-    if (expr->kind == EXPR_COLUMN) return expr->table != NULL && expr->table->base != NULL;
+    if (expr->kind == EXPR_COLUMN) return is_of_base_table(expr);
+    if (expr->kind == EXPR_PARAMETER) return expr->coercibility == COERCE_IMPLICIT; /* a variable */
     if (expr->origin != NULL) return is_bit_column(expr->origin);
     /* Only the results of a CASE count, and not its conditions. */
     for (uint32_t i = 0; i < expr->arg_count; i++) {
@@ -298,7 +312,11 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
         bool is_copied = select->is_distinct || select->group_count > 0;
         if (is_copied && column_kind_is_real(item->type.kind)) continue;
         struct expr *written = written_form(binder, insert->table, insert->columns[i], item->expr);
-        if (written != item->expr) item->type = written->type;
+        if (written == item->expr) continue;
+        /* The item may share its column's slot, which other expressions still read (BOUND-4). */
+        const bool is_slot = item->expr->kind == EXPR_COLUMN || item->expr->kind == EXPR_SLOT;
+        if (is_slot && item->slot == item->expr->slot) item->slot = bind_new_slot(binder);
+        item->type = written->type;
         item->expr = written;
     }
 }

@@ -7,6 +7,7 @@
 
 struct arena;
 struct column_definition;
+struct column_type;
 struct table_definition;
 struct diagnostics;
 struct eval_context;
@@ -22,6 +23,10 @@ MUST_USE enum status dml_statement(struct exec_context *context, struct exec_res
  * allocated in the evaluation arena. */
 MUST_USE enum status dml_assign(struct eval_context *eval, const struct column_definition *variable,
                                 const struct value *given, struct value *out);
+
+/* Returns what a column or variable of the type `to` gets for a value of a select list. As in
+ * MySQL, a BIT value becomes decimal digits in every string type but TEXT and BLOB. */
+struct value dml_selected_form(const struct value *value, const struct column_type *to);
 
 /* Reports ER_DUP_ENTRY (1062) for a key whose values are already printed. */
 MUST_USE enum status dml_duplicate_key_error(struct diagnostics *diagnostics, struct slice key,

@@ -477,8 +477,14 @@ static enum status insert_selected_row(struct insertion *insertion,
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         const struct bound_item *item = &query->items[i];
         const struct value *value = &execution->slots[item->slot];
+        const struct column_definition *column =
+            &insertion->table->definition->columns[insertion->plan->columns[i]];
+        /* The binder has already cast the items of a single SELECT. */
+        const struct value given = insertion->plan->query->arm_count > 1
+                                       ? dml_selected_form(value, &column->type)
+                                       : *value;
         enum status status = execution->context->copy == NULL
-                                 ? fill_typed(insertion, i, value, &item->type)
+                                 ? fill_typed(insertion, i, &given, &item->type)
                                  : fill_altered(insertion, i, value, &item->type);
         if (status != STATUS_OK) return status;
     }

@@ -364,6 +364,12 @@ enum status dml_compute(struct execution *execution, const struct column_definit
     return dml_convert(execution, column, on_null, &value, out);
 }
 
+/* A literal such as X'41' is not affected, because a select list makes it a binary string. */
+struct value dml_selected_form(const struct value *value, const struct column_type *to) {
+    const bool takes_digits = column_kind_is_string(to->kind) && !column_kind_is_blob(to->kind);
+    return value->kind == VALUE_BIT && takes_digits ? value_of_uint(value->u) : *value;
+}
+
 enum status dml_assign(struct eval_context *eval, const struct column_definition *variable,
                        const struct value *given, struct value *out) {
     struct execution execution = {.eval = eval, .arena = eval->arena};

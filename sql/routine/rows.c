@@ -4,6 +4,7 @@
  *       rows stay until the cursor is closed, its block is entered again, or the program ends. A
  *       result above the statement's memory limit fails with ER_OUT_OF_SORTMEMORY (1038).
  */
+#include "sql/dml/dml.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -25,6 +26,9 @@ static enum status assign_row(struct routine_run *run, const struct recorder *re
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < targets->count && status == STATUS_OK; i++) {
         struct value value = plain(recorder, i, &row[i], run->session->frame->arena);
+        if (targets->items[i].user.size == 0)
+            value = dml_selected_form(&value,
+                                      &run->routine->variables[targets->items[i].variable].type);
         status = routine_assign_target(run, &targets->items[i], &value);
     }
     return status;

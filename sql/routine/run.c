@@ -186,8 +186,11 @@ static enum status run_statement(struct routine_run *run) {
 static enum status run_set(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct value value;
-    enum status status =
-        routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
+    const struct query *query = &run->routine->queries[run->at];
+    enum status status = routine_eval(run, &step->fragment, query, &value);
+    const struct ast_expr *expr = step->fragment.expr;
+    if (query->text.size > 0 || (expr != NULL && expr->kind == AST_EXPR_PARAMETER))
+        value = dml_selected_form(&value, &run->routine->variables[step->number].type);
     return status == STATUS_OK ? routine_assign(run, step->number, &value) : status;
 }
 
