@@ -276,6 +276,10 @@ struct column_target {
 
 static struct expr *cast_to_target(struct binder *binder, struct expr *expr,
                                    const struct column_target *target) {
+    /* A plain cast would replace invalid bytes with '?' (COERCE-COLLATION-1). */
+    if (!target->is_stored && column_kind_is_text(target->type->kind) &&
+        target->type->collation != COLLATION_BINARY && coerce_is_bytes(expr))
+        expr = coerce_text_checked(binder->arena, expr, target->type->collation, "UNION");
     if (!target->is_stored) return coerce_cast(binder->arena, expr, target->type);
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     return coerce_store(binder->arena, expr, target->type, target->name,

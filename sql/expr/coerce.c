@@ -715,6 +715,10 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     bool is_real = column_kind_is_real(target.kind);
     if (is_real) target.length = 0; /* The length is only metadata, so do not clamp values to it. */
     for (uint32_t i = 0; i < count && mix.count > 0; i++) {
+        /* A plain cast would replace invalid bytes with '?' (COERCE-COLLATION-1). */
+        if (is_text && target.collation != COLLATION_BINARY && coerce_is_bytes(args[i]))
+            args[i] =
+                coerce_text_checked(call->arena, args[i], target.collation, coerce_operation(expr));
         args[i] = coerce_cast(call->arena, args[i], &target);
     }
     return STATUS_OK;
