@@ -223,9 +223,8 @@ static enum status group_next(struct stage *stage, struct execution *execution) 
     self->at++;
     const struct value *keys = self->groups.rows[group];
     struct aggregate_state *states = value_table_note(&self->groups, group);
-    for (uint32_t i = 0; i < plan->key_count; i++) {
-        execution->slots[plan->key_slots[i]] = keys[i];
-    }
+    /* A repeated column has one slot. It keeps its value until its first key is rolled up. */
+    for (uint32_t i = plan->key_count; i-- > 0;) execution->slots[plan->key_slots[i]] = keys[i];
     if (plan->has_level) {
         struct value *level = &execution->slots[plan->level_slot];
         *level = plan->has_rollup ? keys[plan->key_count] : value_of_int(plan->key_count);
