@@ -191,10 +191,17 @@ void diagnostics_raise(struct diagnostics *diagnostics, const struct condition *
     /* The first error wins (ERROR-1). */
     if (condition->level == CONDITION_ERROR && diagnostics->error.number != 0) return;
     own.message = copy_shown(diagnostics->arena, condition->message);
+    if (own.items.size > 0) own.items = arena_copy(diagnostics->arena, condition->items);
     diagnostics_add(diagnostics, &own);
     if (condition->level != CONDITION_ERROR) return;
     diagnostics->error = own;
     if (diagnostics->cause == STATUS_OK) diagnostics->cause = STATUS_INVALID;
+}
+
+static struct condition condition_copy(struct arena *arena, struct condition condition) {
+    condition.message = arena_copy(arena, condition.message);
+    if (condition.items.size > 0) condition.items = arena_copy(arena, condition.items);
+    return condition;
 }
 
 void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics *from) {
@@ -204,7 +211,7 @@ void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics 
         /* Conditions beyond the list's limit are only counted, so their messages need no copy
          * (ERROR-2). */
         bool is_kept = diagnostics->count < diagnostics->count_max;
-        if (is_kept) condition.message = arena_copy(diagnostics->arena, condition.message);
+        if (is_kept) condition = condition_copy(diagnostics->arena, condition);
         diagnostics_add(diagnostics, &condition);
         has_error |= condition.level == CONDITION_ERROR;
     }
@@ -213,8 +220,7 @@ void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics 
     if (!has_error) {
         diagnostics_raise(diagnostics, &from->error);
     } else {
-        diagnostics->error = from->error;
-        diagnostics->error.message = arena_copy(diagnostics->arena, from->error.message);
+        diagnostics->error = condition_copy(diagnostics->arena, from->error);
     }
     diagnostics->cause = from->cause;
 }

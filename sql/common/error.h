@@ -22,6 +22,9 @@ struct condition {
     uint16_t number;
     char sqlstate[6];
     struct slice message;
+    /* The other strings that SIGNAL has set, such as TABLE_NAME. Each is an enum ast_condition_item
+     * as a u8, a size as a u16, and the bytes. */
+    struct slice items;
 };
 
 struct diagnostics {

@@ -7,7 +7,7 @@
 
 void ddl_note_difference(struct diagnostics *diagnostics, const char *text) {
     const struct condition note = {CONDITION_NOTE, ER_ILLEGAL_HA_CREATE_OPTION, "HY000",
-                                   slice_of_text(text)};
+                                   slice_of_text(text), SLICE_EMPTY};
     diagnostics_raise(diagnostics, &note);
 }
 

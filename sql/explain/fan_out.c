@@ -137,7 +137,8 @@ static void note_all_shards(struct execution *execution, const struct plan_scan 
         buffer_printf(&text, ").");
     }
     put_advice(&text, execution, scan);
-    const struct condition note = {CONDITION_NOTE, ER_UNKNOWN_ERROR, "HY000", buffer_slice(&text)};
+    const struct condition note = {CONDITION_NOTE, ER_UNKNOWN_ERROR, "HY000", buffer_slice(&text),
+                                   SLICE_EMPTY};
     diagnostics_raise(execution->eval->diagnostics, &note);
 }
 

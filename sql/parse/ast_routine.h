@@ -111,6 +111,8 @@ enum ast_condition_item {
     AST_ITEM_NUMBER, /* NUMBER and ROW_COUNT describe the statement, and not one condition. */
     AST_ITEM_ROW_COUNT,
 };
+const char *ast_condition_item_name(enum ast_condition_item item);
+
 struct ast_diagnostics_item {
     enum ast_condition_item item;
     struct ast_fragment value; /* The value that SIGNAL assigns to the item. */

@@ -14,6 +14,11 @@
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
+/* MySQL's limits for the strings of SIGNAL. */
+#define SIGNAL_MESSAGE_CHARS_MAX 128
+#define SIGNAL_ITEM_CHARS_MAX    64
+#define ITEM_HEADER_BYTES        3u /* See condition.items. */
+
 /* ---- choosing a handler ---- */
 
 static bool has_class(const struct condition *condition, const char *class) {
@@ -153,10 +158,30 @@ static enum status refuse_value(struct routine_run *run, const char *item,
                              arena_text(run->session->frame->arena, text));
 }
 
-/* Applies one item of SIGNAL's SET clause. Only MYSQL_ERRNO and MESSAGE_TEXT are stored. The
- * others, such as TABLE_NAME, are only checked for NULL. */
+/* Consumes the next of a condition's items, and returns it with its header. */
+static struct slice item_take(struct reader *items) {
+    struct reader header = *items;
+    (void)reader_u8(&header);
+    return reader_take(items, ITEM_HEADER_BYTES + reader_u16(&header));
+}
+
+static void item_store(struct condition *condition, enum ast_condition_item item, struct slice text,
+                       struct arena *arena) {
+    const size_t capacity = condition->items.size + ITEM_HEADER_BYTES + text.size;
+    struct writer out = writer_of(arena_alloc(arena, capacity), capacity);
+    for (struct reader items = reader_of(condition->items); reader_left(&items) > 0;) {
+        const struct slice other = item_take(&items);
+        if (other.data[0] != item) writer_bytes(&out, other);
+    }
+    writer_u8(&out, (uint8_t)item);
+    writer_u16(&out, (uint16_t)text.size);
+    writer_bytes(&out, text);
+    condition->items = writer_written(&out);
+}
+
+/* Applies one item of SIGNAL's SET clause. If it cuts the string, it sets the item's bit. */
 static enum status set_item(struct routine_run *run, const struct ast_diagnostics_item *item,
-                            struct condition *condition) {
+                            struct condition *condition, uint32_t *cut_items_io) {
     struct value value;
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     enum status status = evaluate(run, &item->value, &value);
@@ -168,12 +193,22 @@ static enum status set_item(struct routine_run *run, const struct ast_diagnostic
         condition->number = (uint16_t)number;
         return STATUS_OK;
     }
-    if (value_is_null(&value)) return refuse_value(run, "MESSAGE_TEXT", &value);
-    if (item->item != AST_ITEM_MESSAGE_TEXT) return STATUS_OK;
-    struct slice text = value_text(&value, memory);
-    /* MySQL limits the message to 128 characters. */
-    text.size = charset_offset(CHARSET_UTF8MB4, text, 128);
-    condition->message = arena_copy(run->session->frame->arena, text);
+    const char *name = ast_condition_item_name(item->item);
+    if (value_is_null(&value)) return refuse_value(run, name, &value);
+    struct arena *arena = run->session->frame->arena;
+    const bool is_message = item->item == AST_ITEM_MESSAGE_TEXT;
+    const struct slice whole = value_text(&value, memory);
+    const struct slice text =
+        slice_part(whole, 0,
+                   charset_offset(CHARSET_UTF8MB4, whole,
+                                  is_message ? SIGNAL_MESSAGE_CHARS_MAX : SIGNAL_ITEM_CHARS_MAX));
+    if (text.size < whole.size && (run->session->settings->eval_mode & EVAL_STRICT) != 0)
+        return diagnostics_error(&run->diagnostics, ER_COND_ITEM_TOO_LONG, name);
+    if (text.size < whole.size) *cut_items_io |= 1u << item->item;
+    if (is_message)
+        condition->message = arena_copy(arena, text);
+    else
+        item_store(condition, item->item, text, arena);
     return STATUS_OK;
 }
 
@@ -237,12 +272,17 @@ static void keep_handled(struct routine_run *run) {
 static enum status run_signal(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct condition condition = {0};
+    uint32_t cut_items = 0;
     enum status status = begin_condition(run, &condition);
     for (uint32_t i = 0; i < step->items.count && status == STATUS_OK; i++)
-        status = set_item(run, &step->items.items[i], &condition);
+        status = set_item(run, &step->items.items[i], &condition, &cut_items);
     if (status != STATUS_OK) return status;
     routine_clear_diagnostics(run);
     if (step->kind == AST_STEP_RESIGNAL) keep_handled(run);
+    for (uint32_t item = 0; item <= AST_ITEM_MESSAGE_TEXT; item++)
+        if ((cut_items >> item & 1) != 0)
+            diagnostics_warn(&run->diagnostics, CONDITION_WARNING, WARN_COND_ITEM_TRUNCATED,
+                             ast_condition_item_name((enum ast_condition_item)item));
     diagnostics_raise(&run->diagnostics, &condition);
     return condition.level == CONDITION_ERROR ? STATUS_INVALID : STATUS_OK;
 }
@@ -254,6 +294,11 @@ static struct value text_value(struct slice text) {
 }
 
 static struct value item_value(const struct condition *condition, enum ast_condition_item item) {
+    for (struct reader items = reader_of(condition->items); reader_left(&items) > 0;) {
+        const struct slice stored = item_take(&items);
+        if (stored.data[0] == item)
+            return text_value(slice_part(stored, ITEM_HEADER_BYTES, stored.size));
+    }
     bool is_ours = condition->number >= ER_NO;
     switch ((int)item) {
     case AST_ITEM_MESSAGE_TEXT: return text_value(condition->message);

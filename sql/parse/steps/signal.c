@@ -80,6 +80,8 @@ static const char *const item_names[] = {
     [AST_ITEM_ROW_COUNT] = "ROW_COUNT",
 };
 
+const char *ast_condition_item_name(enum ast_condition_item item) { return item_names[item]; }
+
 /* Consumes the name of a diagnostics item between `from` and `to` inclusive, and returns the item.
  * Any other token is a syntax error. */
 static enum ast_condition_item take_item(struct steps_parser *r, enum ast_condition_item from,
