@@ -282,7 +282,11 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     enum status refused = writes ? admit_write(session) : STATUS_OK;
     if (refused == STATUS_OK && writes) refused = binlog_admit_write(session);
     if (refused != STATUS_OK) {
+        /* The statement has not begun, so SET TRANSACTION still applies to the next one. */
+        const uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
         if (transaction->is_autocommit) transaction_roll_back(session);
+        transaction->next_isolation = isolation;
+        transaction->next_access = access;
         return refused;
     }
     txn_begin_statement(transaction->txn);
