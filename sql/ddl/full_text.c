@@ -61,6 +61,8 @@ static enum status read_stop_words(struct ddl_table *table, struct slice path, s
     const struct query query = {.ast = parsed.statement, .is_own = 1};
     recorder_open(&recorder, table->arena, STOP_WORDS_MAX);
     status = query_record_query(table->session, &query, &recorder);
+    if (status == STATUS_OK && recorder.is_over)
+        return diagnostics_unsupported_count(table->diagnostics, STOP_WORDS_MAX, "stopwords");
     for (uint64_t i = 0; i < recorder.row_count && status == STATUS_OK; i++) {
         const struct value *word = &recorder.rows[i][0];
         if (word->kind != VALUE_STRING || !is_plain(value_slice(word))) continue;

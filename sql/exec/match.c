@@ -197,6 +197,10 @@ static enum status expand(struct searching *searching) {
                key_list_next(&words, &word))
             match_add_key(searching->query, word.key);
     }
+    if (searching->query->term_count >= before + EXPANSION_WORDS_MAX)
+        diagnostics_warn_text(searching->execution->eval->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "Query expansion has stopped at %u words, so rows may be missing",
+                              EXPANSION_WORDS_MAX);
     match_sort_terms(searching->query);
     status = count_terms(searching, before);
     return status == STATUS_OK ? weigh(searching) : status;
