@@ -362,6 +362,7 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
             members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
         alter->table.columns[i].type.collation = collation;
         if (status == STATUS_OK) status = defaults_convert(alter, &alter->table.columns[i]);
+        if (status == STATUS_OK) ddl_warn_of_collation(&alter->table, &alter->table.columns[i]);
         if (status != STATUS_OK) return status;
     }
     alter->table.definition.collation = collation;

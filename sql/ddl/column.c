@@ -5,6 +5,7 @@
  * and bound by each INSERT.
  */
 #include "base/grow.h"
+#include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
@@ -215,6 +216,23 @@ enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place) {
                                                              : STATUS_OK;
 }
 
+/* docs/reference/mysql-compatibility.md says how these collations differ from MySQL's. */
+bool ddl_sorts_unlike_mysql(const struct column_type *type) {
+    static const char *const names[] = {"latin2_czech_cs", "cp1250_czech_cs", "latin1_german2_ci",
+                                        "gbk_chinese_ci", "gb18030_chinese_ci"};
+    for (size_t i = 0; column_kind_is_text(type->kind) && i < ARRAY_COUNT(names); i++)
+        if (strcmp(collation_find(type->collation)->name, names[i]) == 0) return true;
+    return false;
+}
+
+void ddl_warn_of_collation(struct ddl_table *table, const struct column_definition *column) {
+    if (!ddl_sorts_unlike_mysql(&column->type)) return;
+    diagnostics_warn_text(
+        table->diagnostics, ER_NOT_SUPPORTED_YET,
+        "The collation %s of column '%s' compares some strings differently from MySQL",
+        collation_find(column->type.collation)->name, ddl_text(table, column->name));
+}
+
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
     uint8_t hints = 0;
@@ -234,6 +252,7 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
         status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;
     apply_session(table->session, ast, &out->type);
+    ddl_warn_of_collation(table, out);
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;
     if (ast->null == AST_NULL_ALLOWED && ast->is_primary)
         return diagnostics_error(table->diagnostics, ER_PRIMARY_CANT_HAVE_NULL);

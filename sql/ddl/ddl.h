@@ -172,6 +172,10 @@ MUST_USE enum status ddl_storage_check_encryption(struct session *session, struc
 MUST_USE enum status ddl_storage_column_hints(struct ddl_table *table,
                                               const struct ast_column *column, uint8_t *hints_out);
 
+/* Returns whether the type is a string whose collation has other weights in MySQL. */
+bool ddl_sorts_unlike_mysql(const struct column_type *type);
+/* Adds a warning if the column has such a type. */
+void ddl_warn_of_collation(struct ddl_table *table, const struct column_definition *column);
 /* Builds a column without adding it to the table. ddl_column_keys adds the keys that its PRIMARY
  * KEY and UNIQUE attributes imply. */
 MUST_USE enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,

@@ -187,19 +187,10 @@ static enum status reinsert_rows(struct session *session, uint64_t table_id) {
                                 : diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* docs/reference/mysql-compatibility.md says how these collations differ from MySQL's. */
-static bool sorts_unlike_mysql(const struct column_type *type) {
-    static const char *const names[] = {"latin2_czech_cs", "cp1250_czech_cs", "latin1_german2_ci",
-                                        "gbk_chinese_ci", "gb18030_chinese_ci"};
-    for (size_t i = 0; column_kind_is_text(type->kind) && i < ARRAY_COUNT(names); i++)
-        if (strcmp(collation_find(type->collation)->name, names[i]) == 0) return true;
-    return false;
-}
-
 static const char *order_obstacle(const struct ddl_alter *alter) {
     const struct index_definition *key = primary_key_presented(alter->old);
     for (uint32_t i = 0; key != NULL && i < key->part_count; i++)
-        if (sorts_unlike_mysql(&alter->old->columns[key->parts[i].column].type))
+        if (ddl_sorts_unlike_mysql(&alter->old->columns[key->parts[i].column].type))
             return "number the rows alike, because the key's collation has another order in MySQL";
     if (alter->order != NULL) return "number the rows alike, because ORDER BY may leave ties";
     const int32_t counter = table_auto_increment_column(alter->old);
