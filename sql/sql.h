@@ -445,6 +445,8 @@ uint64_t session_packet_bytes_max(const struct session *session);
 /* Returns after how many idle seconds the caller must close the connection (wait_timeout or
  * interactive_timeout). */
 uint32_t session_idle_timeout_s(const struct session *session);
+/* Returns for how many seconds the client may leave a result unread (net_write_timeout). */
+uint32_t session_write_timeout_s(const struct session *session);
 
 /* ---- consumers of the binlog: replicas, mysqlbinlog and change data capture ---- */
 
@@ -469,14 +471,13 @@ struct dump_request {
 };
 /* The receiver of binlog events. An event arrives as `begin`, `append` for each part, and `end`.
  * The functions that return a status may suspend the fiber. They return CANCELLED if the client has
- * gone, or has read nothing for timeout_s. */
+ * gone, or has read nothing for net_write_timeout. */
 struct event_sink {
     void (*begin)(struct event_sink *sink);
     MUST_USE enum status (*append)(struct event_sink *sink, struct slice bytes);
     MUST_USE enum status (*end)(struct event_sink *sink);
     /* Sends the buffered events now, because the dump is about to wait for more. */
     MUST_USE enum status (*flush)(struct event_sink *sink);
-    uint32_t timeout_s; /* session_dump_binlog sets this. */
 };
 /* (fiber) Sends the binlog to `events` until the dump fails or, if it does not block, reaches the
  * end. The last reply goes to `sink`. The caller must then close the connection, as MySQL does. */

@@ -22,7 +22,7 @@ static enum status output_drain(struct dump_output *output) {
     struct connection *connection = output->connection;
     if (connection->front->is_draining) return STATUS_CANCELLED;
     if (protocol_unsent_size(connection->protocol) <= PROTOCOL_FLUSH_BYTES) return STATUS_OK;
-    return connection_drain_within(connection, (uint64_t)output->sink.timeout_s * 1000000);
+    return connection_drain(connection);
 }
 
 static void output_begin(struct event_sink *sink) {
@@ -56,9 +56,7 @@ static void output_on_end(struct result_sink *sink, const struct result_ok *ok) 
     struct connection *connection = output->connection;
     reply_rows_end(connection->protocol, ok->status, 0);
     /* The connection closes next, and would give a slow reader too little time. */
-    if (connection_drain_within(connection, (uint64_t)output->sink.timeout_s * 1000000) ==
-        STATUS_OK)
-        connection_flush(connection);
+    if (connection_drain(connection) == STATUS_OK) connection_flush(connection);
 }
 
 /* Reports the error that has ended the dump. After KILL the connection only closes, as in MySQL.

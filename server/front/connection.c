@@ -35,7 +35,7 @@
 #include "server/front/password.h"
 #include "server/front/shared_listener.h"
 
-#define WRITE_TIMEOUT_US 60000000 /* MySQL's default net_write_timeout. */
+#define LOGIN_WRITE_TIMEOUT_S 60 /* It replaces net_write_timeout until there is a session. */
 /* How long a closing connection may take to send its last bytes. */
 #define LINGER_US       1000000
 #define TLS_PIECE_BYTES ((size_t)128 * 1024)
@@ -145,11 +145,15 @@ static enum status connection_push(struct connection *connection, size_t size_ma
 }
 
 enum status connection_drain(struct connection *connection) {
-    return connection_push(connection, PROTOCOL_FLUSH_BYTES, WRITE_TIMEOUT_US);
-}
-
-enum status connection_drain_within(struct connection *connection, uint64_t timeout_us) {
-    return connection_push(connection, PROTOCOL_FLUSH_BYTES, timeout_us);
+    const uint64_t timeout_s = connection->session == NULL
+                                   ? LOGIN_WRITE_TIMEOUT_S
+                                   : session_write_timeout_s(connection->session);
+    const enum status status =
+        connection_push(connection, PROTOCOL_FLUSH_BYTES, timeout_s * 1000000);
+    /* The client could not read an error either, and its transaction would keep its locks. */
+    if (status != STATUS_OK && connection->waiter.cancel == CANCEL_NOT)
+        connection_leave(connection, CANCEL_CONNECTION);
+    return status;
 }
 
 enum status connection_await(struct connection *connection) {

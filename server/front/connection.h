@@ -90,8 +90,6 @@ void connection_flush(struct connection *connection);
 /* Suspends the fiber until at most PROTOCOL_FLUSH_BYTES are unsent. Returns STATUS_CANCELLED if the
  * client has gone or reads too slowly, or if the statement is killed. */
 MUST_USE enum status connection_drain(struct connection *connection);
-/* Works like connection_drain, but waits for a slow client for `timeout_us`. */
-MUST_USE enum status connection_drain_within(struct connection *connection, uint64_t timeout_us);
 /* Suspends the fiber until more bytes have arrived. Returns STATUS_CANCELLED if the client has gone
  * or the statement is killed. It closes a connection that stays silent for wait_timeout. */
 MUST_USE enum status connection_await(struct connection *connection);

@@ -219,6 +219,7 @@ static void settings_load(struct session *session) {
     settings->tracks_state = number_of(session, VARIABLE_session_track_state_change) != 0;
     settings->max_execution_ms = (uint32_t)number_of(session, VARIABLE_max_execution_time);
     settings->wait_timeout_s = (uint32_t)number_of(session, VARIABLE_wait_timeout);
+    settings->write_timeout_s = (uint32_t)number_of(session, VARIABLE_net_write_timeout);
     settings->table_lock_wait_s = (uint32_t)number_of(session, VARIABLE_lock_wait_timeout);
     settings->interactive_timeout_s = (uint32_t)number_of(session, VARIABLE_interactive_timeout);
     settings->conditions_max = (uint32_t)number_of(session, VARIABLE_max_error_count);

@@ -32,7 +32,7 @@ struct settings {
     uint8_t cipher_mode, cipher_key_bytes; /* block_encryption_mode */
     uint8_t tracks_schema, tracks_state, tracks_transaction;
     uint32_t lock_wait_ms, max_execution_ms, conditions_max;
-    uint32_t wait_timeout_s, interactive_timeout_s;
+    uint32_t wait_timeout_s, interactive_timeout_s, write_timeout_s;
     uint8_t reads_nearest;      /* tessera_read */
     uint8_t explains_shards;    /* tessera_explain_shards */
     uint8_t shows_expired;      /* tessera_show_expired_rows */

@@ -378,8 +378,6 @@ static enum status dump_negotiate(struct dump *dump) {
     /* As in MySQL, the server id 0 also means that the consumer does not wait. */
     dump->blocks =
         (dump->request->flags & DUMP_DOES_NOT_BLOCK) == 0 && dump->request->server_id != 0;
-    dump->sink->timeout_s =
-        (uint32_t)settings_read(session, AST_SCOPE_SESSION, VARIABLE_net_write_timeout).u;
     return STATUS_OK;
 }
 

@@ -375,3 +375,7 @@ uint32_t session_idle_timeout_s(const struct session *session) {
     return is_interactive ? session->settings->interactive_timeout_s
                           : session->settings->wait_timeout_s;
 }
+
+uint32_t session_write_timeout_s(const struct session *session) {
+    return session->settings->write_timeout_s;
+}

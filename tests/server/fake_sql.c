@@ -384,6 +384,11 @@ uint64_t session_packet_bytes_max(const struct session *session) {
     return 64 * MIB;
 }
 
+uint32_t session_write_timeout_s(const struct session *session) {
+    (void)session;
+    return 60;
+}
+
 uint32_t session_idle_timeout_s(const struct session *session) {
     (void)session;
     return 28800;

@@ -221,6 +221,14 @@ def test_wait_timeout_ends_an_idle_session(cluster):
     assert idle.error("SELECT 1") in GONE | {IDLE}, "the idle connection lives"
 
 
+def test_net_write_timeout_ends_a_client_that_does_not_read(cluster):
+    fresh(cluster)
+    stalled, observer = Client(cluster.port), Client(cluster.port)
+    stalled.run("SET net_write_timeout = 1")
+    stalled.connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, "SELECT REPEAT('x', 1000000) FROM t")
+    assert wait_until(lambda: not observer.run(f"SELECT 1 FROM information_schema.processlist WHERE id = {stalled.id}"), 30)
+
+
 def test_wait_timeout_ends_a_stalled_upload(cluster, tmp_path):
     cluster.mysql("CREATE DATABASE upload; CREATE TABLE upload.t (a INT); SET GLOBAL local_infile = 1")
     os.mkfifo(tmp_path / "pipe")
