@@ -334,13 +334,12 @@ enum status variable_accept(enum variable variable, const struct value *value, s
     enum status status = accept_by_type(&accept, value, out);
     /* Its only legal value depends on the cluster, so settings.c checks it. */
     if (variable == VARIABLE_default_table_encryption) return status;
-    const bool tunes_ndb = info->change == VARIABLE_ALLOWED && strncmp(info->name, "ndb_", 4) == 0;
-    if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !tunes_ndb)) return status;
+    const bool warns = info->change == VARIABLE_WARNS;
+    if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !warns)) return status;
     if (slice_is_word(variable_text(variable, out, arena), info->text)) return STATUS_OK;
-    /* A user who comes from NDB would expect these to change how the cluster performs. */
-    if (tunes_ndb) {
-        diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET,
-                              "%s only tunes NDB, and has no effect in Tessera", info->name);
+    if (warns) {
+        diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET, "%s has no effect in Tessera",
+                              info->name);
         return STATUS_OK;
     }
     return diagnostics_unsupported(diagnostics,

@@ -33,6 +33,9 @@ enum variable_change {
     VARIABLE_FIXED,        /* Read-only: SET fails with ER_INCORRECT_GLOBAL_LOCAL_VAR (1238). */
     VARIABLE_TAKES,        /* The value has an effect in Tessera. */
     VARIABLE_DEFAULT_ONLY, /* Any value but the default fails with ER_NOT_SUPPORTED_YET (1235). */
+    /* Any value but the default gives a warning, because the user may rely on an effect that it
+     * lacks. An error would break the tools that set it. */
+    VARIABLE_WARNS,
     /* Any legal value is accepted, because the feature that it tunes does not exist here. */
     VARIABLE_ALLOWED
 };
