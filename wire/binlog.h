@@ -67,8 +67,8 @@ enum binlog_locate_by { BINLOG_BY_COUNT = 1, BINLOG_BY_TIMESTAMP = 2, BINLOG_BY_
     F(u32, generation) F(u32, file) F(u64, offset) F(u32, bytes_max) F(u32, wait_ms)
 #define BINLOG_BYTES_FIELDS(F) F(u8, status) F(u8, is_last) F(bytes, bytes)
 
-/* BINLOG_PURGE: SQL daemon -> stream node. It purges the files before `file`. If that is 0, it
- * purges those whose last transaction is older than before_s, in seconds since 1970. The newest
+/* BINLOG_PURGE: SQL daemon -> stream node. It purges the files before `file`. Unless before_s is
+ * 0, it keeps those with a transaction since then, in seconds since 1970. The newest
  * file always stays. The reply BINLOG_PURGED comes when the configuration has the new first file,
  * which all stream nodes obey. Its status is NOT_FOUND if the node has no such file. */
 #define BINLOG_PURGE_FIELDS(F)  F(u32, generation) F(u32, file) F(u64, before_s) F(u32, wait_ms)

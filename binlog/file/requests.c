@@ -333,7 +333,9 @@ static enum status list_attempt(struct binlog_files *files, const struct request
 static enum status purge_attempt(struct binlog_files *files, struct request *request) {
     struct binlog_purge *purge = &request->message.binlog_purge;
     const uint32_t first_file = files_binlog(files)->first_file;
-    if (purge->file == 0) purge->file = retention_first_since(files, purge->before_s);
+    if (purge->before_s != 0)
+        purge->file = MIN(purge->file, retention_first_since(files, purge->before_s));
+    purge->before_s = 0; /* A later attempt must wait for the same file. */
     if (purge->file > first_file) {
         if (files_find(files, purge->file) == NULL) return STATUS_NOT_FOUND;
         files->retention.first_file = MAX(files->retention.first_file, purge->file);

@@ -98,8 +98,8 @@ MUST_USE enum status binlog_client_read(struct binlog_client *client,
                                         const struct binlog_read_spec *spec, struct arena *arena,
                                         struct binlog_chunk *chunk_out);
 
-/* Purges the files before `file` on all stream nodes. If `file` is 0, it purges those that were
- * last written before `before_s`, in seconds since 1970. Returns NOT_FOUND for an unknown file. */
+/* Purges the files before `file` on all stream nodes. Unless `before_s` is 0, it keeps those that
+ * were written since then, in seconds since 1970. Returns NOT_FOUND for an unknown file. */
 MUST_USE enum status binlog_client_purge(struct binlog_client *client, uint32_t file,
                                          uint64_t before_s);
 

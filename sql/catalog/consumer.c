@@ -17,6 +17,7 @@
 
 struct consumer {
     uint32_t server_id;
+    uint32_t file; /* The binlog file that its dump reads, or 0. */
     uint16_t port;
     uint8_t host_size, uuid_size;
     bool is_registered, is_superseded;
@@ -80,6 +81,39 @@ enum status consumers_list(struct session *session, struct slice *values_out) {
     consumers_answer(session->server, &values);
     for (uint32_t i = 0; i < answers.count; i++) buffer_append(&values, answers.items[i].text);
     *values_out = buffer_slice(&values);
+    return STATUS_OK;
+}
+
+/* ---- files in use ---- */
+
+void consumer_enter_file(struct session *session, uint32_t file) { session->consumer->file = file; }
+
+static uint32_t oldest_file_here(const struct sql_server *server) {
+    uint32_t file = UINT32_MAX;
+    LIST_EACH(link, &server->sessions) {
+        const struct consumer *consumer = CONTAINER_OF(link, struct session, link)->consumer;
+        if (consumer != NULL && consumer->file != 0) file = MIN(file, consumer->file);
+    }
+    return file;
+}
+
+void consumers_file_answer(const struct sql_server *server, struct buffer *out) {
+    const struct value file = value_of_uint(oldest_file_here(server));
+    value_encode(&file, out);
+}
+
+enum status consumers_oldest_file(struct session *session, uint32_t *file_out) {
+    struct peer_query_answers answers;
+    const enum status status =
+        sql_peers_query(session, SQL_PEER_BINLOG_FILE, SLICE_EMPTY, &answers);
+    if (status != STATUS_OK) return status;
+    (void)sql_peers_warn(session, &answers);
+    *file_out = oldest_file_here(session->server);
+    for (uint32_t i = 0; i < answers.count; i++) {
+        struct reader reader = reader_of(answers.items[i].text);
+        const struct value file = value_decode(&reader, session->frame->arena);
+        if (!reader.failed && file.u != 0) *file_out = (uint32_t)MIN(file.u, (uint64_t)*file_out);
+    }
     return STATUS_OK;
 }
 

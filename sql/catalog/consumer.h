@@ -28,8 +28,15 @@ struct value consumer_variable(struct session *session, const char *name, const 
  * CONSUMER_VALUES encoded values. Suspends the fiber. Returns OK or CANCELLED. */
 MUST_USE enum status consumers_list(struct session *session, struct slice *values_out);
 
-/* These handle SQL_PEER_REPLICAS and SQL_PEER_SUPERSEDE. */
+/* Notes the binlog file that the session's dump reads. Call it after consumer_begin_dump. */
+void consumer_enter_file(struct session *session, uint32_t file);
+/* Finds the oldest file that a dump on any SQL daemon reads, or UINT32_MAX. Suspends the fiber, and
+ * warns of a daemon that does not answer. Returns OK or CANCELLED. */
+MUST_USE enum status consumers_oldest_file(struct session *session, uint32_t *file_out);
+
+/* These handle SQL_PEER_REPLICAS, SQL_PEER_BINLOG_FILE and SQL_PEER_SUPERSEDE. */
 void consumers_answer(const struct sql_server *server, struct buffer *out);
+void consumers_file_answer(const struct sql_server *server, struct buffer *out);
 void consumers_supersede_answer(struct sql_server *server, struct reader *question,
                                 struct arena *arena);
 

@@ -296,6 +296,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         operations_answer(server, &text);
     } else if (question->topic == SQL_PEER_REPLICAS) {
         consumers_answer(server, &text);
+    } else if (question->topic == SQL_PEER_BINLOG_FILE) {
+        consumers_file_answer(server, &text);
     } else if (question->topic == SQL_PEER_LOGS) {
         status = log_tables_answer(server, &reader, &text);
     } else if (question->topic == SQL_PEER_SUPERSEDE) {

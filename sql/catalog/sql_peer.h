@@ -46,6 +46,7 @@ enum sql_peer_topic {
     SQL_PEER_LOGS = 70,  /* Reads, truncates or reopens a daemon's logs (monitor/log_tables.c). */
     SQL_PEER_DATABASE_QUOTAS = 80, /* Requests the counters of some quotas (info_quotas.c). */
     SQL_PEER_SCRIPTS = 90,         /* Fetches, flushes or kills scripts (script_cache.c). */
+    SQL_PEER_BINLOG_FILE = 100,    /* Requests the oldest file that a dump reads (consumer.c). */
 };
 
 #define SQL_PEER_TIMEOUT_MS 1000

@@ -221,6 +221,7 @@ static enum status dump_enter(struct dump *dump, struct binlog_offset start) {
     struct binlog_cursor *cursor = &dump->cursor;
     const bool is_by_gtid = dump->request->start == DUMP_FROM_GTID_SET;
     const uint64_t announced = is_by_gtid ? BINLOG_MAGIC_BYTES : start.offset;
+    consumer_enter_file(dump->session, start.file);
     binlog_cursor_seek(cursor, (struct binlog_offset){start.file, BINLOG_MAGIC_BYTES});
     enum status status = dump_fill(dump, BINLOG_HEADER_BYTES);
     if (status == STATUS_OK) status = dump_send_place(dump, BINLOG_ROTATE, announced);
@@ -250,6 +251,7 @@ static enum status dump_files(struct dump *dump, struct binlog_offset start) {
             status =
                 dump_enter(dump, (struct binlog_offset){cursor->at.file + 1, BINLOG_MAGIC_BYTES});
     }
+    consumer_enter_file(dump->session, 0);
     return status;
 }
 

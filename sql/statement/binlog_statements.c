@@ -215,7 +215,26 @@ static enum status purge_time(struct session *session, struct ast_expr *time, ui
     if (value_is_null(&value) || value_to_uint(&value, s_out) == STATUS_OUT_OF_RANGE)
         return diagnostics_error(session->frame->diagnostics, ER_WRONG_ARGUMENTS,
                                  "PURGE LOGS BEFORE");
+    *s_out = MAX(*s_out, UINT64_C(1)); /* 0 would mean that the time does not matter. */
     return STATUS_OK;
+}
+
+/* Purges the files that precede `file` and are older than `before_s`. As in MySQL, it keeps the
+ * files that a connected consumer has yet to read, because that consumer could never continue. */
+static enum status purge_unread(struct session *session, struct binlog_client *client,
+                                uint32_t file, uint64_t before_s) {
+    struct binlog_file_list files;
+    uint32_t file_read;
+    enum status status = consumers_oldest_file(session, &file_read);
+    if (status != STATUS_OK) return status;
+    status = binlog_client_purge(client, MIN(file, file_read), before_s);
+    if (status != STATUS_OK || file_read >= file) return status;
+    status = binlog_client_list(client, session->frame->arena, &files);
+    if (status == STATUS_OK && files.count > 1 && files.items[0].file >= file_read)
+        diagnostics_warn(session->frame->diagnostics, CONDITION_WARNING, ER_WARN_PURGE_LOG_IN_USE,
+                         arena_text(session->frame->arena,
+                                    binlog_client_name(client, file_read, session->frame->arena)));
+    return status;
 }
 
 enum status purge_run(struct session *session, const struct ast_statement *statement) {
@@ -232,9 +251,9 @@ enum status purge_run(struct session *session, const struct ast_statement *state
     if (status != STATUS_OK || !client_open(session, &client)) return status;
     status = files_list(session, &client, &end, &files);
     if (status != STATUS_OK) return status;
-    const uint32_t file = purge->before == NULL ? files_find(&files, &client, purge->file) : 0;
-    status = purge->before == NULL && file == 0 ? STATUS_NOT_FOUND
-                                                : binlog_client_purge(&client, file, before_s);
+    const uint32_t file =
+        purge->before == NULL ? files_find(&files, &client, purge->file) : UINT32_MAX;
+    status = file == 0 ? STATUS_NOT_FOUND : purge_unread(session, &client, file, before_s);
     if (status == STATUS_NOT_FOUND)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TARGET_BINLOG);
     return status == STATUS_OK ? STATUS_OK : binlog_refused(session, status);

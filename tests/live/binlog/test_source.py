@@ -211,6 +211,21 @@ def test_purged_transactions_are_refused(client, ports):
     assert Consumer(ports[0]).from_gtids(purged).numbers() == list(range(int(purged.split("-")[-1]) + 1, count + 1))
 
 
+def test_purge_keeps_the_files_that_a_consumer_has_yet_to_read(client, ports):
+    file, position, _, _ = insert(client, 1)
+    slow = Consumer(ports[1]).from_position(file, position, BLOCKS)
+    slow.next_of(FORMAT)
+    run(client, f"INSERT INTO t (b) VALUES (REPEAT('x', {12 << 20}))")  # It exceeds the buffers of the socket.
+    newest, _, _, count = insert(client, 6, 1000)
+    for purge in (f"TO '{newest}'", "BEFORE NOW() + INTERVAL 1 DAY"):
+        run(client, f"PURGE BINARY LOGS {purge}")
+        assert [warning[1] for warning in run(client, "SHOW WARNINGS")] == [1867]
+        assert run(client, "SHOW BINARY LOGS")[0][0] == file
+    while number_of(slow.next_of(GTID)) < count:
+        pass
+    run(client, f"KILL {slow.id}")
+
+
 def test_a_consumer_of_an_ended_stream_never_continues_in_the_next(cluster, client, ports):
     file, position, name, count = insert(client, 1)
     waiting = Consumer(ports[0]).from_position(file, position, BLOCKS)
