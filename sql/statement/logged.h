@@ -41,6 +41,8 @@ void logged_warn(struct session *session, enum status status);
 /* Returns the statement's own text with the edits that the top of that file lists. */
 struct slice logged_text_copy(struct session *session, const struct ast_statement *statement,
                               const struct ddl_change *change);
+/* Returns whether MySQL's grammar lacks the local clause that begins with a token of this kind. */
+bool logged_clause_is_unknown_to_mysql(uint16_t kind);
 /* Returns the CREATE statement of a stored program with a CHARACTER SET in each type that has
  * COLLATE. `mode` has bits of enum parse_mode. */
 struct slice logged_text_with_charsets(struct session *session, struct slice text, uint32_t mode);

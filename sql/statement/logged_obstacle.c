@@ -78,8 +78,6 @@ struct window {
     struct token tokens[3];
     /* One bit for each open parenthesis, which is set if it follows IN, ANY, SOME or ALL. */
     uint64_t comparisons;
-    int32_t depth;      /* The number of parentheses that are open before tokens[0]. */
-    bool defines_table; /* The tokens are in a CREATE or ALTER TABLE, and not in its query. */
     const struct lexer *lexer;
     struct arena *arena;
 };
@@ -98,25 +96,20 @@ static bool names_own_table(const struct window *window) {
             slice_is_word(name, "prepared_xa_branches") || slice_is_word(name, "tablespaces"));
 }
 
-static const char *view_obstacle(const struct window *window) {
-    if (names_own_table(window)) return "create a view on a table that only Tessera has";
-    if (window->tokens[0].kind == TOKEN_GROUPS) return "create a view with a GROUPS frame";
-    if (window->tokens[0].kind == TOKEN_LIMIT && (window->comparisons & 1) != 0)
-        return "create a view with LIMIT in a subquery of IN, ANY or ALL";
+/* MySQL's parser refuses these forms, so they matter also in the body of a stored program. */
+static const char *query_obstacle(const struct window *window) {
+    const uint16_t kind = window->tokens[0].kind;
+    if (kind == TOKEN_LIMIT && (window->comparisons & 1) != 0)
+        return "parse LIMIT in a subquery of IN, ANY or ALL";
+    if (kind == TOKEN_COLUMNS && window->tokens[2].kind == TOKEN_NESTED)
+        return "parse NESTED without PATH";
     return NULL;
 }
 
-/* Returns whether tokens[1] is the option SHARD_KEY. The word is also a usual name. */
-static bool follows_shard_key(const struct window *window) {
-    static const uint16_t before_names[] = {TOKEN_TABLE,    TOKEN_EXISTS,  TOKEN_DOT,
-                                            TOKEN_KEY,      TOKEN_INDEX,   TOKEN_UNIQUE,
-                                            TOKEN_FULLTEXT, TOKEN_SPATIAL, TOKEN_REFERENCES};
-    const uint16_t kind = window->tokens[0].kind;
-    if (window->tokens[1].kind != TOKEN_SHARD_KEY || !window->defines_table || window->depth > 0)
-        return false;
-    for (size_t i = 0; i < ARRAY_COUNT(before_names); i++)
-        if (window->tokens[2].kind == before_names[i]) return false;
-    return kind == TOKEN_EQ || kind == TOKEN_LP || kind == TOKEN_DEFAULT;
+static const char *view_obstacle(const struct window *window) {
+    if (names_own_table(window)) return "create a view on a table that only Tessera has";
+    if (window->tokens[0].kind == TOKEN_GROUPS) return "create a view with a GROUPS frame";
+    return query_obstacle(window);
 }
 
 /* MySQL only parses the body of a stored program, but that includes the names of variables. */
@@ -132,11 +125,8 @@ static const char *program_obstacle(const struct window *window) {
         variable_find(name) != VARIABLE_COUNT)
         return "parse a system variable that only Tessera has";
     if (before == TOKEN_SHOW && slice_is_word(name, "SLAVE")) return "parse SHOW SLAVE";
-    if (kind == TOKEN_SHARD_RUN_LENGTH || kind == TOKEN_AUTO_ID_CACHE ||
-        follows_shard_key(window) ||
-        (kind == TOKEN_GLOBAL && (before == TOKEN_RP || before == TOKEN_UNIQUE)))
-        return "parse an option that only Tessera has";
-    return NULL;
+    if (kind == TOKEN_RP && before == TOKEN_ARRAY) return "parse CAST AS ARRAY in a stored program";
+    return query_obstacle(window);
 }
 
 /* Tessera's grammar takes the attributes of a column in any order. */
@@ -175,13 +165,9 @@ static const char *name_obstacle(const struct window *window) {
                : NULL;
 }
 
-/* MySQL's parser checks these literals, also in the body of a stored program. */
+/* MySQL's parser checks this literal, also in the body of a stored program. */
 static const char *literal_obstacle(const struct window *window) {
     const struct token *tokens = window->tokens;
-    double number;
-    if (tokens[0].kind == TOKEN_FLOAT_NUMBER &&
-        text_parse_double(name_of(&tokens[0]), &number) == STATUS_OUT_OF_RANGE)
-        return "parse a number beyond the range of DOUBLE";
     if (tokens[0].kind != TOKEN_TEXT_STRING ||
         tokens[tokens[1].kind == TOKEN_EQ ? 2 : 1].kind != TOKEN_SECONDARY_ENGINE_ATTRIBUTE)
         return NULL;
@@ -193,13 +179,10 @@ static const char *literal_obstacle(const struct window *window) {
     return "parse a SECONDARY_ENGINE_ATTRIBUTE that is not JSON";
 }
 
-static const char *text_obstacle(struct session *session,
+static const char *text_obstacle(struct session *session, const struct ast_statement *statement,
                                  const char *(*obstacle_of)(const struct window *window)) {
-    const struct ast_statement *statement = session->frame->statement;
     struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode);
-    struct window window = {.lexer = &lexer,
-
-                            .arena = session->frame->arena};
+    struct window window = {.lexer = &lexer, .arena = session->frame->arena};
     const char *obstacle = NULL;
     lexer.in_executable = statement->begins_in_comment;
     while (obstacle == NULL) {
@@ -215,12 +198,6 @@ static const char *text_obstacle(struct session *session,
             before == TOKEN_IN || before == TOKEN_ANY || (before == TOKEN_ALL && !is_set_operation);
         if (token.kind == TOKEN_LP) window.comparisons = window.comparisons << 1 | compares;
         if (token.kind == TOKEN_RP) window.comparisons >>= 1;
-        window.depth += (before == TOKEN_LP) - (before == TOKEN_RP);
-        if (token.kind == TOKEN_TABLE)
-            window.defines_table =
-                before == TOKEN_CREATE || before == TOKEN_TEMPORARY || before == TOKEN_ALTER;
-        if (token.kind == TOKEN_SELECT || token.kind == TOKEN_SEMICOLON)
-            window.defines_table = false;
         obstacle = obstacle_of(&window);
     }
     return obstacle;
@@ -240,17 +217,6 @@ static bool is_untrusted_function(struct session *session) {
            !stored.is_deterministic;
 }
 
-/* MySQL reports ER_VIEW_SELECT_VARIABLE (1351) when it parses the program, not when it runs it. */
-static const char *steps_obstacle(const struct ast_steps *steps) {
-    for (uint32_t i = 0; i < steps->count; i++) {
-        const struct ast_fragment *fragment = &steps->items[i].fragment;
-        if (fragment->statement != NULL && fragment->statement->kind == AST_CREATE_VIEW &&
-            fragment->variables.count > 0)
-            return "parse a stored program that creates a view on one of its variables";
-    }
-    return NULL;
-}
-
 /* ---- statements ---- */
 
 static const char *key_obstacle(const struct ast_key *key) {
@@ -259,11 +225,25 @@ static const char *key_obstacle(const struct ast_key *key) {
     return key->method != AST_KEY_METHOD_UNSET ? "parse USING in a FULLTEXT index" : NULL;
 }
 
+static const char *keys_obstacle(const struct ast_statement *statement) {
+    const char *obstacle = NULL;
+    if (statement->kind == AST_CREATE_INDEX) return key_obstacle(statement->create_index->key);
+    if (statement->kind == AST_CREATE_TABLE) {
+        const struct ast_table_elements *elements = &statement->create_table->elements;
+        for (uint32_t i = 0; i < elements->keys.count && obstacle == NULL; i++)
+            obstacle = key_obstacle(elements->keys.items[i]);
+    }
+    if (statement->kind == AST_ALTER_TABLE) {
+        const struct ast_alters *actions = &statement->alter_table->actions;
+        for (uint32_t i = 0; i < actions->count && obstacle == NULL; i++)
+            if (actions->items[i].kind == AST_ALTER_ADD_KEY)
+                obstacle = key_obstacle(actions->items[i].key);
+    }
+    return obstacle;
+}
+
 static const char *elements_obstacle(const struct ast_table_elements *elements,
                                      const struct table_definition *table) {
-    for (uint32_t i = 0; i < elements->keys.count; i++)
-        if (key_obstacle(elements->keys.items[i]) != NULL)
-            return key_obstacle(elements->keys.items[i]);
     for (uint32_t i = 0; i < elements->columns.count; i++) {
         const struct ast_column *column = elements->columns.items[i];
         if (column->null == AST_NULL_ALLOWED && !column->is_primary && !column->is_auto_increment &&
@@ -282,7 +262,6 @@ static const char *actions_obstacle(const struct ast_alters *actions,
         if (action->kind >= AST_ALTER_ADD_PARTITIONS && actions->count > 1)
             return "combine an action on partitions with another one. Use two statements";
         if (action->kind != AST_ALTER_ADD_KEY) continue;
-        if (key_obstacle(action->key) != NULL) return key_obstacle(action->key);
         if (action->key->kind == AST_KEY_FULLTEXT && ++full_text_count > 1)
             return "add two FULLTEXT indexes in place. Use two statements";
         if (table->is_ndb && action->key->kind == AST_KEY_FOREIGN &&
@@ -296,13 +275,53 @@ static void find_in_table(struct session *session, const struct table_definition
     const struct ast_statement *statement = session->frame->statement;
     ddl_note_obstacle(session, ddl_table_obstacle(table));
     ddl_note_obstacle(session, ddl_new_index_obstacle(table));
-    ddl_note_obstacle(session, text_obstacle(session, table_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, statement, table_obstacle));
     if (statement->kind == AST_CREATE_TABLE)
         ddl_note_obstacle(session, elements_obstacle(&statement->create_table->elements, table));
     if (statement->kind == AST_ALTER_TABLE)
         ddl_note_obstacle(session, actions_obstacle(&statement->alter_table->actions, table));
-    if (statement->kind == AST_CREATE_INDEX)
-        ddl_note_obstacle(session, key_obstacle(statement->create_index->key));
+    ddl_note_obstacle(session, keys_obstacle(statement));
+}
+
+/* ---- the statements of a stored program ---- */
+
+/* The binlog has a program's body as it was written, so it cannot hide Tessera's own clauses. */
+static const char *clauses_obstacle(const struct ast_statement *statement) {
+    const uint8_t *end = statement->source.data + statement->source.size;
+    for (uint32_t i = 0; i < statement->local_clauses.count; i++) {
+        const uint8_t *at = statement->local_clauses.items[i];
+        struct lexer lexer = lexer_of(slice_of(at, (size_t)(end - at)), 0, statement->parse_mode);
+        const uint16_t kind = lexer_next(&lexer).kind;
+        if (logged_clause_is_unknown_to_mysql(kind)) return "parse an option that only Tessera has";
+        if (kind != TOKEN_ENGINE) continue;
+        struct token name = lexer_next(&lexer);
+        if (name.kind == TOKEN_EQ) name = lexer_next(&lexer);
+        const struct slice text = slice_of(name.data, name.size);
+        if (text_mentions(text, "ndb") || text_mentions(text, "tessera"))
+            return "parse the name of this storage engine";
+    }
+    return NULL;
+}
+
+static const char *step_obstacle(struct session *session, const struct ast_fragment *fragment) {
+    const struct ast_statement *statement = fragment->statement;
+    const enum ast_kind kind = statement->kind;
+    /* MySQL reports ER_VIEW_SELECT_VARIABLE (1351) when it parses the program. */
+    if (kind == AST_CREATE_VIEW && fragment->variables.count > 0)
+        return "parse a stored program that creates a view on one of its variables";
+    if (kind == AST_ALTER_VIEW || kind == AST_CHECK_TABLE)
+        return "have ALTER VIEW or CHECK TABLE in a stored program";
+    const char *obstacle = clauses_obstacle(statement);
+    if (obstacle == NULL) obstacle = keys_obstacle(statement);
+    if (obstacle == NULL && kind >= AST_CREATE_TABLE && kind <= AST_DROP_INDEX)
+        obstacle = text_obstacle(session, statement, table_obstacle);
+    return obstacle;
+}
+
+static void find_in_program(struct session *session, const struct ast_steps *steps) {
+    for (uint32_t i = 0; i < steps->count; i++)
+        if (steps->items[i].fragment.statement != NULL)
+            ddl_note_obstacle(session, step_obstacle(session, &steps->items[i].fragment));
 }
 
 void logged_find_obstacle(struct session *session, const struct ddl_change *change) {
@@ -311,16 +330,16 @@ void logged_find_obstacle(struct session *session, const struct ddl_change *chan
     if (!ddl_is_logged(session)) return;
     if (change->definition != NULL && kind != AST_TRUNCATE)
         find_in_table(session, change->definition);
-    ddl_note_obstacle(session, text_obstacle(session, name_obstacle));
-    ddl_note_obstacle(session, text_obstacle(session, literal_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, statement, name_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, statement, literal_obstacle));
     if (kind == AST_CREATE_USER || kind == AST_ALTER_USER)
-        ddl_note_obstacle(session, text_obstacle(session, account_obstacle));
+        ddl_note_obstacle(session, text_obstacle(session, statement, account_obstacle));
     if (kind == AST_CREATE_VIEW || kind == AST_ALTER_VIEW)
-        ddl_note_obstacle(session, text_obstacle(session, view_obstacle));
+        ddl_note_obstacle(session, text_obstacle(session, statement, view_obstacle));
     if (kind >= AST_CREATE_PROCEDURE && kind <= AST_ALTER_EVENT)
-        ddl_note_obstacle(session, text_obstacle(session, program_obstacle));
-    if (kind == AST_CREATE_PROCEDURE || kind == AST_CREATE_EVENT || kind == AST_ALTER_EVENT)
-        ddl_note_obstacle(session, steps_obstacle(&statement->routine->steps));
+        ddl_note_obstacle(session, text_obstacle(session, statement, program_obstacle));
+    if (kind == AST_ALTER_EVENT || (kind >= AST_CREATE_PROCEDURE && kind <= AST_CREATE_EVENT))
+        find_in_program(session, &statement->routine->steps);
     if (is_untrusted_function(session))
         ddl_note_obstacle(session, "have a function without DETERMINISTIC, NO SQL or READS SQL "
                                    "DATA, unless it sets log_bin_trust_function_creators");

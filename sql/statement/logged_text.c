@@ -175,6 +175,10 @@ static const char *feature_of(uint16_t kind) {
     return kind == TOKEN_ALGORITHM || kind == TOKEN_LOCK ? NULL : "engine";
 }
 
+bool logged_clause_is_unknown_to_mysql(uint16_t kind) {
+    return feature_of(kind) != NULL && strcmp(feature_of(kind), "engine") != 0;
+}
+
 /* Consumes adjacent local clauses, and appends those that Tessera needs to `hidden`. Returns the
  * feature of one of those, or NULL. One comment serves for all, because Tessera knows them all. */
 static const char *clauses_take(struct copier *copier, struct buffer *hidden) {
