@@ -101,6 +101,8 @@ struct quota_message {
 /* Returns whether a quota has refused this fiber since the last call, and if so the message. */
 bool database_quota_explain(struct cluster *cluster, const struct waiter *waiter,
                             struct quota_message *message_out);
+/* Returns whether database_quota_explain would return true. */
+bool database_quota_has_refused(struct cluster *cluster, const struct waiter *waiter);
 /* Exempts a fiber that copies rows which another cluster has accepted, until it is forgotten. */
 void database_quota_exempt(struct cluster *cluster, const struct waiter *waiter);
 

@@ -77,6 +77,8 @@ struct write_spec {
     struct row_restater *restater; /* NULL if the old rows need no further values. */
     /* If this is not NULL, all writes are inserts, and txn_may_upsert has accepted them. */
     struct write_upsert *upsert;
+    /* A row that the statement has deleted to insert these writes. A quota counts it as free. */
+    struct slice replaced_row;
 };
 /* Returns whether it is possible and useful to send the writes as spec->upsert asks. The table must
  * have no index tables. txn_write may still return UNSUPPORTED, and has then written nothing. */

@@ -1,7 +1,8 @@
 /* admit.c: admits writes to a database with a quota, and charges them to their transaction.
  *
  * A batch is charged before it is sent, so that two writers of a daemon cannot take the same room.
- * Only deletes of the same batch offset its growth, because a savepoint could undo earlier ones.
+ * Only deletes of the same batch, and the row that REPLACE has deleted for it, offset its growth.
+ * Other rows may still be needed by a rollback to a savepoint.
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -62,6 +63,8 @@ static struct write_cost cost_of(struct txn *txn, const struct write_spec *spec)
         if (write->kind == ROW_INSERT) continue;
         freed += write->old_row.size + keys_bytes(spec->table, write->old_row, &key);
     }
+    if (spec->replaced_row.size > 0)
+        freed += spec->replaced_row.size + keys_bytes(spec->table, spec->replaced_row, &key);
     call_arena_give(txn->cluster, call);
     /* The server chooses the transactions that fill a hidden table or an index. */
     const bool is_own =

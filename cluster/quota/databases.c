@@ -221,6 +221,11 @@ struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
     return payer == NULL || payer->share.percent == 0 ? NULL : &payer->share;
 }
 
+bool database_quota_has_refused(struct cluster *cluster, const struct waiter *waiter) {
+    const struct quota_fiber *fiber = fiber_find(cluster, waiter);
+    return fiber != NULL && fiber->refusal != REFUSED_NOTHING;
+}
+
 bool database_quota_explain(struct cluster *cluster, const struct waiter *waiter,
                             struct quota_message *message_out) {
     struct quota_fiber *fiber = fiber_find(cluster, waiter);

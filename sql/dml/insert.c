@@ -23,6 +23,7 @@
  *       target, or if ON DUPLICATE KEY UPDATE shares user variables with the rows.
  */
 #include "sql/dml/insert.h"
+#include "cluster/database_quota.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
 #include "sql/dml/fill.h"
@@ -294,8 +295,16 @@ static enum status finish_row(struct insertion *insertion) {
 
 static enum status send_batch(struct insertion *insertion, enum write_extent extent) {
     if (insertion->is_upsert) return insertion_upsert(insertion, extent);
+    const struct exec_context *context = insertion->execution->context;
+    struct dml_batch *batch = &insertion->batch;
+    const uint64_t written = batch->written;
     enum status status = insertion_raise_counter(insertion);
-    return status == STATUS_OK ? dml_batch_send(&insertion->batch, extent) : status;
+    if (status != STATUS_OK) return status;
+    status = dml_batch_send(batch, extent);
+    if (status != STATUS_DISK_FULL || context->fill != NULL || context->copy != NULL ||
+        !database_quota_has_refused(context->cluster, context->waiter))
+        return status;
+    return insertion_prefer_duplicate(insertion, batch->writes[batch->written - written].row);
 }
 
 static enum status flush(struct insertion *insertion, enum write_extent extent) {

@@ -121,6 +121,10 @@ void insertion_upsert_open(struct insertion *insertion);
 /* Inserts, updates, replaces or skips each row of the insertion's batch, and empties the batch. An
  * upsert calls this instead of dml_batch_send. */
 MUST_USE enum status insertion_upsert(struct insertion *insertion, enum write_extent extent);
+/* A quota refuses a row before its keys are checked. If the refused row is a duplicate, this
+ * replaces the error with ER_DUP_ENTRY (1062), because the application may then update the row
+ * without needing room. Otherwise it returns DISK_FULL. */
+MUST_USE enum status insertion_prefer_duplicate(struct insertion *insertion, struct slice row);
 
 /* Writes the insertion's batch without reading the old rows, and counts them (dml/blind_upsert.c).
  * Returns UNSUPPORTED, with nothing written or reported, if the rows must be read. */

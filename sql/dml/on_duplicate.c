@@ -27,6 +27,7 @@
  *       the ALTER may yet fail. The row is inserted, and the ALTER fails instead (V12).
  */
 #include "base/yielding_copy.h"
+#include "cluster/database_quota.h"
 #include "row/format/stub.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/insert.h"
@@ -52,6 +53,7 @@ struct upsert_row {
     /* The first index to search. REPLACE has already removed the conflicts in earlier indexes. */
     uint32_t index_from;
     uint32_t try_count;
+    struct slice replaced_row; /* The largest row that REPLACE has deleted for this one. */
 };
 
 static struct txn *txn_of(const struct insertion *insertion) {
@@ -79,7 +81,8 @@ static enum status row_change(struct upsert_row *row, const struct row_write *wr
  * must look the keys up again. */
 static enum status insert_alone(struct upsert_row *row, const struct row_write *write) {
     struct insertion *insertion = row->insertion;
-    struct write_spec spec = {.writes = write, .count = 1, .extent = row->extent};
+    struct write_spec spec = {
+        .writes = write, .count = 1, .extent = row->extent, .replaced_row = row->replaced_row};
     /* After EAGER_TRIES refusals the insert waits for range locks. It first releases the locks on
      * its keys, because the owner of the range may insert the same keys and would deadlock with it
      * (ON-DUPLICATE-7). */
@@ -107,6 +110,27 @@ static struct txn_error duplicate_of(const struct upsert_row *row,
                               .table = row->insertion->table,
                               .index = conflict->index,
                               .row = row->proposal.row};
+}
+
+enum status insertion_prefer_duplicate(struct insertion *insertion, struct slice row) {
+    struct execution *execution = insertion->execution;
+    const struct conflict_search search = {.execution = execution,
+                                           .table = insertion->table,
+                                           .use = CONFLICTS_SKIPPED,
+                                           .counter_column = insertion->counter_column};
+    struct conflict conflict;
+    txn_begin_attempt(txn_of(insertion));
+    const enum status status = conflict_find(&search, &(struct proposal){.row = row}, 0, &conflict);
+    txn_undo_attempt(txn_of(insertion));
+    if (status == STATUS_NOT_FOUND) return STATUS_DISK_FULL;
+    /* A later full disk must not be reported with this refusal's message. */
+    (void)database_quota_explain(execution->context->cluster, execution->context->waiter,
+                                 &(struct quota_message){0});
+    diagnostics_clear(execution->eval->diagnostics);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    const struct upsert_row refused = {.insertion = insertion, .proposal.row = row};
+    const struct txn_error error = duplicate_of(&refused, &conflict);
+    return dml_duplicate_error(execution, &error, SLICE_EMPTY);
 }
 
 /* ---- REPLACE ---- */
@@ -200,6 +224,7 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
         status = dml_fire_write(execution, insertion->plan->table, AST_AFTER, &gone);
     if (status != STATUS_OK) return status;
     insertion->deleted++;
+    if (conflict->row.size > row->replaced_row.size) row->replaced_row = conflict->row;
     /* Other rows may still conflict in later indexes (ON-DUPLICATE-2). In a multi-valued index they
      * may also conflict in this one. */
     row->index_from = conflict->index;

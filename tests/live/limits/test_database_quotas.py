@@ -121,6 +121,19 @@ def test_a_full_database_refuses_growth_but_reads_and_deletes(cluster):
     assert tenant.use() == 0
 
 
+def test_a_full_database_replaces_rows_and_reports_duplicates(cluster):
+    tenant = Tenant(cluster, "MAX_STORED_BYTES = 1M")
+    tenant.run("CREATE TABLE u (id INT PRIMARY KEY, n INT UNIQUE, pad VARBINARY(2000))")
+    tenant.run(rows(1, 3, table="u"))
+    tenant.limit("MAX_STORED_BYTES = 1K")
+    tenant.expect_refusal(rows(4, 1, table="u"))
+    tenant.run("REPLACE INTO u VALUES (1, 7, RPAD('', 1000, 'y'))")  # The new unique key makes it a DELETE and an INSERT.
+    tenant.expect_refusal("REPLACE INTO u VALUES (1, 8, RPAD('', 1001, 'y'))")
+    for sql in (rows(2, 1, table="u"), rows(3, 5, table="u"), "INSERT INTO u VALUES (9, 7, '')"):
+        assert error_of(tenant.link, sql) == 1062
+    assert tenant.run("SELECT id, n FROM u") == ((1, 7), (2, 2), (3, 3))
+
+
 def test_a_tenant_loads_its_own_dump(cluster):
     tenant = Tenant(cluster, "MAX_STORED_BYTES = 1M")
     dumped = tenant.run(f"SHOW CREATE DATABASE IF NOT EXISTS {tenant.name}")[0][1]
