@@ -86,7 +86,8 @@ static enum status apply_read_backup(struct ddl_table *table, const struct ndb_o
     bool is_on = false;
     enum status status = option->is_given ? ndb_option_switch(table, option, &is_on) : STATUS_OK;
     if (status != STATUS_OK || !is_on) return status;
-    return note_unused(table, option, "all reads go to the primary replica of a shard");
+    return note_unused(table, option,
+                       "the load and tessera_read decide which replica serves a read");
 }
 
 /* The option chooses the number of NDB's partitions. Its default, one primary partition for each
