@@ -5,6 +5,7 @@ lint_tests = {
     'pages': files('pages.py'),
     'recursion': files('recursion.py'),
     'symbols-self-test': [files('symbols.py'), '--self-test'],
+    'reference': files('reference.py'),
     'registration': [files('registration.py'), meson.project_build_root()],
 }
 foreach name, arguments : lint_tests

@@ -13,7 +13,6 @@ from typing import Callable, NamedTuple, Optional
 from live import ROOT
 
 DEFINE = re.compile(r"^#define (\w+_MAX) +(.*?)(?: *(?:/\*.*|//.*))?$", re.MULTILINE)
-UNITS = {"KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30, "UINT16_MAX": 65535, "UINT32_MAX": (1 << 32) - 1}
 
 
 def sources():
@@ -24,14 +23,6 @@ def sources():
             with open(path, encoding="utf-8") as file:
                 found.update(DEFINE.findall(file.read()))
     return found
-
-
-def number_of(text, defined):
-    """Evaluates a #define that consists of numbers, units and other #defines."""
-    text = re.sub(r"\((?:size_t|uint64_t|uint32_t)\)", "", text)
-    text = re.sub(r"U?INT(?:64|32)_C\((\w+)\)|\b(\d+)[uUlL]+\b", lambda match: match[1] or match[2], text)
-    text = re.sub(r"[A-Z]\w+", lambda name: str(UNITS.get(name[0]) or number_of(defined[name[0]], defined)), text)
-    return int(eval(text, {"__builtins__": {}}))  # pylint: disable=eval-used
 
 
 class Limit(NamedTuple):

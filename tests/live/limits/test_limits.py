@@ -11,9 +11,10 @@ import pymysql
 import pytest
 
 from generators.known import Known
-from generators.limits import ELSEWHERE, LIMITS, number_of, sources
-from live import ROOT
+from generators.limits import ELSEWHERE, LIMITS, sources
+from live import ROOT, import_from
 
+reference, = import_from("lint", "reference")
 PATIENCE_SECONDS = 120
 DEFINED = sources()
 KNOWN = Known("limits.known")
@@ -108,4 +109,4 @@ def parameter(limit):
 
 @pytest.mark.parametrize("limit", [parameter(limit) for limit in LIMITS])
 def test_limit(client, limit):
-    check_around(client, limit, number_of(DEFINED[limit.name], DEFINED))
+    check_around(client, limit, reference.number_of(DEFINED[limit.name], DEFINED))
