@@ -36,13 +36,6 @@
 
 #define CURSOR_END ((struct scan_cursor){UINT32_MAX, SLICE_EMPTY})
 
-static int cursor_compare(const struct scan *scan, struct scan_cursor a, struct scan_cursor b) {
-    if (a.position != b.position) return a.position < b.position ? -1 : 1;
-    if (a.entry.size == 0 || b.entry.size == 0) return (a.entry.size > 0) - (b.entry.size > 0);
-    bool is_descending = (scan->spec.flags & READ_DESCENDING) != 0;
-    return is_descending ? slice_compare(b.entry, a.entry) : slice_compare(a.entry, b.entry);
-}
-
 /* Copies the cursor into `bytes`, because the next request frees the reply that it points into. */
 static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *bytes) {
     if (cursor.entry.size > 0 && cursor.entry.data == bytes->data) return cursor;
@@ -152,18 +145,18 @@ static struct scan_cursor round_frontier(struct scan *scan) {
         const struct scan_part *part = scan->parts[i];
         if (!part_is_in_round(part) || !part_has_stopped(part)) continue;
         const struct scan_cursor reached = part_reached(part);
-        if (cursor_compare(scan, reached, frontier) < 0) frontier = reached;
+        if (scan_cursor_compare(scan, reached, frontier) < 0) frontier = reached;
     }
     bool has_enough = scan->locking.row_limit != 0 &&
                       scan_merge_find_row(scan, scan->locking.row_limit, &last_row);
-    return has_enough && cursor_compare(scan, last_row, frontier) < 0 ? last_row : frontier;
+    return has_enough && scan_cursor_compare(scan, last_row, frontier) < 0 ? last_row : frontier;
 }
 
 /* Returns whether any shard has locked rows after `frontier` (LOCK-SCAN-2). */
 static bool round_went_too_far(const struct scan *scan, struct scan_cursor frontier) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
-        if (part_is_in_round(part) && cursor_compare(scan, part_reached(part), frontier) > 0)
+        if (part_is_in_round(part) && scan_cursor_compare(scan, part_reached(part), frontier) > 0)
             return true;
     }
     return false;

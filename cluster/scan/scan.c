@@ -77,7 +77,7 @@ static struct scan *scan_take(struct txn *txn) {
     }
     scan->own_program.program = NULL;
     scan->copy = NULL;
-    scan->is_cached = false;
+    scan->is_cached = scan->unites_parts = false;
     scan->waited_us = 0;
     scan->examined = 0;
     return scan;
@@ -121,7 +121,7 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
     part->reroute.refusal_count = 0;
     part->has_more = part->has_head = part->is_prefetching = part->avoids_nearest = false;
     part->rejected = buffer_of(&scan->scan_arena);
-    part->resume = SLICE_EMPTY;
+    part->resume = part->until = SLICE_EMPTY;
     part->since_us = 0;
     part->rpc.state = RPC_IDLE;
     part->rpc.owner = RPC_OF_FIBER;
@@ -243,6 +243,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->byte_limit = part_byte_limit(part);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
+    if (part->until.size > 0) read->until = arena_copy(arena, part->until);
     read->expiry_kind = scan->expiry.kind;
     read->expiry_column = scan->expiry.column;
     read->expiry_threshold = (uint64_t)scan->expiry.threshold;
@@ -305,6 +306,7 @@ static enum status part_request(struct scan_part *part) {
     struct txn_shard *entry;
     if (route_bypasses(&txn->cluster->route, scan->spec.table, part->shard))
         return part_bypass(part);
+    if (scan->unites_parts) part->until = scan_unite_parts(part);
     if (scan_is_counted(scan)) {
         enum status status = STATUS_OK;
         if (txn->has_unlocked && scan_may_wait(scan))
@@ -331,6 +333,7 @@ static enum status part_request(struct scan_part *part) {
     arena_reset(&part->part_arena);
     /* Keep the cursor, in case the request must be repeated (SCAN-3). */
     part->resume = arena_copy(&part->part_arena, message->read.resume);
+    if (part->until.size > 0) part->until = arena_copy(&part->part_arena, message->read.until);
     part->state = PART_REQUESTED;
     return STATUS_OK;
 }
@@ -343,6 +346,7 @@ static enum status scan_request_idle(struct scan *scan) {
         end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
     for (uint32_t i = scan->part_first; i < end; i++) {
         if (scan->parts[i]->state != PART_IDLE) continue;
+        if (scan->unites_parts && scan_part_must_defer(scan->parts[i])) continue;
         enum status status = part_request(scan->parts[i]);
         if (status != STATUS_OK) return status;
     }
@@ -685,6 +689,7 @@ static enum status part_prefetch(struct scan_part *part) {
     const struct scan *scan = part->scan;
     if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
     if (scan->spec.row_limit != 0 || part->row_count == 0 || part->is_unfinished) return STATUS_OK;
+    if (scan->unites_parts && scan_part_must_defer(part)) return STATUS_OK;
     const struct arena answered = part->part_arena;
     part->part_arena = part->given_arena;
     part->given_arena = answered;
@@ -745,6 +750,10 @@ static enum status part_absorb(struct scan_part *part) {
     part->has_keys = part->requests_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
+    if (part->until.size > 0 && !part->has_more) { /* It has reached another part (DIVIDE-4). */
+        part->resume = part->until;
+        part->has_more = true;
+    }
     part->has_head = false;
     part->state = PART_FULL;
     part->since_us = 0;
@@ -775,6 +784,19 @@ static enum status scan_lock_absent_key(struct scan *scan) {
     return STATUS_OK;
 }
 
+/* Decides which of the parts without rows or a request are deferred now (DIVIDE-4). Returns whether
+ * any part needs a reply. */
+static bool scan_defer_parts(struct scan *scan) {
+    bool is_pending = false;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (part->state == PART_IDLE || part->state == PART_DEFERRED)
+            part->state = scan_part_must_defer(part) ? PART_DEFERRED : PART_IDLE;
+        is_pending |= part->state == PART_REQUESTED || part->state == PART_IDLE;
+    }
+    return is_pending;
+}
+
 /* Processes the replies that have arrived. Sets *is_pending_out if the scan still needs a reply
  * from some shard. */
 static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
@@ -788,6 +810,7 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
         if (part->state == PART_FULL && part->row_count == 0) scan_part_drained(part);
         *is_pending_out |= part->state == PART_REQUESTED || part->state == PART_IDLE;
     }
+    if (scan->unites_parts) *is_pending_out = scan_defer_parts(scan);
     return STATUS_OK;
 }
 
@@ -875,6 +898,7 @@ static enum status scan_await_only_part(struct scan *scan) {
             if (part->row_count > 0) return STATUS_OK;
             scan_part_drained(part);
             break;
+        case PART_DEFERRED: UNREACHABLE();
         case PART_DONE: return STATUS_END;
         }
     }

@@ -19,6 +19,7 @@ enum scan_part_state {
     /* The shard's reply has rows that the scan has yet to return. With prefetching, the next READ
      * may already be in flight (SCAN-11). */
     PART_FULL,
+    PART_DEFERRED, /* Its next READ waits for another part in the same shard (DIVIDE-4). */
     PART_DONE,
 };
 
@@ -59,6 +60,7 @@ struct scan_part {
      * the shard got the whole list. */
     const uint32_t *ordinals;
     struct slice resume; /* The cursor at which the next request continues. It is in part_arena. */
+    struct slice until;  /* The cursor at which the last request ends (DIVIDE-4), or empty. */
     struct reader rows;  /* In the state PART_FULL, the rows that have not been returned yet. */
     uint32_t row_count;
     /* The last request saw the transaction's own writes below this statement number. */
@@ -152,7 +154,8 @@ struct scan {
     /* The bucket map by which the scan was split. The scan holds it until it is closed. */
     struct route_map *map;
     enum scan_merge merge;
-    bool is_newest; /* The scan reads the newest committed versions, without a snapshot (T8). */
+    bool is_newest;    /* The scan reads the newest committed versions, without a snapshot (T8). */
+    bool unites_parts; /* A part has been divided, and the pieces may be united (DIVIDE-4). */
     /* If the scan finds no row, it locks the missing key of a unique index (absent.h). */
     bool locks_absent_key;
     /* The scan has yet to lock the row with its single unique key (SCAN-12). */
@@ -263,6 +266,11 @@ bool scan_rows_fit(const struct scan *scan, uint32_t count);
 /* Replaces a part whose request was refused as OLD_MAP by one part for each shard that has some of
  * its buckets now. `part` becomes one of them. */
 void scan_divide_part(struct scan_part *part);
+/* Returns whether the part's next request must wait for another part in its shard (DIVIDE-4). */
+bool scan_part_must_defer(const struct scan_part *part);
+/* Gives `part` the buckets of the parts in its shard that it has reached. Returns the cursor of the
+ * nearest one ahead, at which its next request must end, or an empty slice (DIVIDE-4). */
+struct slice scan_unite_parts(struct scan_part *part);
 /* Returns the part from which a row of the scan has come. */
 struct scan_part *scan_part_of_row(const struct scan *scan, const struct scan_row *row);
 
@@ -349,6 +357,8 @@ struct scan_split {
 /* Returns how many of the `count` keys or ranges with these ordinals, which may be NULL as in
  * struct scan_part, come before number `position` in the whole scan's list. */
 uint32_t scan_positions_before(const uint32_t *ordinals, uint32_t count, uint32_t position);
+/* Returns a number below 0, 0 or above 0, as `a` comes before, at or after `b` in the scan. */
+int scan_cursor_compare(const struct scan *scan, struct scan_cursor a, struct scan_cursor b);
 /* Converts the cursor in a reply for `split`, which may be empty, to one of the whole scan. */
 struct scan_cursor scan_split_cursor(const struct scan_split *split, struct slice resume);
 /* Encodes a cursor of the whole scan for the shard of `split`, which numbers only the keys or

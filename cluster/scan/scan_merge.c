@@ -45,7 +45,9 @@ bool scan_merge_is_ready(struct scan *scan) {
         has_rows |= state == PART_FULL;
     }
     if (!has_rows || scan->merge != MERGE_NOT) return has_rows;
-    while (scan->parts[scan->turn]->state == PART_DONE) scan_yield(scan);
+    while (scan->parts[scan->turn]->state == PART_DONE ||
+           scan->parts[scan->turn]->state == PART_DEFERRED)
+        scan_yield(scan);
     return scan->parts[scan->turn]->state == PART_FULL;
 }
 

@@ -431,6 +431,13 @@ uint32_t scan_positions_before(const uint32_t *ordinals, uint32_t count, uint32_
     return low;
 }
 
+int scan_cursor_compare(const struct scan *scan, struct scan_cursor a, struct scan_cursor b) {
+    if (a.position != b.position) return a.position < b.position ? -1 : 1;
+    if (a.entry.size == 0 || b.entry.size == 0) return (a.entry.size > 0) - (b.entry.size > 0);
+    bool is_descending = (scan->spec.flags & READ_DESCENDING) != 0;
+    return is_descending ? slice_compare(b.entry, a.entry) : slice_compare(a.entry, b.entry);
+}
+
 struct scan_cursor scan_split_cursor(const struct scan_split *split, struct slice resume) {
     if (resume.size < sizeof(uint32_t)) return (struct scan_cursor){0, SLICE_EMPTY};
     const uint32_t at = load_le32(resume.data);

@@ -643,8 +643,8 @@ static void range_set_upper(struct pack_range *range, struct slice key, uint8_t 
     range->flags = (range->flags & (RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
 }
 
-/* Narrows the current range to the part that this request visits, so that it locks no more than
- * that. Returns false if the range lies after the scan's end. */
+/* Narrows the current range to the part that this request visits, so that it reads and locks no
+ * more than that. Returns false if the range lies after the scan's end. */
 static bool scan_narrow_range(struct position_scan *scan, struct pack_range *range) {
     const struct position_cursor *until = &scan->until;
     bool is_descending = (scan->flags & READ_DESCENDING) != 0;
@@ -718,7 +718,8 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         scan->range = range;
         bool is_point = scan->position_kind == POSITION_POINTS;
         if (is_point && range.lower.size == 0) return scan_fail(scan, STATUS_INVALID);
-        if (scan->lock_mode != LOCK_NONE && !scan_narrow_range(scan, &range)) break;
+        const bool has_end = scan->until.position != UINT32_MAX;
+        if ((scan->lock_mode != LOCK_NONE || has_end) && !scan_narrow_range(scan, &range)) break;
         enum scan_stop stop = scan_range(scan, &range, begin);
         if (scan_locks_range(scan)) {
             enum status status = position_scan_lock_range(scan, &range, stop);

@@ -5,6 +5,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "cluster/scan/scan.h"
 #include "tests/cluster/fixture_moves.h"
 
 #define ROW_COUNT 240
@@ -158,6 +159,42 @@ static void read_by_hints(struct test_cluster_fiber *fiber) {
 }
 
 Test(scan_divide, the_hints_in_refusals_suffice_without_the_controller) { run(read_by_hints); }
+
+/* Moves buckets between the first rows of a scan, there and partly back. Returns the number of
+ * parts that still pass over their shards after three quarters of the rows. */
+static uint32_t parts_after_moves(struct test_cluster_fiber *fiber, const struct scan_spec *spec,
+                                  int64_t step) {
+    static struct reading reading;
+    gather_in_shard_2(fiber);
+    reading_open(fiber, &reading, test_cluster_begin(fiber, TXN_EXPLICIT), spec);
+    for (uint32_t move = 0; move < 9; move++) {
+        reading_take(fiber, &reading, reading.count + 6);
+        const struct bucket_set buckets = test_moves_every(move % 6, 7);
+        test_moves_run(fiber, &buckets, move < 6 ? 3 : 2);
+    }
+    reading_take(fiber, &reading, ROW_COUNT * 3 / 4);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < reading.scan->part_count; i++) {
+        const struct scan_part *part = reading.scan->parts[i];
+        count += part->state == PART_FULL ? part->has_more : part->state != PART_DONE;
+    }
+    reading_finish(fiber, &reading, step < 0 ? ROW_COUNT - 1 : 0, step, ROW_COUNT);
+    CHECK(test_cluster_commit(reading.txn) == STATUS_OK);
+    return count;
+}
+
+static void read_across_many_moves(struct test_cluster_fiber *fiber) {
+    struct scan_spec specs[] = {all_rows(fiber, 0), all_rows(fiber, 0), all_rows(fiber, 1),
+                                all_rows(fiber, 0), all_rows(fiber, 0)};
+    const int64_t steps[] = {1, -1, -1, 0, 1};
+    specs[1].flags = READ_DESCENDING;
+    specs[3].order = SCAN_ANY_ORDER;
+    specs[4].reads_ahead = 1;
+    for (size_t i = 0; i < ARRAY_COUNT(specs); i++)
+        CHECK(parts_after_moves(fiber, &specs[i], steps[i]) <= 3);
+}
+
+Test(scan_divide, the_pieces_in_one_shard_are_united_again) { run(read_across_many_moves); }
 
 static void read_newest(struct test_cluster_fiber *fiber) {
     struct test_moves *moves = test_moves_of(fiber);
