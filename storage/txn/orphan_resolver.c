@@ -13,6 +13,7 @@
 #include "storage/txn/orphan_resolver.h"
 
 #include "base/planted.h"
+#include "base/timeout.h"
 #include "row/json/json_build.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
@@ -22,6 +23,9 @@
 
 #define ORPHAN_COUNT_MAX    TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
 #define REQUESTER_COUNT_MAX 65536
+/* A PREPARE that has waited this long for its floor may be aborted, so that the other participants
+ * release their locks while this shard cannot reach the system shard. */
+#define FLOOR_PATIENCE_US 1000000
 
 struct orphan_shard {
     uint16_t shard;
@@ -108,7 +112,9 @@ void orphan_resolver_step_down(struct shard *shard) {
 static bool orphan_may_request_marker(const struct shard *shard, const struct shard_txn *txn) {
     CHECK(txn->machine.state == TXN_PREPARED);
     if (txn->is_daemon_gone) return true;
-    return shard->store->now_us >= txn->prepared_us + ORPHAN_RESOLVER_ORPHAN_US;
+    return shard->store->now_us >=
+           txn->prepared_us +
+               timeout_scaled(shard->store->options.timeout_scale, ORPHAN_RESOLVER_ORPHAN_US);
 }
 
 static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uint16_t of_shard,
@@ -532,6 +538,16 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
         verdict_send(shard, message, &verdict, out);
 }
 
+/* Returns whether the transaction's PREPARE has arrived, and only waits for this shard. An abort
+ * would then be no sign of a failed SQL daemon (X4). */
+static bool txn_prepare_is_delayed(const struct shard *shard, const struct shard_txn *txn) {
+    if (txn->machine.state == TXN_AWAIT_TIMESTAMP)
+        return shard->store->now_us <
+               txn->floor_since_us +
+                   timeout_scaled(shard->store->options.timeout_scale, FLOOR_PATIENCE_US);
+    return txn_awaits_append(txn) || txn_awaits_deferred(txn, UINT32_MAX); /* X19 */
+}
+
 void orphan_resolver_on_inquire(struct shard *shard, const struct message *message,
                                 struct effects *out) {
     CHECK(message->header.kind == MESSAGE_INQUIRE);
@@ -545,8 +561,7 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
      * that the inquiring shard has served, so that the readers there may skip its rows (BRANCH-3).
      */
     if (is_held) branch_promise(shard, txn, inquire->snapshot);
-    /* A PREPARE that is queued after a deferred write is late, but its daemon is alive (X19). */
-    const bool is_delayed = txn != NULL && txn_awaits_deferred(txn, UINT32_MAX);
+    const bool is_delayed = txn != NULL && txn_prepare_is_delayed(shard, txn);
     orphan_resolver_answer(
         shard, message, id,
         is_delayed ? MARKER_NEVER : marker_policy_of(inquire->place_abort_marker), out);

@@ -147,6 +147,51 @@ Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
     world_close(world);
 }
 
+Test(orphan_resolver, the_timeout_scale_delays_the_abort_marker) {
+    struct shard_world *world = world_of_two(1);
+    world_shard(world, 0, 1)->store->options.timeout_scale = 10;
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 1, 5))->prepared.status, STATUS_OK);
+    world_run_for(world, 1500000);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 2, 5))->prepared.status, STATUS_OK);
+    world_close(world);
+}
+
+static bool drops_floors(struct shard_world *world, const struct message *message) {
+    (void)world;
+    return message->header.kind == MESSAGE_FENCED;
+}
+
+/* Prepares a transaction in the shards 2 and 3, of which the first gets no floor for a while.
+ * Returns the reply of that shard. */
+static enum status prepare_with_late_floor(uint64_t delay_us) {
+    static const uint8_t both[4] = {2, 0, 3, 0};
+    struct shard_world *world = world_open(2, 3);
+    struct message *prepares[2];
+    world_create_table(world);
+    for (uint16_t i = 0; i < 2; i++) {
+        cr_assert_eq(world_put(world, 2 + i, 5, i, 10), STATUS_OK);
+        prepares[i] = world_prepare_message(world, 2 + i, 5);
+        prepares[i]->prepare.first_shard = 2;
+    }
+    prepares[0]->prepare.participants = slice_of(both, sizeof both);
+    world->drops = drops_floors;
+    cr_assert_null(world_ask(world, prepares[0]));
+    cr_assert_eq(world_ask(world, prepares[1])->prepared.status, STATUS_OK);
+    world_run_for(world, delay_us);
+    world->drops = NULL;
+    world_run_for(world, 100000);
+    const enum status status = (enum status)world_answer(world, prepares[0])->prepared.status;
+    world_close(world);
+    return status;
+}
+
+Test(orphan_resolver, a_prepare_that_waits_for_its_floor_is_aborted_only_after_a_second) {
+    cr_assert_eq(prepare_with_late_floor(800000), STATUS_OK);
+    cr_assert_eq(prepare_with_late_floor(3000000), STATUS_ABORTED);
+}
+
 /* 512 shards correspond to 8 hosts with 8 storage nodes of 8 shards each. */
 Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
     struct shard_world *world = world_of_two(1);
