@@ -10,7 +10,7 @@ hosts are joined by a router, which is one more namespace and drops packets on r
 The namespaces have no names and no connection to the machine's network, so tests can run in
 parallel with the same addresses and ports. Their first process reads a pipe from the test, so they
 disappear even if the test is killed. A power failure keeps the page cache, and thus tests the
-network and not the disk.
+network and not the disk, unless the hosts have file systems of their own.
 """
 import contextlib
 import ctypes
@@ -31,6 +31,7 @@ import pytest
 
 import ledger
 from live import BUILD, TOOL, Cluster, Stopwatch, output_of, wait_until
+from small_disk import SmallDisk
 
 SQL_PORT = 3306
 DISK = "/srv"  # Each host sees its own directory at this path.
@@ -84,13 +85,16 @@ class Namespaces:
 class Host:
     def __init__(self, hosts, number):
         self.hosts, self.number, self.name, self.address = hosts, number, f"host{number}", f"10.0.{number}.1"
-        self.directory = os.path.join(hosts.directory, self.name)  # The host's disk, as the test sees it.
+        self.disk = hosts.disks[number - 1] if hosts.disks else None
+        self.directory = self.disk.path if self.disk else os.path.join(hosts.directory, self.name)  # DISK, as the test sees it.
         self.daemons = {}  # The command line of each daemon that starts with the host.
         self.namespaces = None
-        os.mkdir(self.directory)
+        os.makedirs(self.directory, exist_ok=True)
 
     def power_on(self):
-        self.namespaces = Namespaces(f"hostname {self.name}; mount --bind {self.directory} {DISK}; "
+        # A file system cannot lose its cache while another host has it mounted.
+        unmounts = "".join(f"umount {disk.path}; " for disk in self.hosts.disks if disk is not self.disk)
+        self.namespaces = Namespaces(f"hostname {self.name}; mount --bind {self.directory} {DISK}; {unmounts}"
                                      "mount -t tmpfs none /dev/shm; mount -t tmpfs none /run")
         gateway = f"10.0.{self.number}.254"
         self.hosts.router.ip(f"link add {self.name} type veth peer name eth0 netns {self.namespaces.pid}",
@@ -102,9 +106,7 @@ class Host:
 
     def power_off(self):
         """Ends the host without a FIN or RST. Its next kernel knows none of the old connections."""
-        self.hosts.router.ip(f"link delete {self.name}")
-        self.namespaces.close()
-        self.namespaces = None
+        self.hosts.power_off(self)
 
     def run(self, *command):
         """Runs a program on the host, and returns its output."""
@@ -112,10 +114,10 @@ class Host:
 
     # ---- a host that `tessera` manages ----
 
-    def tool(self, *arguments, check=True):
+    def tool(self, *arguments, check=True, timeout=300):
         """Runs a `tessera` command on the host's data directory, and returns its output."""
         run = subprocess.run(self.namespaces.command(TOOL, *arguments, "--data", f"{DISK}/data"), stdin=subprocess.DEVNULL,
-                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout)
         assert run.returncode == 0 or not check, f"tessera {arguments[0]} on {self.name}:\n{run.stdout}"
         return run.stdout
 
@@ -209,10 +211,12 @@ class Host:
 
 
 class Hosts:
-    """`with Hosts(3) as hosts:` gives hosts[1] to hosts[3], which run no daemons yet."""
+    """`with Hosts(3) as hosts:` gives hosts[1] to hosts[3], which run no daemons yet. With `disk_mebibytes`, each
+    host has an ext4 file system of that size, which loses its unsynced writes in a power failure."""
 
-    def __init__(self, count):
+    def __init__(self, count, disk_mebibytes=None):
         self.count, self.all, self.rules, self.router = count, [], [], None
+        self.disk_mebibytes, self.disks, self.mounts = disk_mebibytes, [], contextlib.ExitStack()
         self.data = self.directory = tempfile.mkdtemp(prefix="tessera-hosts-")
 
     def __getitem__(self, number):
@@ -226,6 +230,8 @@ class Hosts:
         try:
             self.router = Namespaces("echo 1 > /proc/sys/net/ipv4/ip_forward")
             self.router.ip("rule add iif lo ipproto 1 blackhole")  # The router never reports a drop by ICMP.
+            if self.disk_mebibytes:
+                self.disks = [self.mounts.enter_context(SmallDisk("ext4", self.disk_mebibytes, in_memory=False)) for _ in range(self.count)]
             secret = os.urandom(32).hex()
             for number in range(1, self.count + 1):
                 self.all.append(Host(self, number))
@@ -244,7 +250,18 @@ class Hosts:
         Cluster.running.remove(self)
         for namespaces in filter(None, [*(host.namespaces for host in self), self.router]):
             namespaces.close()
+        self.mounts.close()
         shutil.rmtree(self.directory, ignore_errors=True)
+
+    def power_off(self, *hosts):
+        """Ends these hosts at about the same moment."""
+        self.router.ip(*(f"link delete {host.name}" for host in hosts))
+        for host in hosts:
+            host.namespaces.close()
+            host.namespaces = None
+        for host in hosts:
+            if host.disk:
+                host.disk.lose_power()
 
     # ---- the cluster ----
 

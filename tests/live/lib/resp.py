@@ -18,8 +18,8 @@ def encode(*words):
 class Client:
     """client("SET", "k", 1) runs one command. A closed connection raises ConnectionError."""
 
-    def __init__(self, port, tls=None):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=120)
+    def __init__(self, port, tls=None, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), timeout=120)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
         self.input = self.socket.makefile("rb")
