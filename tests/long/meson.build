@@ -48,6 +48,7 @@ foreach script : [
     'schemas.py',
     'simulator.sh',
     'slow_live.sh',
+    'soak.py',
     'stalls.py',
     'three_hosts.py',
     'updates.py',
