@@ -38,15 +38,13 @@
 #define HOSTS_BUSY_US    20000000
 #define SIZES_BUSY_US    15000000
 #define AUDIT_TIMEOUT_US 20000000
-/* Each cut-over divides a running scan further (E3a), so endless moves could outrun the audit. */
-#define AUDIT_ORDERS_US 200000
-#define PURGE_END_US    50000
-#define REST_US         700000
-#define START_US        3000000
-#define COPY_WAIT_US    200000
-#define AWAY_US_MAX     300000
-#define SILENCE_US      600000
-#define RECOVERY_US     100000
+#define PURGE_END_US     50000
+#define REST_US          700000
+#define START_US         3000000
+#define COPY_WAIT_US     200000
+#define AWAY_US_MAX      300000
+#define SILENCE_US       600000
+#define RECOVERY_US      100000
 /* The longest wait for the event that triggers a targeted fault. */
 #define TRIGGER_WAIT_US 100000
 /* The time that clients get to finish their writes before a partition begins. */
@@ -491,7 +489,6 @@ static void wait_for_audit(struct run *run) {
         run_until(run, sim_now(run->sim) + 20000);
     }
     sim_cluster_audit(run->sim_cluster);
-    buckets_order_until(&run->buckets, sim_now(run->sim) + AUDIT_ORDERS_US);
     while (!sim_cluster_is_audited(run->sim_cluster) && sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + 20000);
     }
