@@ -51,7 +51,7 @@ struct bucket_map {
 struct bucket_order {
     uint16_t source, target;
     uint32_t bucket_count; /* How many buckets still have to move from source to target. */
-    uint64_t advanced_us;  /* When bucket_count last changed, to detect a blocked move. */
+    uint64_t blocked_us;   /* How long the move has been blocked since bucket_count changed. */
     uint64_t again_us;     /* When to tell the source shard again to move the buckets. */
 };
 

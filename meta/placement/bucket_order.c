@@ -6,7 +6,8 @@
 
 #define REPEAT_US 250000
 static_assert(4 * REPEAT_US < MOVE_ORDER_US, "an order survives a few lost messages");
-/* A bucket move that is blocked for this long is set aside, so its shards can do other moves. */
+/* A bucket move that is blocked for this long is set aside, so its shards can do other moves.
+ * That discards the rows that it has copied, so the time of the copy does not count. */
 #define BLOCKED_US 5000000
 #define MEASURE_US 2000000
 
@@ -39,13 +40,12 @@ static bool order_is_possible(const struct placement *placement, const struct bu
            shard_has_live_primary(placement, placement_shard(placement, order->source));
 }
 
-/* Returns whether a move has been stuck for BLOCKED_US. Waiting for an old snapshot to end does not
+/* Returns whether the source reports an obstacle. Waiting for an old snapshot to end does not
  * count, because a restarted move would have to wait again. */
 static bool order_is_blocked(const struct controller *controller,
                              const struct bucket_order *order) {
     const struct shard_report *report = bucket_map_report(controller, order->source);
-    return controller->now_us >= order->advanced_us + BLOCKED_US && report != NULL &&
-           report->ownership.obstacle != MOVE_OBSTACLE_NONE &&
+    return report != NULL && report->ownership.obstacle != MOVE_OBSTACLE_NONE &&
            report->ownership.obstacle != MOVE_OBSTACLE_SNAPSHOT;
 }
 
@@ -67,10 +67,11 @@ static void orders_review(struct controller *controller) {
         struct bucket_order order = orders->list[i];
         const struct bucket_set buckets = order_buckets(placement, &order);
         uint32_t count = bucket_set_count(&buckets);
-        if (count != order.bucket_count) order.advanced_us = controller->now_us;
+        if (count != order.bucket_count) order.blocked_us = 0;
         order.bucket_count = count;
         if (count == 0 || !order_is_possible(placement, &order)) continue;
-        if (!order_is_blocked(controller, &order)) {
+        if (order.blocked_us < controller_scaled(controller, BLOCKED_US) ||
+            !order_is_blocked(controller, &order)) {
             orders->list[kept++] = order;
             continue;
         }
@@ -91,7 +92,7 @@ static void orders_fill(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
     struct bucket_orders *orders = controller->bucket_orders;
-    struct bucket_order order = {.advanced_us = controller->now_us};
+    struct bucket_order order = {0};
     for (uint32_t i = 0; i < BUCKET_COUNT && orders->count < BUCKET_ORDERS_MAX; i++) {
         uint32_t bucket = (orders->next_bucket + i) % BUCKET_COUNT;
         if (map[bucket] == placement->wanted[bucket]) continue;
@@ -110,6 +111,7 @@ static void order_send(struct controller *controller, struct bucket_order *order
     controller_message_to_shard(controller, MESSAGE_MOVE_BUCKETS, source)->move_buckets =
         (struct move_buckets){order->target, bucket_set_encode(controller->out->arena, &buckets)};
     order->again_us = controller->now_us + REPEAT_US;
+    if (order_is_blocked(controller, order)) order->blocked_us += REPEAT_US;
 }
 
 static void rate_measure(struct controller *controller) {

@@ -117,6 +117,33 @@ Test(bucket_map, a_shard_takes_part_in_one_order_at_a_time) {
     cr_assert_eq(world.last[MESSAGE_MOVE_BUCKETS].header.shard, 2);
 }
 
+/* Lets shard 1 report this obstacle for a while. Returns the target of its last order. */
+static uint16_t target_after(enum move_obstacle obstacle, uint32_t seconds) {
+    const struct configuration_shard *shard = meta_world_shard(&world, 1);
+    const struct bucket_set owned = buckets_from(0, PART);
+    struct message message = {
+        .header = {.kind = MESSAGE_OWNERSHIP, .from_node = shard->primary, .term = shard->term}};
+    message.ownership = (struct ownership){.from_shard = 1,
+                                           .owned = bucket_set_encode(&world.kept, &owned),
+                                           .obstacle = (uint8_t)obstacle};
+    meta_world_send(&world, &message);
+    for (uint32_t i = 0; i < 5 * seconds; i++) {
+        meta_world_live(&world, 100000, NODE_STORAGE_FIRST, NODE_STORAGE_FIRST + 1);
+        meta_world_live(&world, 100000, NODE_STORAGE_FIRST + 2, 0);
+    }
+    return world.last[MESSAGE_MOVE_BUCKETS].move_buckets.target;
+}
+
+Test(bucket_map, an_order_is_set_aside_only_after_five_seconds_of_obstacles) {
+    cr_assert_eq(command(ADMIN_MOVE_BUCKETS, 2, buckets_from(0, 1)), STATUS_OK);
+    cr_assert_eq(command(ADMIN_MOVE_BUCKETS, 3, buckets_from(1, 2)), STATUS_OK);
+    cr_assert_eq(target_after(MOVE_OBSTACLE_NONE, 10), 2); /* The source copies its rows. */
+    cr_assert_eq(target_after(MOVE_OBSTACLE_SNAPSHOT, 10), 2);
+    cr_assert_eq(target_after(MOVE_OBSTACLE_TRANSACTION, 3), 2);
+    cr_assert_eq(target_after(MOVE_OBSTACLE_NONE, 1), 2);
+    cr_assert_eq(target_after(MOVE_OBSTACLE_TARGET, 3), 3);
+}
+
 Test(bucket_map, a_pause_ends_the_orders) {
     cr_assert_eq(command(ADMIN_MOVE_BUCKETS, 4, buckets_from(0, 1)), STATUS_INVALID);
     cr_assert_eq(command(ADMIN_MOVE_BUCKETS, 2, buckets_from(0, 1)), STATUS_OK);
