@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
-"""package.py SECONDS: builds the Debian package, and tests it under a booted systemd.
+"""package.py SECONDS: tests the Debian package of etc/release under a booted systemd.
 
-The package is built without optimization from a copy of the tree, and checked with lintian. It is then installed,
-used, upgraded and purged in a private Debian system, which mmdebstrap makes and which runs in its own namespaces.
+The package is checked with lintian. It is then installed, used, upgraded and purged in a private Debian system,
+which mmdebstrap makes and which runs in its own namespaces.
 Three such systems then form a cluster, as docs/operating/debian-package.md describes.
-Nothing is installed on this machine. The test takes as long as it needs. The last line is "N passed, M failed".
+The test takes as long as it needs. The last line is "N passed, M failed".
 
-    PACKAGE=FILE.deb   test this package instead of building one
+    RELEASE=DIR        test the package in this directory instead of that of the last commit
     SYSTEM=FILE.tar    unpack this system instead of making one. It must have the packages that make_system names.
 """
 import contextlib
-import glob
 import os
 import re
 import shutil
@@ -22,6 +21,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
 from commands import attempt, fails, succeeds  # noqa: E402
 from live import ROOT, Cases, expect, output_of, wait_until  # noqa: E402
+from releases import release_file  # noqa: E402
 
 DATA = "--data /var/lib/tessera"
 UNITS = ("tessera", "tessera-metad", "tessera-stored", "tessera-sqld")
@@ -54,16 +54,6 @@ sed -i 's/^Version: .*/&+next/' /root/next/DEBIAN/control
 dpkg-deb -Znone --build /root/next /root/next.deb
 dpkg --install /root/next.deb
 """
-
-
-def build(home):
-    tree = f"{home}/tessera"
-    shutil.copytree(ROOT, tree, symlinks=True, ignore=lambda directory, names: [
-        name for name in names if name in (".git", "node_modules") or (directory == ROOT and re.match("build|tessera-data", name))])
-    environment = {**os.environ, "DEB_BUILD_OPTIONS": "noopt nocheck", "PATH": f"/usr/lib/ccache:{os.environ['PATH']}",
-                   "CCACHE_BASEDIR": tree, "CCACHE_NOHASHDIR": "1"}
-    output_of(["nice", "-n", "19", "dpkg-buildpackage", "--build=binary", "--no-sign"], timeout=3600, cwd=tree, env=environment)
-    return glob.glob(f"{home}/tessera_*.deb")[0]
 
 
 def make_system(root, package):
@@ -311,7 +301,7 @@ def run_cases(cases, functions, *systems):
 
 def main(home):
     cases, root = Cases(), f"{home}/system"
-    package = os.environ.get("PACKAGE") or build(home)
+    package = release_file("tessera_*.deb")
     cases.run("the package passes lintian", passes_lintian, package)
     if os.geteuid() != 0:
         print("skipped: booting systemd in namespaces needs root")

@@ -1,23 +1,19 @@
-"""Builds the image of etc/container from the programs under test, and runs it with podman on test hosts (hosts.py).
-
-It needs root and no registry. mmdebstrap makes the base image, which podman keeps for the next run.
-"""
+"""Runs the image of etc/release with podman on test hosts (hosts.py). It needs root and no registry."""
 import contextlib
 import json
 import os
 import pathlib
 import resource
-import shutil
 import subprocess
 import sys
 import tempfile
 import uuid
 
 from hosts import has_namespaces
-from live import BUILD, ROOT, conda_installation, expect, output_of, wait_until
+from live import conda_installation, expect, output_of, wait_until
+from releases import release_file, skip
 
-BASE, IMAGE = "localhost/tessera-test-base", "localhost/tessera-test:latest"
-PROGRAMS = ("tessera", "tessera-bench", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
+IMAGE = "localhost/tessera-test:latest"
 PACKAGES = ("kubernetes-helm=4.2", "kubernetes-server=1.34", "docker-compose=5")
 # podman's default limits may exceed those of this process, and crun refuses a mixture of cgroups v1 and v2.
 CONFIGURATION = """
@@ -56,20 +52,12 @@ def folder(parent, files=(), mode=0o755):
 @contextlib.contextmanager
 def built_image():
     if not has_namespaces():
-        print("skipped, because containers need root and network namespaces\n0 passed, 0 failed")
-        sys.exit(0)
+        skip("containers need root and network namespaces")
     with tempfile.TemporaryDirectory(prefix="tessera-image-") as work:
         os.environ["CONTAINERS_CONF"] = f"{work}/containers.conf"
         pathlib.Path(work, "containers.conf").write_text(CONFIGURATION.format(files=resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-        if subprocess.run(["podman", "image", "exists", BASE]).returncode != 0:
-            output_of(["mmdebstrap", "--variant=minbase", "bookworm", f"{work}/base.tar"], timeout=1800)
-            podman("import", f"{work}/base.tar", BASE)
-        shutil.copytree(f"{ROOT}/etc", f"{work}/context/etc")
-        os.mkdir(f"{work}/context/prebuilt")
-        for name in PROGRAMS:
-            output_of(["strip", "--strip-debug", "-o", f"{work}/context/prebuilt/{name}", f"{BUILD}/bin/{name}"])
-        podman("build", "--format=docker", "--network=host", f"--build-arg=BASE={BASE}", "--build-arg=PROGRAMS=prebuilt",
-               f"--tag={IMAGE}", f"--file={work}/context/etc/container/Containerfile", f"{work}/context")
+        loaded = podman("load", "--quiet", "--input", release_file("tessera-*-image-*.tar.gz"))
+        podman("tag", loaded.split()[-1], IMAGE)
         yield
 
 

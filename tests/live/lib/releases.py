@@ -1,15 +1,39 @@
-"""Installs the programs of two releases as a package manager does. The newer one is tests/newer."""
+"""Builds the files of a release, and installs the programs of two releases as a package manager does.
+
+OLD and NEW both come from this tree. The newer one is tests/newer.
+"""
 import os
 import pathlib
 import re
 import shutil
+import sys
 
-from live import BUILD, ROOT
+from live import BUILD, ROOT, output_of
 
 OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "newer")
 FORMAT_LEVEL = int(re.search(r"define FORMAT_LEVEL (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text())[1])
 NEW_LEVEL = FORMAT_LEVEL + 1
 NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
+
+
+def skip(reason):
+    """Ends a long test."""
+    print(f"skipped, because {reason}\n0 passed, 0 failed")
+    sys.exit(0)
+
+
+def release_file(pattern):
+    """Returns the one file of etc/release that matches. The files are in the directory that the environment variable
+    RELEASE names. By default they are those of the last commit, which are built if they do not exist."""
+    directory = os.environ.get("RELEASE")
+    if directory is None:
+        if os.geteuid() != 0 or "=bookworm" not in pathlib.Path("/etc/os-release").read_text():
+            skip("etc/release needs root on Debian 12, and RELEASE names no directory with its files")
+        directory = f"{ROOT}/build-release/{output_of(['git', 'rev-parse', '--short=12', 'HEAD'], cwd=ROOT).strip()}"
+        if not os.path.exists(directory):
+            output_of([f"{ROOT}/etc/release"], timeout=3600)
+    [path] = pathlib.Path(directory).resolve().glob(pattern)
+    return str(path)
 
 
 def install(release, directory):
