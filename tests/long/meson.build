@@ -50,6 +50,7 @@ foreach script : [
     'slow_live.sh',
     'soak.py',
     'stalls.py',
+    'tarball.py',
     'three_hosts.py',
     'updates.py',
     'valkey.py',
