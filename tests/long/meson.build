@@ -53,6 +53,7 @@ foreach script : [
     'tarball.py',
     'three_hosts.py',
     'updates.py',
+    'upgrade.py',
     'valkey.py',
     'zones.py',
 ]

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Writes the fixtures of the version that this tree builds, into tests/releases/VERSION/.
 
-tests/live/cluster/test_releases.py opens those of all releases, and nobody changes them after their release.
+tests/live/cluster/test_releases.py opens those of all releases. Run this script again whenever the code changes
+before a release. It refuses once the file VERSION/commit exists, which names the commit of the release.
 Each archive has a data directory as SIGKILL has left it, and a backup store with the binlog. The cluster has run
 first.txt, second.txt and third.txt, and must then give answers.txt.
 
@@ -157,6 +158,8 @@ def write(name, path):
 
 def main():
     release = FOLDER / output_of([TOOL, "--version"]).split()[1]
+    if (release / "commit").exists():
+        sys.exit(f"Version {release.name} is released, so its fixtures must not change. Raise the version first.")
     release.mkdir(exist_ok=True)
     shutil.copy(FOLDER / "answers.txt", release)
     for name in DEPLOYMENTS:
