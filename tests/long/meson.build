@@ -1,5 +1,9 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
 # argument, which `meson test --suite long --test-args SECONDS` passes.
+
+# These may have to compile the programs again, so ./runtests gives them more time.
+compiling = ['chart.py', 'image.py', 'package.py', 'tarball.py', 'upgrade.py']
+
 foreach script : [
     'access.sh',
     'alter_methods.py',
@@ -59,5 +63,5 @@ foreach script : [
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
         depends: [installed_executables, newer_executables, sim_executable], env: live_env, workdir: source_root,
-        suite: 'long', is_parallel: false, timeout: 0)
+        suite: script in compiling ? ['long', 'compiling'] : 'long', is_parallel: false, timeout: 0)
 endforeach
