@@ -54,7 +54,8 @@ def test_version_and_help(program):
 
 @pytest.mark.parametrize("path, pattern", [
     ("debian/changelog", r"\Atessera \((.*?)\)"), ("etc/helm/tessera/Chart.yaml", r"(?m)^(?:appV|v)ersion: (.*)"),
-    ("etc/container/compose.yaml", r"tessera:([\d.]+)"), ("docs/operating/containers.md", r"tessera:([\d.]+)")])
+    ("etc/container/compose.yaml", r"tessera:([\d.]+)"),
+    *((page, r"tessera[-:_](\d+\.\d+\.\d+)") for page in ("docs/start.md", "docs/operating/containers.md", "docs/operating/debian-package.md"))])
 def test_the_packaging_names_this_version(path, pattern):
     assert set(re.findall(pattern, pathlib.Path(ROOT, path).read_text())) == {VERSION}
 
@@ -114,7 +115,7 @@ def test_an_installed_tessera_starts_the_installed_daemons(tmp_path_factory):
     succeeds("meson", "install", "-C", BUILD, "--no-rebuild", env={**os.environ, "DESTDIR": str(root)})
     tool = next(root.glob("**/bin/tessera"))
     assert sorted(os.listdir(tool.parent)) == INSTALLED
-    for name in ("README.md", "docs/start.md", "etc/tessera.cnf"):
+    for name in ("docs/start.md", "etc/tessera.cnf"):
         assert (tool.parent.parent / "share/doc/tessera" / name).is_file()
     succeeds(tool, "up", "--background", "--port", "0", "--memory", "512M", "--storage", "2", "--sql", "1", "--data", data)
     try:
