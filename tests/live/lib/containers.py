@@ -56,7 +56,7 @@ def built_image():
     with tempfile.TemporaryDirectory(prefix="tessera-image-") as work:
         os.environ["CONTAINERS_CONF"] = f"{work}/containers.conf"
         pathlib.Path(work, "containers.conf").write_text(CONFIGURATION.format(files=resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-        loaded = podman("load", "--quiet", "--input", release_file("tessera-*-image-*.tar.gz"))
+        loaded = output_of(["sh", "-c", 'zcat "$0" | podman load --quiet', release_file("tessera-*-image-*.tar.gz")], timeout=1800)
         podman("tag", loaded.split()[-1], IMAGE)
         yield
 
