@@ -140,6 +140,7 @@ struct history {
     uint32_t binlog_generation; /* The stream that runs according to the controller, or 0. */
     bool expects_power_failures, expects_bucket_moves;
     bool drains_branches;    /* The XA clients decide their branches, and begin no new ones. */
+    bool must_reset_root;    /* A recovery has suspended all accounts (R9). */
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */

@@ -145,6 +145,7 @@ static void cluster_recover(struct disaster *disaster, struct disaster_counts *c
     counts->recovered++;
     if (disaster->missing == NO_STORE) return;
     counts->without++;
+    history->must_reset_root |= disaster->fate != PLACEMENT_KEPT; /* RECOVER-PLAN-3 */
     /* The missing node returns with its old directory, and is rebuilt (RECOVER-4). */
     sim_cluster_allow_stop(disaster->sim_cluster, store_process(disaster, disaster->missing));
 }

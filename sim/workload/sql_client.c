@@ -99,11 +99,20 @@ bool sql_client_can_log_in(struct sql_client *client, const char *user) {
            !account.is_locked;
 }
 
+/* Returns whether root was reset after the session began, which leaves the session no privilege. */
+static bool root_was_replaced(struct sql_client *client) {
+    struct sql_account account;
+    return client->options.common.history->must_reset_root &&
+           sql_account_find(client->options.server, &client->waiter, SLICE_LITERAL("root"),
+                            SLICE_LITERAL("localhost"), &account) == STATUS_OK &&
+           account.id != client->account_id;
+}
+
 /* Returns whether an error is due to the suspension of the clients' account (R16). */
 static bool error_is_suspension(struct sql_client *client, uint16_t number) {
     return (number == ER_TABLEACCESS_DENIED_ERROR || number == ER_DBACCESS_DENIED_ERROR ||
             number == ER_SPECIFIC_ACCESS_DENIED_ERROR) &&
-           !sql_client_can_log_in(client, "root");
+           (!sql_client_can_log_in(client, "root") || root_was_replaced(client));
 }
 
 static void answer_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
@@ -212,10 +221,11 @@ void sql_client_sleep(struct sql_client *sql_client, uint64_t us) {
     sql_client->waiter.deadline_us = UINT64_MAX;
 }
 
-/* Closes the session if it has asked for that. A real server closes such a connection at once, even
- * if its client is idle. */
+/* Closes the session if it has asked for that, or has lost its account. A real server closes a
+ * session that asks for it at once, even if its client is idle. */
 static void close_if_asked(struct sql_client *sql_client) {
-    if (sql_client->session == NULL || !session_must_close(sql_client->session)) return;
+    if (sql_client->session == NULL) return;
+    if (!session_must_close(sql_client->session) && !root_was_replaced(sql_client)) return;
     waiter_clear_cancel(&sql_client->waiter);
     session_close(sql_client->session);
     sql_client->session = NULL;
@@ -254,6 +264,15 @@ static bool has_session(struct sql_client *sql_client) {
     enum status found =
         sql_account_find(options->server, &sql_client->waiter, user, host, &account);
     if (found != STATUS_OK) return false;
+    if (account.is_locked && options->common.history->must_reset_root) {
+        /* The client acts as the operator. If that fails, its next turn tries again. */
+        found = sql_server_reset_root(options->server, &sql_client->waiter, SLICE_EMPTY);
+        if (found == STATUS_OK)
+            found = sql_account_find(options->server, &sql_client->waiter, user, host, &account);
+        if (found != STATUS_OK || account.is_locked) return false;
+    }
+    sql_client->account_id = account.id;
+    sql_client->account_id = account.id;
     struct session_options session = {.waiter = &sql_client->waiter,
                                       .connection_id = options->connection_id,
                                       .capabilities = options->capabilities,

@@ -45,6 +45,7 @@ struct sql_client {
     struct random random;
     struct arena arena; /* Reset after each call of `turn`. */
     struct session *session;
+    uint64_t account_id; /* The id that root had when the session was opened. */
     void *stack;
     uint64_t power_failures; /* history.power_failures when the current call of `turn` began. */
     bool is_busy;            /* True during a call of `turn`. */
