@@ -197,7 +197,7 @@ struct like_search {
      * itself, and of the text up to the start and the end of the current window. */
     struct rolling_hash whole, from, to;
     const uint8_t *match_end;
-    uint64_t taken; /* the characters examined in the current step */
+    uint64_t taken; /* the work of the current step, in the unit of base/work_budget.h */
     bool has_begun;
 };
 
@@ -298,13 +298,17 @@ static bool segment_advance(struct like_search *search) {
     return true;
 }
 
+/* The cost of finding that two different characters have equal weights, as an accented letter and a
+ * plain one do. Its unit is that of base/work_budget.h. */
+#define WORK_PER_COMPARISON 4
+
 /* Searches for the leftmost match of the current segment (a piece of the pattern between two %).
  * Returns OK and stores the end of the match, END if there is no match, or BUSY if this call has
  * examined enough characters and the caller may yield. */
 static enum status segment_find(struct like_search *search, const uint8_t **end_out) {
     const struct segment *segment = &search->segment;
-    /* The most characters that are compared at one position of the text. */
-    uint64_t each = is_long(segment) ? 1 : segment->char_count + 1;
+    /* The most work that one position of the text can take. */
+    uint64_t each = is_long(segment) ? 1 : segment->char_count * WORK_PER_COMPARISON + 1;
     for (; search->taken < SEARCH_CHARS_A_STEP; search->taken += each) {
         if (!is_long(segment)) search->taken += skip_others(search);
         bool may_match =
