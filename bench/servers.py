@@ -77,19 +77,19 @@ class Processes:
 
 
 class Redis(Processes):
-    """One redis-server, which logs its writes and flushes that log once a second."""
+    """One redis-server, which flushes its log before it acknowledges a write."""
 
     def start(self):
         self.redis_port = free_port()
         # A rewrite of the log would run in a child process, whose CPU time is not counted.
         self.spawn(["redis-server", "--port", str(self.redis_port), "--bind", "127.0.0.1", "--dir", self.directory,
-                    "--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"],
+                    "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"],
                    self.redis_port)
         return self
 
 
 class MySQL(Processes):
-    """One mysqld of an installation. Like MariaDB by default, it has no binlog and no Performance Schema."""
+    """One mysqld of an installation. It has its default durability, but no Performance Schema."""
 
     def __init__(self, name, directory, installation, options=()):
         super().__init__(name, directory)
@@ -102,9 +102,8 @@ class MySQL(Processes):
         subprocess.run([*command, "--initialize-insecure"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         # The log writer threads spin, which costs a small machine more than they save.
         self.spawn([*command, f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={data}/s", "--mysqlx=0",
-                    "--skip-log-bin", "--performance-schema=0", "--innodb-flush-log-at-trx-commit=2",
-                    "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M", "--innodb-log-writer-threads=0",
-                    *self.options], self.port)
+                    "--performance-schema=0", "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M",
+                    "--innodb-log-writer-threads=0", *self.options], self.port)
         return self
 
     def shut_down(self):
