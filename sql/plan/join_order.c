@@ -28,6 +28,9 @@
  *       independent of it. The geometric mean of both estimates has the smallest worst error.
  *   (JOIN-ORDER-8) As an exception to JOIN-ORDER-1, a plan may begin with the Cartesian product of
  *       two small relations, if their columns together are the key for lookups in a large table.
+ *   (JOIN-ORDER-9) A small table is hashed by an equality instead of being read in a range for each
+ *       outer row. The ranges would save at most a few round trips. They cost one for every outer
+ *       row that the estimate lacks, as when the outer table was empty a moment ago.
  *
  * The estimated size of a join is the product of its relations' sizes and its conditions'
  * selectivity. Conditions are usually correlated, so only the most selective one counts in full.
@@ -54,6 +57,8 @@
 #define LATERAL_ROWS      10.0   /* assumed rows of a LATERAL table per outer row */
 #define STAR_COST_MIN     5000.0 /* a table that is cheaper to read needs no JOIN-ORDER-8 */
 #define ROWS_FIRST        20.0   /* assumed rows under a LIMIT */
+/* A hash join below this cost is always preferred to ranges (JOIN-ORDER-9). */
+#define HASH_COST_SMALL (10 * COST_REQUEST)
 /* Below this cost, the planner does not look for a join order that can stop early at the LIMIT. */
 #define LEADER_COST_MIN 10000.0
 /* A join order that can stop early at the LIMIT must be this many times cheaper, because the
@@ -92,6 +97,7 @@ struct found_lookup {
     bool is_possible;
     bool is_constant; /* an index can be used, but its keys need no outer row */
     bool is_index_merge;
+    bool is_range; /* no column of the index is compared for equality */
     struct lookup_cost cost;
     double rows; /* for one key */
 };
@@ -361,6 +367,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
     if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
+    found.is_range = path->arm_count == 0 && path->used_columns == 0;
     found.rows = path->rows;
     const enum plan_join_kind kind = search->relations->items[relation].kind;
     bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
@@ -502,7 +509,8 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
         cost = MIN(cost, outer_rows * COST_REQUEST);
     } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
-        next.last.is_lookup = other < cost || is_locked(search, relation);
+        const bool is_risky = lookup->is_range && pairing.has_key && cost < HASH_COST_SMALL;
+        next.last.is_lookup = (other < cost && !is_risky) || is_locked(search, relation);
         if (next.last.is_lookup) cost = other;
     }
     next.cost = join_path->cost + cost + next.rows;

@@ -93,3 +93,14 @@ Test(plan_estimates, a_join_in_exists_is_computed_once_if_no_index_has_its_corre
     cr_expect(strstr(tree, "Hash anti join") != NULL, "%s", tree);
     cr_expect_str_eq(exec_world_run(world, text), "6");
 }
+
+Test(plan_estimates, a_small_table_is_hashed_although_the_outer_one_seems_to_have_one_row) {
+    run("CREATE TABLE fresh (id INT PRIMARY KEY, low INT)");
+    run("INSERT INTO fresh VALUES (1, 1)");
+    (void)exec_world_run(world, "EXPLAIN SELECT * FROM fresh, item");
+    (void)exec_world_run(world, "SELECT COUNT(*) FROM fresh");
+    const char *tree =
+        exec_world_run(world, "EXPLAIN FORMAT=TREE SELECT * FROM fresh STRAIGHT_JOIN "
+                              "item ON brand = fresh.id AND item.id > low");
+    cr_expect(strstr(tree, "Hash inner join") != NULL, "%s", tree);
+}
