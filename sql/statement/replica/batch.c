@@ -12,6 +12,7 @@
  */
 #include "base/planted.h"
 #include "cluster/binlog/client.h"
+#include "cluster/txn_options.h"
 #include "sql/statement/replica/applier_private.h"
 
 static bool has_progress(const struct applier *applier) {
@@ -70,6 +71,7 @@ enum status batch_begin(struct applier *applier) {
     enum status status = transaction_span_begin(session, &batch->span);
     if (status != STATUS_OK) return status;
     batch->txn = session->transaction->txn;
+    txn_await_sync(batch->txn); /* The sender would go on after a lost batch (D5). */
     batch->bytes = batch->added_count = 0;
     const struct slice session_state = arena_copy(session->frame->arena, batch->step.session_state);
     arena_reset(&batch->arena);

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/codec/base64.h"
+#include "binlog/format/rows.h"
 #include "tests/sql/session_world.h"
 
 #define WAITS_MAX  600
@@ -294,4 +296,42 @@ Test(power, a_commit_with_the_progress_of_a_load_is_never_lost) {
     cr_assert_eq(count_lost("tessera_import_1.steps", NULL), 0);
     cr_assert_eq(count_lost("mysql.tessera_restore_1", NULL), 0);
     cr_assert_eq(count_lost("applied", "3e11fa47-71ca-11e1-9e33-c80aa9429562"), 0);
+}
+
+/* Returns a BINLOG statement that inserts one row into test.t, as an import from MySQL sends it. */
+static const char *binlog_insert(uint32_t id, struct arena *arena) {
+    struct binlog_column column = {.type = MYSQL_TYPE_LONG};
+    const struct binlog_table table = {.id = 1,
+                                       .database = SLICE_LITERAL("test"),
+                                       .name = SLICE_LITERAL("t"),
+                                       .column_count = 1,
+                                       .columns = &column};
+    const struct binlog_rows rows = {.type = BINLOG_WRITE_ROWS,
+                                     .table_id = table.id,
+                                     .flags = BINLOG_ROWS_STATEMENT_END,
+                                     .column_count = 1,
+                                     .after_columns = SLICE_LITERAL("\1")};
+    const struct value value = value_of_int(id);
+    struct buffer events = buffer_of(arena), text = buffer_of(arena);
+    struct binlog_writer writer = {.out = &events};
+    binlog_put_format(&writer);
+    binlog_put_table_map(&writer, &table);
+    const size_t start = binlog_rows_begin(&writer, &rows);
+    cr_assert_eq(binlog_image_encode(&table, rows.after_columns, &value, arena, &events),
+                 STATUS_OK);
+    binlog_event_end(&writer, start);
+    base64_append(buffer_slice(&events), &text);
+    return arena_printf(arena, "BINLOG '%.*s'", (int)text.size, (const char *)text.data);
+}
+
+Test(power, the_rows_of_a_binlog_statement_are_never_lost) {
+    struct arena arena;
+    arena_open(&arena, sql_pool_source(session_world_pool(world)), 0);
+    run("CREATE TABLE t (id INT PRIMARY KEY)");
+    for (uint32_t id = 1; id <= 16; id++) {
+        run(binlog_insert(id, &arena));
+        sql_pool_crash_stores(session_world_pool(world));
+        cr_assert_eq(strtoul(ask_afterwards("SELECT COUNT(*) FROM t"), NULL, 10), id);
+    }
+    arena_close(&arena);
 }
