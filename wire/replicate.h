@@ -31,9 +31,16 @@
  * held_position tells how far the replica has received the log, and serves for flow control. It
  * differs from `position` for a learner with an incomplete copy of the rows, which cannot confirm
  * anything yet.
+ *
+ * hidden_buckets are the buckets whose rows the replica stores without owning them, when it has
+ * applied the log up to applied_position (E4). The field is empty if there are none.
  */
 #define CONFIRM_FIELDS(F)                                                                          \
-    F(u8, status) F(u64, round) F(u64, position) F(u64, held_position) F(u64, synced_position)
+    F(u8, status)                                                                                  \
+    F(u64, round)                                                                                  \
+    F(u64, position)                                                                               \
+    F(u64, held_position)                                                                          \
+    F(u64, synced_position) F(u64, applied_position) F(bytes, hidden_buckets)
 
 /* JOIN: a new or returning replica -> primary. term_history lists the last position of each term in
  * the replica's log, as ascending pairs of u32 term and u64 position. The reply, JOINED, tells the

@@ -81,12 +81,14 @@ static enum status import_check_room(struct shard *shard, size_t pending_bytes, 
 }
 
 /* Reduces an offer to the buckets that the shard can take now. */
-static enum status import_choose(const struct shard *shard, uint64_t bucket_bytes,
+static enum status import_choose(struct shard *shard, uint64_t bucket_bytes,
                                  struct bucket_set *buckets_io) {
     const struct bucket_set owned = ownership_owned(shard);
     bucket_set_subtract(buckets_io, &owned);
-    if (!PLANTED(KEEP_CEDED_ROWS))
-        bucket_set_subtract(buckets_io, &shard->move->purge.stale); /* old rows remain (PURGE-1) */
+    if (!PLANTED(KEEP_CEDED_ROWS)) { /* Old rows may remain (PURGE-1). */
+        bucket_set_subtract(buckets_io, &shard->move->purge.stale);
+        replica_subtract_hidden(shard, shard->move->purge.position, buckets_io);
+    }
     if (bucket_set_is_empty(buckets_io)) return STATUS_BUSY;
     uint64_t room = shard->store->disks.spare_bytes / MAX(bucket_bytes, (uint64_t)1);
     if (room == 0) return STATUS_DISK_FULL;

@@ -151,6 +151,7 @@ enum status move_apply_step(struct shard *shard, const struct record *record, st
         return STATUS_CORRUPT;
     enum status status = ledger_take_step(shard, step, &buckets, bytes);
     if (status != STATUS_OK) return status;
+    if (move_has_stale_rows(shard)) shard->move->purge.position = record->position;
     ownership_set(shard, &owned, step->ownership_version);
     ledger_hide(shard);
     store_want_turn_end(shard->store);

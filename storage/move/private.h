@@ -48,6 +48,7 @@ struct move_purge {
     struct bucket_set stale;   /* buckets no longer owned or imported, but not yet deleted */
     struct bucket_set passing; /* the subset of `stale` that the running scan deletes */
     struct move_walk walk;
+    uint64_t position;        /* that of the last MOVE record after which buckets were stale */
     uint64_t generation;      /* the flush for which the purge waits, or 0 */
     uint64_t tombstone_count; /* those that it has put into memory since the last one (PURGE-4) */
     uint64_t resume_us;

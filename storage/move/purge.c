@@ -6,8 +6,8 @@
  * all keys of the shard. It therefore waits briefly, so that one pass covers several transfers.
  *
  *   (PURGE-1) A replica finishes the purge of a bucket before it imports it again
- *       (STORAGE-MOVE-4). The primary accepts only buckets that it has purged itself, so backups
- *       rarely wait.
+ *       (STORAGE-MOVE-4). Commits would stall while a backup does that, so the primary accepts
+ *       only buckets that all required replicas have purged.
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
  *       rows that reached the files after their bucket had returned, but then imports them again.
  *   (PURGE-3) A bucket stays stale until the sorted files have the tombstones of its rows.
@@ -44,7 +44,7 @@ void purge_forget(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     purge->stale = (struct bucket_set){0};
     walk_reset(&purge->walk);
-    purge->generation = purge->tombstone_count = 0;
+    purge->position = purge->generation = purge->tombstone_count = 0;
     if (purge->machine.state != PURGE_CLEAN) machine_move(&purge->machine, PURGE_CLEAN);
 }
 

@@ -121,6 +121,9 @@ static void backup_confirm(struct shard *shard, uint64_t held, struct effects *o
     confirm->position = backup_replica_is_complete(shard) ? held : 0;
     confirm->held_position = held;
     confirm->synced_position = following->synced_sent = MIN(shard->log.synced, confirm->position);
+    confirm->applied_position = shard->log.applied;
+    if (ownership_has_hidden(shard))
+        confirm->hidden_buckets = bucket_set_encode(out->arena, &shard->ownership.hidden);
     following->confirm_sent = MAX(following->confirm_sent, held);
     following->is_confirm_owed = held < following->matched;
 }

@@ -106,6 +106,22 @@ bool replica_requires_in_sync_only(const struct shard *shard) {
     return true;
 }
 
+void replica_subtract_hidden(struct shard *shard, uint64_t position,
+                             struct bucket_set *buckets_io) {
+    for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
+        struct replica_peer *peer = &shard->replication->peers[i];
+        if (!replica_is_required(peer)) continue;
+        if (peer->applied < position)
+            *buckets_io = (struct bucket_set){0};
+        else if (peer->has_hidden && bucket_set_overlaps(buckets_io, &peer->hidden))
+            bucket_set_subtract(buckets_io, &peer->hidden);
+        else
+            continue;
+        peer->told = 0; /* Each announcement is answered. */
+        replica_announce_soon(shard);
+    }
+}
+
 void replica_announce_soon(struct shard *shard) {
     shard->replication->awaited = shard->log.appended;
     store_want_turn_end(shard->store);
@@ -195,6 +211,13 @@ void replica_lose(struct shard *shard, struct replica_peer *peer) {
     peer->proposed_us = 0;
 }
 
+static void replica_note_hidden(struct replica_peer *peer, const struct confirm *confirm) {
+    if (confirm->applied_position < peer->applied) return; /* an overtaken reply */
+    peer->applied = confirm->applied_position;
+    peer->has_hidden = confirm->hidden_buckets.size > 0 &&
+                       bucket_set_decode(confirm->hidden_buckets, &peer->hidden) == STATUS_OK;
+}
+
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.kind == MESSAGE_CONFIRM);
     const struct confirm *confirm = &message->confirm;
@@ -219,6 +242,7 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     peer->held = MAX(peer->held, confirm->held_position);
     peer->sent = MAX(peer->sent, peer->confirmed);
     peer->round_confirmed = MAX(peer->round_confirmed, confirm->round);
+    replica_note_hidden(peer, confirm);
     /* Keep the resend timer running until the peer also reports its sync, in case that is lost. */
     bool all_answered = replica_has(peer) >= peer->sent && peer->synced >= peer->confirmed &&
                         peer->round_confirmed >= peer->round_sent;

@@ -90,6 +90,11 @@ struct replica_peer {
     /* The last log position that the peer has reported as stored. Unlike `confirmed`, it also
      * advances while the peer's full copy of the shard is not durable yet (BACKUP-REPLICA-4). */
     uint64_t held;
+    /* The position up to which the peer has applied the log, and the hidden buckets that it had
+     * then. Both are only as new as its last reply. */
+    uint64_t applied;
+    bool has_hidden;
+    struct bucket_set hidden; /* valid if has_hidden is set */
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
     /* The end of the log when a learner's present pass began, and the number of passes (join.c). */
@@ -187,6 +192,9 @@ bool replica_is_alone(const struct shard *shard);
 /* Returns whether every peer that commits wait for is in the current configuration's in-sync set.
  */
 bool replica_requires_in_sync_only(const struct shard *shard);
+/* Removes the buckets of which a required peer may still store old rows, given that the shard has
+ * given up none after the record at `position`. Peers that are in the way are asked again. */
+void replica_subtract_hidden(struct shard *shard, uint64_t position, struct bucket_set *buckets_io);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_announce_soon(struct shard *shard);
 

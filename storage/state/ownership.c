@@ -37,6 +37,11 @@ void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t
     ownership_on_change(shard);
 }
 
+bool ownership_has_hidden(const struct shard *shard) {
+    const struct shard_ownership *ownership = &shard->ownership;
+    return ownership->quiet_version == UINT64_MAX && !bucket_set_is_empty(&ownership->hidden);
+}
+
 void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden) {
     shard->ownership.hidden = *hidden;
     ownership_on_change(shard);

@@ -59,6 +59,7 @@ struct bucket_set ownership_owned(const struct shard *shard);
 void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t version);
 /* Replaces the set of buckets whose rows are being imported, or await deletion after a move. */
 void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden);
+bool ownership_has_hidden(const struct shard *shard);
 /* Replaces the set of buckets that this shard expects to serve within milliseconds. They may be
  * hidden or owned. */
 void ownership_set_arriving(struct shard *shard, const struct bucket_set *arriving);

@@ -87,6 +87,24 @@ Test(export, a_bucket_returns_without_the_rows_that_were_deleted_meanwhile) {
     world_close(test.world);
 }
 
+Test(export, a_bucket_returns_only_when_the_backup_has_purged_it) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct shard *backup = world_shard(test.world, 0, SOURCE);
+    for (int i = 0; i < 20 && !move_has_stale_rows(backup); i++)
+        move_order(&test, SOURCE, TARGET, TICK_US);
+    cr_assert(!shard_leads(backup) && move_has_stale_rows(backup));
+    backup->move->purge.resume_us = test.world->now_us + 3 * SECOND_US;
+    move_run_for(&test, SECOND_US);
+    cr_assert(!move_has_stale_rows(move_primary(&test, SOURCE)));
+    move_order(&test, TARGET, SOURCE, SECOND_US);
+    cr_assert(move_has_stale_rows(backup) && !move_is_importing(move_primary(&test, SOURCE)));
+    cr_assert_eq(move_owned_count(&test, SOURCE), 0);
+    move_run_for(&test, 3 * SECOND_US); /* The idle shard must find out without a commit. */
+    move_assert_done(&test, TARGET, SOURCE, ROWS);
+    world_close(test.world);
+}
+
 Test(export, the_target_purges_the_rows_of_an_order_that_has_lapsed) {
     struct move_world test;
     move_world_open(&test, DURABILITY_SYNC);
