@@ -2,11 +2,12 @@
 # argument, which `meson test --suite long --test-args SECONDS` passes.
 
 # These may have to compile the programs again, so ./runtests gives them more time.
-compiling = ['chart.py', 'image.py', 'package.py', 'tarball.py', 'upgrade.py']
+compiling = ['arm64.sh', 'chart.py', 'image.py', 'package.py', 'tarball.py', 'upgrade.py']
 
 foreach script : [
     'access.sh',
     'alter_methods.py',
+    'arm64.sh',
     'binlog_consumers.py',
     'backup_faults.py',
     'backup.py',
