@@ -262,10 +262,7 @@ static void batch_count(const struct dml_batch *batch, const struct write_spec *
                                               waited_us * counts[i] / spec->count});
 }
 
-/* Returns whether a write to the table is part of a load: the table is that of a running CREATE
- * TABLE .. SELECT, or has the progress of a restore or an import. The load goes on after a power
- * failure of the shards, so it would not notice that a commit was lost (D5). */
-static bool is_table_of_load(const struct table_definition *table) {
+bool dml_is_table_of_load(const struct table_definition *table) {
     return (table->options & TABLE_HIDDEN) != 0 ||
            slice_has_prefix(table->database, SLICE_LITERAL(IMPORT_DATABASE)) ||
            slice_has_prefix(table->name, SLICE_LITERAL(RESTORE_TABLE_PREFIX));
@@ -281,7 +278,8 @@ static enum status batch_write(struct dml_batch *batch, struct write_spec *spec,
     }
     const enum status prepared = dml_logging_prepare(logging_of(batch), spec);
     if (prepared != STATUS_OK) return prepared;
-    if (is_table_of_load(batch->table->definition)) txn_await_sync(batch->execution->context->txn);
+    if (dml_is_table_of_load(batch->table->definition))
+        txn_await_sync(batch->execution->context->txn);
     if (batch->table->definition->shadow != NULL && batch->mirror == NULL)
         batch->mirror = dml_mirror_open(batch->execution, batch->table);
     const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,

@@ -216,6 +216,10 @@ void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table);
 /* Appends a write. Its bytes are not copied, and must stay valid until the batch is sent. */
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write);
+/* Returns whether a write to the table is part of a load: the table is that of a running CREATE
+ * TABLE .. SELECT, or has the progress of a restore or an import. The load goes on after a power
+ * failure of the shards, so it would not notice that a commit was lost (D5). */
+bool dml_is_table_of_load(const struct table_definition *table);
 uint32_t dml_batch_rows_max(const struct dml_batch *batch);
 /* Returns whether the batch has reached its limit of rows or bytes, and should be sent. */
 bool dml_batch_is_full(const struct dml_batch *batch);

@@ -123,6 +123,8 @@ static bool can_push_down(struct execution *execution, const struct plan_modify 
     const struct bound_target *target = &plan->bound->targets[0];
     bool is_strict = (execution->eval->mode & EVAL_STRICT) != 0 || plan->bound->is_delete;
     if (plan->change == NULL || !is_strict || dml_has_triggers(execution)) return false;
+    /* Only a batch of writes makes its commit wait for the sync. */
+    if (dml_is_table_of_load(target->table->base->definition)) return false;
     if (!dates_are_stored_alike(execution->eval, target)) return false;
     if (may_exceed_binlog(execution, target)) return false;
     if (plan->change->assigns_parent_index && assigns_referenced(execution, target)) return false;

@@ -298,6 +298,16 @@ Test(power, a_commit_with_the_progress_of_a_load_is_never_lost) {
     cr_assert_eq(count_lost("applied", "3e11fa47-71ca-11e1-9e33-c80aa9429562"), 0);
 }
 
+Test(power, deleted_progress_of_a_load_never_returns) {
+    run("CREATE TABLE mysql.tessera_restore_1 (id INT PRIMARY KEY)");
+    for (uint32_t i = 0; i < 16; i++) {
+        run("INSERT INTO mysql.tessera_restore_1 VALUES (1)");
+        run("DELETE FROM mysql.tessera_restore_1 WHERE id = 1");
+        sql_pool_crash_stores(session_world_pool(world));
+        cr_assert_str_eq(ask_afterwards("SELECT COUNT(*) FROM mysql.tessera_restore_1"), "0");
+    }
+}
+
 /* Returns a BINLOG statement that inserts one row into test.t, as an import from MySQL sends it. */
 static const char *binlog_insert(uint32_t id, struct arena *arena) {
     struct binlog_column column = {.type = MYSQL_TYPE_LONG};
