@@ -70,9 +70,10 @@ void takeover_on_vote(struct controller *controller, uint16_t node, const struct
 
 static bool member_is_cut_off(const struct controller *controller, const struct member *member) {
     const struct member_vote *vote = &member->vote;
-    /* A node that has just connected gets time to find the leader. */
+    /* A node gets time to find the leader, also after a restart that left no gap (TAKEOVER-3). */
+    const uint64_t since_us = MAX(vote->since_us, vote->opened_us);
     if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
-        vote->at_us < vote->since_us + controller_scaled(controller, ELECTION_SETTLE_US))
+        vote->at_us < since_us + controller_scaled(controller, ELECTION_SETTLE_US))
         return false;
     const struct report_series *is_missed = &vote->partition.is_missed;
     return series_is_long(controller, &vote->partition.misses_leader) ||

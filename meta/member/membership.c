@@ -113,7 +113,7 @@ void members_on_peer(struct controller *controller, const struct peer *peer) {
         member->clock = (struct member_clock){.skew_us = member->clock.skew_us};
         member->is_connected = true;
         member->closed_since_us = NEVER_US;
-        member->heard_us = controller->now_us;
+        member->heard_us = member->vote.opened_us = controller->now_us;
         controller->is_decision_wanted = true;
         return;
     case PEER_DEAD:

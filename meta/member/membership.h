@@ -20,8 +20,9 @@ struct member_partition {
 
 /* A node's latest report on whether it hears the leading controller. It acts as a pre-vote. */
 struct member_vote {
-    uint64_t at_us;    /* When the report arrived, or 0 if there has been none. */
-    uint64_t since_us; /* Since when its reports have arrived without a long gap. */
+    uint64_t at_us;     /* When the report arrived, or 0 if there has been none. */
+    uint64_t since_us;  /* Since when its reports have arrived without a long gap. */
+    uint64_t opened_us; /* When the connection to the node last opened. */
     bool misses_leader;
     struct member_partition partition;
 };

@@ -3,6 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "meta/core/placement_store.h"
+#include "meta/leader/takeover.h"
+#include "meta/leader/timing.h"
 #include "tests/meta/meta_world.h"
 #include "wire/admin_command.h"
 
@@ -69,6 +71,29 @@ Test(election, a_standby_still_polls_a_node_after_a_late_notice_of_its_death) {
                     &(struct message){.header.kind = MESSAGE_PEER, .peer = {A, 0, PEER_DEAD}});
     hear_other_leader(100);
     cr_assert_eq(world.sent_count[MESSAGE_POLL], 2);
+    meta_world_close(&world);
+}
+
+/* Lets A answer the standby's polls for a while. Returns whether that made a takeover wanted. */
+static bool answer_polls(uint64_t us, struct polled polled) {
+    for (uint64_t passed_us = 0; passed_us < us; passed_us += LEADER_BEAT_US) {
+        meta_world_pass(&world, LEADER_BEAT_US);
+        hear_other_leader(100);
+        meta_world_send(&world,
+                        &(struct message){.header = {.kind = MESSAGE_POLLED, .from_node = A},
+                                          .polled = polled});
+        if (takeover_is_wanted(world.controller)) return true;
+    }
+    return false;
+}
+
+Test(election, a_node_that_restarts_quickly_gets_time_to_find_the_leader) {
+    open_pair();
+    hear_other_leader(100);
+    cr_assert(!answer_polls(2 * ELECTION_SETTLE_US, (struct polled){.epoch = 100}));
+    meta_world_peer(&world, A, PEER_OPEN);
+    cr_assert(!answer_polls(ELECTION_SETTLE_US / 2, (struct polled){.misses_leader = 1}));
+    cr_assert(answer_polls(ELECTION_SETTLE_US, (struct polled){.misses_leader = 1}));
     meta_world_close(&world);
 }
 
