@@ -83,10 +83,12 @@
  * would fetch after a restart, by its last durable checkpoint.
  *
  * A storage node keeps this only in memory, and releases nothing until it has heard from all stream
- * nodes. The message is therefore repeated every LOG_FEED_RELEASE_US. */
+ * nodes. The message is therefore repeated every LOG_FEED_RELEASE_US. other_node is the stream node
+ * that the sender knows besides itself, or 0. A storage node that has not heard of that one ignores
+ * the message, because the new node may have copied an earlier checkpoint. */
 #define LOG_FEED_RELEASE_US   500000
 #define LOG_FEED_FINISHED     UINT64_MAX
-#define LOG_RELEASE_FIELDS(F) F(u64, binlog_id) F(bytes, positions)
+#define LOG_RELEASE_FIELDS(F) F(u64, binlog_id) F(u16, other_node) F(bytes, positions)
 
 MESSAGE_STRUCT(log_fetch, LOG_FETCH_FIELDS)
 MESSAGE_STRUCT(log_records, LOG_RECORDS_FIELDS)

@@ -456,6 +456,12 @@ static struct slice group_positions(const struct fetcher *fetcher,
     return buffer_slice(&positions);
 }
 
+static uint16_t other_member(const struct binlog_state *binlog, uint16_t own) {
+    for (uint32_t i = 0; i < binlog->member_count; i++)
+        if (binlog->members[i].node != own) return binlog->members[i].node;
+    return 0;
+}
+
 /* Each storage node gets only the positions of its group, so that the bytes do not grow with the
  * square of the cluster (N6). */
 static void fetcher_release(struct fetcher *fetcher, struct effects *out) {
@@ -465,9 +471,11 @@ static void fetcher_release(struct fetcher *fetcher, struct effects *out) {
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->role != ROLE_STORAGE || !node->is_live || node->group == 0) continue;
-        binlog_files_message(fetcher->options.files, MESSAGE_LOG_RELEASE, node->node)->log_release =
-            (struct log_release){fetcher->binlog_id,
-                                 group_positions(fetcher, configuration, node->group, out->arena)};
+        struct message *message =
+            binlog_files_message(fetcher->options.files, MESSAGE_LOG_RELEASE, node->node);
+        message->log_release = (struct log_release){
+            fetcher->binlog_id, other_member(&configuration->binlog, message->header.from_node),
+            group_positions(fetcher, configuration, node->group, out->arena)};
     }
 }
 

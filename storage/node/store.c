@@ -611,6 +611,8 @@ static void store_on_log_release(struct store *store, const struct message *mess
     const struct cluster_configuration *configuration = store->common.configuration;
     if (configuration == NULL || message->log_release.binlog_id != configuration->binlog.generation)
         return;
+    const uint16_t other = message->log_release.other_node;
+    if (other != 0 && binlog_member_find(&configuration->binlog, other) == NULL) return;
     struct reader positions = reader_of(message->log_release.positions);
     while (reader_left(&positions) >= sizeof(uint16_t) + sizeof(uint64_t)) {
         struct shard *shard = store_shard(store, reader_u16(&positions));

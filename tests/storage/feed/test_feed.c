@@ -89,8 +89,8 @@ static void release(struct shard_world *world, uint16_t member, uint64_t positio
         message->header.shard = 0;
         message->header.from_node = member;
         message->header.to_node = (uint16_t)(WORLD_NODE_FIRST + i);
-        message->log_release =
-            (struct log_release){world->binlog.generation, buffer_slice(&positions)};
+        message->log_release = (struct log_release){
+            world->binlog.generation, member == FIRST ? SECOND : FIRST, buffer_slice(&positions)};
         world_send(world, message);
     }
     world_run(world);
@@ -330,6 +330,18 @@ Test(feed, the_log_is_kept_across_restarts_until_both_stream_nodes_release_it) {
     cr_assert_eq(fetch(world, 2, 0).status, STATUS_NOT_FOUND);
     const struct log_records kept = fetch(world, 2, middle);
     cr_assert(kept.status == STATUS_OK && kept.first_position == middle && kept.record_count > 0);
+    world_close(world);
+}
+
+Test(feed, the_log_is_kept_for_a_stream_node_that_only_the_other_one_knows) {
+    struct shard_world *world = world_with_binlog(1);
+    world->binlog.member_count = 1;
+    world_publish(world);
+    fill_log(world);
+    release(world, FIRST, primary_of(world, 2)->log.appended);
+    fill_log(world);
+    restart(world);
+    cr_assert_eq(fetch(world, 2, 0).status, STATUS_OK);
     world_close(world);
 }
 
