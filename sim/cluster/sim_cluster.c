@@ -407,6 +407,9 @@ void sim_cluster_quiet(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_QUIET);
 }
 void sim_cluster_audit(struct sim_cluster *sim_cluster) {
+    if (sim_cluster->options.has[FEATURE_MAXMEMORY])
+        sim_cluster->maxmemory_history.has_second_left =
+            sim_cluster_cluster(sim_cluster, 1) == NULL;
     sim_cluster_set_phase(sim_cluster, WORKLOAD_AUDIT);
 }
 bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {

@@ -204,6 +204,8 @@ static void maxmemory_turn(struct sql_client *client) {
         use_cache(client);
     } else if (!ledger_of(client)->is_audited) {
         ledger_of(client)->is_audited = audit(client);
+    } else if (history->has_second_left && own_of(client)->index < MAXMEMORY_CLIENT_COUNT) {
+        own_of(client)->index += MAXMEMORY_CLIENT_COUNT;
     }
 }
 

@@ -38,6 +38,8 @@ struct maxmemory_ledger {
 struct maxmemory_history {
     struct maxmemory_ledger ledgers[MAXMEMORY_LEDGER_COUNT];
     bool is_configured; /* The quota and a policy have been set. */
+    /* The host of the second SQL daemon has left, so the first one audits its ledgers too. */
+    bool has_second_left;
 };
 
 struct maxmemory_client {
