@@ -68,7 +68,7 @@ static void stores_start(struct sim_cluster *sim_cluster, uint64_t stores) {
 
 /* Kills all storage nodes and restarts only the first node group, which must recover (OUTAGE-1). */
 static void restart_first_group(struct sim_cluster *sim_cluster, struct outage_counts *counts) {
-    uint32_t undecided;
+    uint32_t undecided = 0;
     uint64_t first = sim_cluster_group(sim_cluster, 0);
     stores_kill(sim_cluster);
     outage_wait(sim_cluster, POLL_US);
