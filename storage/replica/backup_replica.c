@@ -249,9 +249,6 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
         backup_answer(shard, STATUS_CORRUPT, out)->position = backup_agree_at_most(shard, previous);
         return;
     }
-    /* The primary repeats records whose confirmation is late. The reply shows it that only the disk
-     * is slow, which is no reason by itself to remove this replica (R10). */
-    bool is_repeated = append->first_position <= following->matched;
     if (!backup_take_records(shard, append)) return;
     uint64_t last = previous + append->record_count;
     following->matched = MIN(MAX(following->matched, last), shard->log.appended);
@@ -261,7 +258,9 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
     shard_log_confirm(shard, MIN(append->confirmed_position, following->matched));
     uint64_t held = backup_held(shard);
     following->is_confirm_owed = true;
-    if (append->record_count == 0 || held >= last || is_repeated) backup_confirm(shard, held, out);
+    /* The reply to a probe shows the primary that only the disk is slow, which is no reason by
+     * itself to remove this replica (R10). */
+    if (append->record_count == 0 || held >= last) backup_confirm(shard, held, out);
 }
 
 /* ---- joining ---- */

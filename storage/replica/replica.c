@@ -243,7 +243,7 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     peer->sent = MAX(peer->sent, peer->confirmed);
     peer->round_confirmed = MAX(peer->round_confirmed, confirm->round);
     replica_note_hidden(peer, confirm);
-    /* Keep the resend timer running until the peer also reports its sync, in case that is lost. */
+    /* Keep the probe timer running until the peer also reports its sync, in case that is lost. */
     bool all_answered = replica_has(peer) >= peer->sent && peer->synced >= peer->confirmed &&
                         peer->round_confirmed >= peer->round_sent;
     peer->asked_us = all_answered ? 0 : shard->store->now_us;
@@ -293,9 +293,9 @@ static void replica_send(struct shard *shard, struct replica_peer *peer, struct 
                                     &append->record_count);
     peer->window = peer->sent;
     peer->sent += append->record_count;
-    /* A large record needs time to arrive. Repeating it meanwhile would only congest the link. */
+    /* A large record needs time to arrive, so its reply is not late before then. */
     const uint64_t parts = append->records.size / REPLICA_APPEND_BYTES;
-    if (parts > 1) peer->resent_us = shard->store->now_us + parts * REPLICA_RESEND_US;
+    if (parts > 1) peer->probed_us = shard->store->now_us + parts * REPLICA_PROBE_US;
     if (peer->sent < log->appended) store_want_turn_end(shard->store);
 }
 
@@ -347,6 +347,19 @@ void replica_on_log_read(struct shard *shard, struct effects *out) {
 
 /* ---- deadlines and connections ---- */
 
+static uint64_t replica_probe_deadline(const struct replica_peer *peer) {
+    if (peer->asked_us == 0) return UINT64_MAX;
+    return MAX(peer->asked_us, peer->probed_us) + REPLICA_PROBE_US;
+}
+
+/* Sends an APPEND without records, which the peer answers at once (REPLICA-7). A peer that loses a
+ * part of a shard's copy needs no probe, because it asks for a new copy. */
+static void replica_probe(struct shard *shard, struct replica_peer *peer, struct effects *out) {
+    peer->probed_us = shard->store->now_us;
+    if (peer->machine.state != REPLICA_COPYING && !peer->is_closed)
+        replica_begin_append(shard, peer, out);
+}
+
 static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer,
                                   struct effects *out) {
     CHECK(peer->node != shard->store->options.node);
@@ -361,16 +374,7 @@ static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer
         machine_move(&peer->machine, REPLICA_GONE);
         return;
     }
-    bool may_resend = peer->asked_us != 0 && now_us >= peer->asked_us + REPLICA_RESEND_US &&
-                      now_us >= peer->resent_us + REPLICA_RESEND_US;
-    /* Parts of a shard's copy are not resent, because the receiver asks for a new copy. */
-    bool is_copying = peer->machine.state == REPLICA_COPYING;
-    if (may_resend) peer->resent_us = now_us;
-    if (may_resend && !is_copying) {
-        replica_go_back(peer, replica_has(peer));
-        peer->round_sent = 0;
-        if (!peer->is_closed) replica_send(shard, peer, out);
-    }
+    if (now_us >= replica_probe_deadline(peer)) replica_probe(shard, peer, out);
     replica_propose(shard, peer, out);
 }
 
@@ -410,9 +414,7 @@ uint64_t replica_deadline(const struct shard *shard) {
     earliest = deadline_min(earliest, pace_deadline(shard));
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
-        if (peer->asked_us != 0)
-            earliest =
-                deadline_min(earliest, MAX(peer->asked_us, peer->resent_us) + REPLICA_RESEND_US);
+        earliest = deadline_min(earliest, replica_probe_deadline(peer));
         if (peer->copy.resume_us != 0) earliest = deadline_min(earliest, peer->copy.resume_us);
         bool proposes = replica_may_propose(shard, peer);
         if (proposes) earliest = deadline_min(earliest, peer->proposed_us + REPLICA_PROPOSE_US);

@@ -26,6 +26,9 @@
  *       choose that node as primary on the strength of its log (R5). So the node must not discard
  *       its log for a copy yet. A node that lacks confirmed records, for example after a disk
  *       replacement, receives none, because a partial log would make it look complete.
+ *   (REPLICA-7) Records are sent again only on a new connection, or when the peer reports that it
+ *       lacks them. A late reply causes a probe, which is an APPEND without records. The peer is
+ *       usually only slow, and repeated records would fill the send buffer and slow it further.
  */
 #ifndef STORAGE_REPLICA_REPLICA_H
 #define STORAGE_REPLICA_REPLICA_H
@@ -39,9 +42,9 @@
 #define REPLICA_APPEND_BYTES   ((size_t)1 << 20)     /* approximate size limit of one APPEND */
 #define REPLICA_FLIGHT_RECORDS 32768 /* limit of unconfirmed records sent to a required peer */
 /* an idle primary tells its backups after this delay that more records have committed */
-#define REPLICA_TELL_US   5000
-#define REPLICA_RESEND_US 100000 /* unanswered records are sent again after this time */
-#define REPLICA_LEAVE_US  500000 /* after this much silence, the peer's removal is proposed */
+#define REPLICA_TELL_US  5000
+#define REPLICA_PROBE_US 100000 /* the interval of the probes while a reply is outstanding */
+#define REPLICA_LEAVE_US 500000 /* after this much silence, the peer's removal is proposed */
 /* The interval at which a request to the controller to change the in-sync set is repeated. */
 #define REPLICA_PROPOSE_US 200000
 /* When a learner lacks at most this many records, commits begin to wait for it, and it is proposed
@@ -106,8 +109,8 @@ struct replica_peer {
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
      * confirmed (REPLICA-3). */
     uint64_t round_sent, round_confirmed;
-    uint64_t asked_us; /* since when a reply is outstanding, or 0 if none is */
-    uint64_t resent_us;
+    uint64_t asked_us;  /* since when a reply is outstanding, or 0 if none is */
+    uint64_t probed_us; /* when the interval to the next probe begins (REPLICA-7) */
     /* When the primary last asked the controller to add or remove this peer, or 0 if it has not
      * since the peer's state changed. */
     uint64_t proposed_us;

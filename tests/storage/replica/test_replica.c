@@ -478,12 +478,37 @@ Test(replica, a_read_while_a_replica_rejoins_is_answered_whenever_it_comes) {
         world_run_messages(world, messages);
         struct message *read = world_read_message(world, 1, 1, 0);
         world_send(world, read);
-        world_run_for(world, REPLICA_RESEND_US + REPLICA_PROPOSE_US);
+        world_run_for(world, REPLICA_PROBE_US + REPLICA_PROPOSE_US);
         cr_assert_eq(world_read_result(world, read), 5, "a read after %lu messages",
                      (unsigned long)messages);
         cr_assert_eq(world->shards[0].replica_count, 2);
         world_close(world);
     }
+}
+
+static bool count_records(struct shard_world *world, const struct message *message) {
+    if (message->header.kind == MESSAGE_APPEND)
+        *(uint64_t *)world->drops_argument += message->append.record_count;
+    return false;
+}
+
+Test(replica, a_slow_backup_gets_each_record_once) { /* REPLICA-7 */
+    struct shard_world *world = world_with_table(2);
+    const struct shard_log *log = &world_shard(world, 0, 1)->log;
+    uint64_t sent_count = 0, appended_before = log->appended;
+    world->drops = count_records;
+    world->drops_argument = &sent_count;
+    world_pause(world, 1);
+    struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
+    struct message *request = world_write_message(world, &write);
+    world_send(world, request);
+    world_run_for(world, REPLICA_LEAVE_US - REPLICA_PROBE_US);
+    cr_assert_null(world_answer(world, request));
+    world_resume(world, 1);
+    world_run_for(world, REPLICA_PROBE_US);
+    cr_assert_eq(world_answer(world, request)->written.status, STATUS_OK);
+    cr_assert_eq(sent_count, log->appended - appended_before);
+    world_close(world);
 }
 
 static enum status drop_table(struct shard_world *world) {
