@@ -19,6 +19,8 @@ import sys
 
 COUNT_FILE = pathlib.Path(__file__).with_name("count")
 KINDS = ("lint", "unit", "sql-suite", "simulator", "live", "fuzz", "long")
+# The suites that a column of tests/count leaves out, because only a longer run has them.
+SUITES_BEYOND = {"core": {"extended", "sanitized", "fuzz", "full"}, "all": {"full"}}
 CRITERION = re.compile(r"Tested: (\d+) \| Passing: (\d+) \| Failing: (\d+) \| Crashing: (\d+)")
 PYTEST = re.compile(r"^Totals: (\d+) passed, (\d+) failed, (\d+) skipped, (\d+) checks", re.MULTILINE)
 SCRIPT = re.compile(r"^(\d+) passed, (\d+) failed", re.MULTILINE)
@@ -58,9 +60,9 @@ def read_results(paths):
     return results
 
 
-def total(results, kind=None, tier="all"):
+def total(results, kind=None, without=frozenset()):
     chosen = [counts for name, counts in results.items()
-              if kind in (None, suites_of(name)[0]) and (tier == "all" or not {"extended", "fuzz"} & set(suites_of(name)))]
+              if kind in (None, suites_of(name)[0]) and without.isdisjoint(suites_of(name))]
     return Counts(*map(sum, zip(Counts(0, 0, 0, 0), *chosen)))
 
 
@@ -72,7 +74,7 @@ def check_count(results, tier, update):
             continue
         kind, core, everything = line.split()
         least = {"core": int(core), "all": int(everything)}
-        found = {each: sum(total(results, kind, each)[:3]) for each in least}
+        found = {each: sum(total(results, kind, SUITES_BEYOND[each])[:3]) for each in least}
         if found[tier] < least[tier]:
             print(f"FAILED: {found[tier]} tests of the kind {kind} ran, but tests/count demands {least[tier]}")
             short += 1
