@@ -1,8 +1,9 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
 # argument, which `meson test --suite long --test-args SECONDS` passes.
 
-# These may have to compile the programs again, so ./runtests gives them more time.
-compiling = ['arm64.sh', 'chart.py', 'image.py', 'package.py', 'tarball.py', 'upgrade.py']
+# ./runtests gives these more time. The soak test must load its data and go through each kind of
+# event, and the others may have to compile the programs again.
+release_tests = ['arm64.sh', 'chart.py', 'image.py', 'package.py', 'soak.py', 'tarball.py', 'upgrade.py']
 
 foreach script : [
     'access.sh',
@@ -64,5 +65,5 @@ foreach script : [
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
         depends: [installed_executables, newer_executables, sim_executable], env: live_env, workdir: source_root,
-        suite: script in compiling ? ['long', 'compiling'] : 'long', is_parallel: false, timeout: 0)
+        suite: script in release_tests ? ['long', 'release'] : 'long', is_parallel: false, timeout: 0)
 endforeach
