@@ -26,7 +26,8 @@
  * synced_position, and the replica sends a further CONFIRM when only that has advanced (D5).
  *
  * OLD_TERM means that the replica knows a higher term. CORRUPT means that previous_term does not
- * match, and that the logs agree at most up to `position`.
+ * match, and that the logs agree at most up to `position`. INVALID means that a record is malformed
+ * or conflicts with a confirmed one.
  *
  * held_position tells how far the replica has received the log, and serves for flow control. It
  * differs from `position` for a learner with an incomplete copy of the rows, which cannot confirm

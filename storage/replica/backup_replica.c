@@ -249,7 +249,10 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
         backup_answer(shard, STATUS_CORRUPT, out)->position = backup_agree_at_most(shard, previous);
         return;
     }
-    if (!backup_take_records(shard, append)) return;
+    if (!backup_take_records(shard, append)) {
+        backup_answer(shard, STATUS_INVALID, out);
+        return;
+    }
     uint64_t last = previous + append->record_count;
     following->matched = MIN(MAX(following->matched, last), shard->log.appended);
     if (append->urgent_position > shard->log.synced)

@@ -10,11 +10,11 @@
  *   (BACKUP-REPLICA-2) A record at or below `confirmed` is never truncated. A primary of a later
  *       term may truncate records above it.
  *   (BACKUP-REPLICA-3) A replica confirms a position when its disk has stored it and its log is
- *       known to match the primary's up to there. It answers an APPEND without records, or a
- *       repeated one, at once. A replica with a large backlog confirms only what it has applied,
- *       which slows the primary and bounds the log in memory. While it applies a long
- *       transaction, the permitted backlog grows with each part. Later commits are then slowed
- *       evenly, instead of stopping until the end.
+ *       known to match the primary's up to there. It answers an APPEND without records at once.
+ *       A replica with a large backlog confirms only what it has applied, which slows the primary
+ *       and bounds the log in memory. While it applies a long transaction, the permitted backlog
+ *       grows with each part. Later commits are then slowed evenly, instead of stopping until the
+ *       end.
  *   (BACKUP-REPLICA-4) A full copy replaces all data of the replica. The replica confirms nothing
  *       until the copied rows are consistent and a checkpoint that began after that moment is
  *       published (enum copy_stage).

@@ -233,6 +233,8 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
         store_want_turn_end(shard->store);
         return;
     }
+    /* A peer that refuses records still answers the probes, so it would stall commits forever. */
+    if (confirm->status == STATUS_INVALID) replica_lose(shard, peer);
     if (confirm->status != STATUS_OK || confirm->position > shard->log.appended) return;
     if (confirm->held_position > shard->log.appended) return;
     peer->is_matched = true;

@@ -511,6 +511,25 @@ Test(replica, a_slow_backup_gets_each_record_once) { /* REPLICA-7 */
     world_close(world);
 }
 
+static bool cut_records_short(struct shard_world *world, const struct message *message) {
+    (void)world;
+    if (message->header.kind == MESSAGE_APPEND && message->append.record_count > 0)
+        ((struct message *)message)->append.records.size--;
+    return false;
+}
+
+Test(replica, a_backup_that_refuses_records_leaves_the_in_sync_set) {
+    struct shard_world *world = world_with_table(2);
+    world->drops = cut_records_short;
+    struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
+    struct message *request = world_write_message(world, &write);
+    world_send(world, request);
+    world_run_for(world, 2 * REPLICA_LEAVE_US);
+    cr_assert_not_null(world_answer(world, request));
+    cr_assert_eq(world->shards[0].replica_count, 1);
+    world_close(world);
+}
+
 static enum status drop_table(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_SCHEMA, 1);
     message->put_schema =
