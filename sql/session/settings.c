@@ -71,8 +71,10 @@ struct value settings_read(struct session *session, enum ast_scope scope, enum v
     case VARIABLE_warning_count: return value_of_uint(session->previous->warning_count);
     case VARIABLE_error_count: return value_of_uint(session->previous->error_count);
     case VARIABLE_pseudo_thread_id:
-        return session_follows_binlog(session) ? setting(session, variable)
-                                               : value_of_uint(session->id);
+        /* Only a replayed statement has another id than the session's own. */
+        return session_follows_binlog(session) && setting(session, variable).u != 0
+                   ? setting(session, variable)
+                   : value_of_uint(session->id);
     case VARIABLE_timestamp: {
         struct value value = value_of_double((double)session->command->now_us / 1e6);
         value.scale = 6;

@@ -73,6 +73,11 @@ def test_no_row_is_sought_by_a_virtual_column(root, index):
     assert run(root, "SELECT n FROM copy.t") == ((2,),)
 
 
+def test_a_session_keeps_its_id_after_a_replay(root):
+    assert replay(root, events_of(root, "CREATE TABLE t (a INT)")) is None
+    assert value(root, "SELECT CONNECTION_ID()") == root.thread_id()
+
+
 def test_replayed_events_are_disabled(root):
     schedule = "ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01'"
     run_all(root, f"CREATE EVENT changed {schedule} DO DO 1\nCREATE EVENT copy.changed {schedule} DO DO 1")
