@@ -68,34 +68,6 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return bind_scalar(binder, *out);
 }
 
-/* Returns whether a column is that of a base table, possibly passed on by derived tables. */
-static bool is_of_base_table(const struct expr *column) {
-    while (column->kind == EXPR_COLUMN && column->table != NULL) {
-        const struct bound_table *table = column->table;
-        if (table->base != NULL) return true;
-        /* The first operand of a CTE cannot read that CTE, so the loop ends. */
-        const struct bound_query *query = table->cte != NULL ? table->cte->query : table->query;
-        if (query == NULL || query->arms[0].select == NULL) return false;
-        column = query->arms[0].select->items[column->column].expr;
-    }
-    return false;
-}
-
-/* Returns whether a BIT value comes from a column. A literal such as X'41' also has the type
- * BIT. */
-static bool is_bit_column(const struct expr *expr) {
-    if (expr->type.kind != COLUMN_BIT) return false;
-    if (expr->kind == EXPR_COLUMN) return is_of_base_table(expr);
-    if (expr->kind == EXPR_PARAMETER) return expr->coercibility == COERCE_IMPLICIT; /* a variable */
-    if (expr->origin != NULL) return is_bit_column(expr->origin);
-    /* Only the results of a CASE count, and not its conditions. */
-    for (uint32_t i = 0; i < expr->arg_count; i++) {
-        bool is_result = expr->kind != EXPR_CASE || i % 2 == 1 || i + 1 == expr->arg_count;
-        if (is_result && is_bit_column(expr->args[i])) return true;
-    }
-    return false;
-}
-
 /* Casts a value that MySQL writes into a string column as a plain number, and not as it
  * displays the value. A column that is copied into a TEXT or BLOB keeps its display form. */
 static struct expr *written_form(struct binder *binder, const struct bound_table *table,
@@ -105,7 +77,7 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();
-    if (is_bit_column(value) || value->type.kind == COLUMN_YEAR)
+    if (coerce_is_bit_value(value) || value->type.kind == COLUMN_YEAR)
         return coerce_cast(binder->arena, value, &integer);
     bool is_real = column_kind_is_real(value->type.kind);
     return is_real && is_blob ? coerce_cast(binder->arena, value, &real) : value;

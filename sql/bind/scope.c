@@ -133,7 +133,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
                    bound->type.kind == COLUMN_SET || bound->type.kind == COLUMN_JSON;
     expr->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
     bool is_of_query = table->kind == BOUND_DERIVED || table->kind == BOUND_CTE;
-    if (is_of_query && column_kind_is_string(bound->type.kind))
+    if (is_of_query && (column_kind_is_string(bound->type.kind) || bound->type.kind == COLUMN_BIT))
         expr->coercibility = bind_item_coercibility(item_of_column(table, column));
     if (bound->type.kind == COLUMN_TIMESTAMP && table->kind == BOUND_BASE) {
         expr->eval = expr_eval_timestamp;

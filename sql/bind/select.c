@@ -66,8 +66,9 @@ static void item_origin(struct bound_item *item) {
 }
 
 uint8_t bind_item_coercibility(const struct bound_item *item) {
-    if (!column_kind_is_string(item->type.kind)) return COERCE_NUMERIC;
     uint8_t own = item->expr != NULL ? item->expr->coercibility : item->coercibility;
+    if (item->type.kind == COLUMN_BIT && own == COERCE_LITERAL) return own;
+    if (!column_kind_is_string(item->type.kind)) return COERCE_NUMERIC;
     return MIN(own, (uint8_t)COERCE_LITERAL);
 }
 
@@ -105,11 +106,16 @@ static struct bound_item *item_push(struct binder *binder, struct bound_select *
     return BIND_PUSH(binder->arena, &select->items, count);
 }
 
-/* Casts a select item that is just a hexadecimal or bit literal, such as 0x41, to a binary string.
- */
+/* Casts a select item that is a hexadecimal or bit literal, such as 0x41, to a binary string. A
+ * choice such as IF(a, B'1', B'0') stays as it is, also as the column of a derived table or the
+ * result of a subquery, because MySQL lets HAVING and outer blocks use it as a number. */
 static struct expr *shown(struct binder *binder, struct expr *expr) {
-    bool is_literal = expr->type.kind == COLUMN_BIT && expr->coercibility == COERCE_LITERAL;
-    return is_literal ? coerce_text(binder->arena, expr, COLLATION_BINARY) : expr;
+    if (!coerce_is_bit_literal(expr)) return expr;
+    const struct expr *source = expr->origin != NULL ? expr->origin : expr;
+    if (source->kind == EXPR_CASE || source->kind == EXPR_COALESCE || source->kind == EXPR_COLUMN ||
+        source->subquery != NULL)
+        return expr;
+    return coerce_text(binder->arena, expr, COLLATION_BINARY);
 }
 
 /* Returns the label of a select item. A column is labelled as the statement spells it, but MySQL
@@ -352,6 +358,38 @@ static void move_key_subqueries(struct binder *binder, struct bound_select *sele
     select->group_subquery_count = kept;
 }
 
+/* Returns the name of the select item that a bound GROUP BY key names, or an empty slice. */
+static struct slice key_item_name(struct binder *binder, const struct ast_expr *ast) {
+    uint64_t number;
+    uint32_t count;
+    if (bind_ordinal(ast, &number)) return binder->scope->select->items[number - 1].name;
+    const bool is_item = ast->kind == AST_EXPR_COLUMN && ast->column.table.size == 0 &&
+                         bind_named_item(binder, binder->scope, ast->column.column, &count) >= 0;
+    return is_item ? ast->column.column : SLICE_EMPTY;
+}
+
+/* MySQL rolls up two aliases of one expression one after the other. Here both read the same slot,
+ * so the second would keep its value in a row where MySQL has NULL. */
+static enum status check_rollup_aliases(struct binder *binder, const struct ast_select *ast,
+                                        const struct bound_select *select) {
+    struct slice *names = arena_array(binder->arena, struct slice, select->group_count);
+    for (uint32_t i = 0; i < select->group_count; i++) {
+        const bool is_null = select->group[i]->type.kind == COLUMN_NULL;
+        names[i] = is_null ? SLICE_EMPTY : key_item_name(binder, ast->group_by.items[i].expr);
+        for (uint32_t k = 0; k < i && names[i].size > 0; k++) {
+            if (names[k].size == 0 || slice_equal_nocase(names[k], names[i])) continue;
+            bind_count(binder, select->group[i]->size);
+            if (expr_same_structure(select->group[k], select->group[i]))
+                return diagnostics_unsupported(
+                    binder->diagnostics,
+                    "two aliases of one expression in GROUP BY .. WITH ROLLUP");
+        }
+        enum status status = bind_yield(binder);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
 static enum status bind_group(struct binder *binder, const struct ast_select *ast,
                               struct bound_select *select) {
     uint32_t count = ast->group_by.count;
@@ -380,7 +418,7 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
         }
         select->group_count = i + 1;
     }
-    return STATUS_OK;
+    return ast->has_rollup ? check_rollup_aliases(binder, ast, select) : STATUS_OK;
 }
 
 /* ---- ORDER BY (BIND-SELECT-1) ---- */

@@ -692,6 +692,12 @@ static void finish_number(struct type_mix *mix) {
     }
 }
 
+static bool has_bit_literal(struct expr *const *args, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        if (coerce_is_bit_literal(args[i])) return true;
+    return false;
+}
+
 enum status coerce_common(struct function_call *call, struct expr **args, uint32_t count) {
     struct expr *expr = call->expr;
     struct type_mix mix = {.type = {.kind = COLUMN_NULL, .collation = COLLATION_BINARY}};
@@ -706,6 +712,12 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     expr->type = mix.type;
     expr->type.flags &= (uint8_t) ~(COLUMN_NOT_NULL | COLUMN_ZEROFILL);
     expr->coercibility = mix.count == 0 ? COERCE_IGNORABLE : COERCE_NUMERIC;
+    if (mix.type.kind == COLUMN_BIT && has_bit_literal(args, count)) {
+        /* The result acts like a literal such as X'41', and has the chosen value's length. */
+        expr->collation = COLLATION_BINARY;
+        expr->coercibility = COERCE_LITERAL;
+        return STATUS_OK;
+    }
     if (is_text) {
         enum status status = common_text(call, args, count, mix.text_chars);
         if (status != STATUS_OK) return status;

@@ -100,6 +100,9 @@ bool coerce_is_bytes(const struct expr *arg); /* a binary string or a BIT */
 /* Returns whether `arg` is a literal such as X'41', which acts as bytes next to strings and as a
  * number next to numbers. A BIT column always compares as a number. */
 bool coerce_is_bit_literal(const struct expr *arg);
+/* Returns whether the operand has the type BIT and is no such literal. MySQL stores a literal in a
+ * string as its bytes, but a BIT value as decimal digits. */
+bool coerce_is_bit_value(const struct expr *arg);
 /* Returns the operation's name for error messages, such as "=" or "like". */
 const char *coerce_operation(const struct expr *expr);
 

@@ -30,6 +30,10 @@ bool coerce_is_bit_literal(const struct expr *arg) {
     return arg->type.kind == COLUMN_BIT && arg->coercibility == COERCE_LITERAL;
 }
 
+bool coerce_is_bit_value(const struct expr *arg) {
+    return arg->type.kind == COLUMN_BIT && !coerce_is_bit_literal(arg);
+}
+
 bool coerce_is_bytes(const struct expr *arg) {
     return arg->type.kind == COLUMN_BIT ||
            (coerce_is_text(arg) && arg->type.collation == COLLATION_BINARY);

@@ -20,7 +20,7 @@ static void rewrite_as(struct expr *expr, enum expr_kind kind, expr_eval_functio
 static void literals_to_bytes(struct function_call *call) {
     struct expr **args = call->expr->args;
     for (uint32_t i = 0; i < call->expr->arg_count; i++)
-        if (args[i]->type.kind == COLUMN_BIT && !coerce_is_bit_literal(args[i])) return;
+        if (coerce_is_bit_value(args[i])) return;
     for (uint32_t i = 0; i < call->expr->arg_count; i++)
         if (coerce_is_bit_literal(args[i]))
             args[i] = coerce_text(call->arena, args[i], COLLATION_BINARY);

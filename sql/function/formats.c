@@ -176,7 +176,9 @@ bool function_format_temporal(const struct expr *expr, struct eval_context *cont
  * character set. */
 enum status function_resolve_format(struct function_call *call) {
     struct expr **args = call->expr->args;
-    if (coerce_is_bytes(args[1])) args[1] = coerce_text(call->arena, args[1], COLLATION_BINARY);
+    if (coerce_is_bytes(args[1]))
+        args[1] = coerce_text_checked(call->arena, args[1], call->connection_collation,
+                                      coerce_operation(call->expr));
     args[1] = coerce_text(call->arena, args[1], call->connection_collation);
     uint64_t length = (uint64_t)coerce_text_length(args[1]) * FORMAT_LETTER_CHARS_MAX;
     function_type_ascii(call, MIN(length, (uint64_t)UINT32_MAX / 4));

@@ -79,7 +79,10 @@ static enum status assign_out(struct call *call, const struct ast_expr *arg,
      * send_outs returns its value to the client. */
     if (caller == NULL) return STATUS_OK;
     const struct ast_fragment *fragment = &routine_step_now(caller)->fragment;
-    return routine_assign(caller, fragment->variables.items[arg->parameter.ordinal], value);
+    const uint32_t variable = fragment->variables.items[arg->parameter.ordinal];
+    const struct value given =
+        routine_assigned_form(arg, value, &caller->routine->variables[variable].type);
+    return routine_assign(caller, variable, &given);
 }
 
 static enum status assign_outs(struct call *call, const struct compiled_routine *routine) {
@@ -121,8 +124,11 @@ static enum status send_outs(struct call *call, const struct compiled_routine *r
 static enum status run_body(struct call *call, struct routine_run *run) {
     enum status status = STATUS_OK;
     const struct ast_routine *ast = run->ast;
-    for (uint32_t i = 0; i < ast->parameter_count && status == STATUS_OK; i++)
-        status = routine_assign(run, i, &call->values[i]);
+    for (uint32_t i = 0; i < ast->parameter_count && status == STATUS_OK; i++) {
+        const struct value given = routine_assigned_form(call->args->items[i], &call->values[i],
+                                                         &run->routine->variables[i].type);
+        status = routine_assign(run, i, &given);
+    }
     return status == STATUS_OK ? routine_steps(run) : status;
 }
 

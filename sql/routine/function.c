@@ -8,6 +8,8 @@
 #include "cluster/dictionary.h"
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
+#include "sql/dml/dml.h"
+#include "sql/expr/coerce.h"
 #include "sql/routine/private.h"
 
 /* Returns the database part of a key of the form "database\0function/name". */
@@ -37,12 +39,21 @@ static enum status take(struct session *session, struct slice key, struct compil
     return status;
 }
 
+/* Returns what a parameter of the type `to` gets, by the rules of routine_assigned_form. */
+static struct value argument_for(const struct routine_call *call, uint32_t index,
+                                 const struct column_type *to) {
+    const struct expr *expr = call->exprs[index];
+    const struct value *value = &call->args[index];
+    if (value->kind != VALUE_BIT || !coerce_is_bit_value(expr))
+        return value_for_column(value, &expr->type, to, call->arena);
+    const bool is_copied = expr->kind == EXPR_COLUMN || expr->kind == EXPR_PARAMETER;
+    return is_copied ? dml_selected_form(value, to) : value_of_uint(value->u);
+}
+
 static enum status run_body(struct routine_run *run, const struct routine_call *call) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < call->arg_count && status == STATUS_OK; i++) {
-        const struct column_type *from = &call->exprs[i]->type,
-                                 *to = &run->routine->variables[i].type;
-        const struct value arg = value_for_column(&call->args[i], from, to, call->arena);
+        const struct value arg = argument_for(call, i, &run->routine->variables[i].type);
         status = routine_assign(run, i, &arg);
     }
     if (status == STATUS_OK) status = routine_steps(run);

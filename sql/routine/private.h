@@ -168,6 +168,10 @@ MUST_USE enum status routine_steps(struct routine_run *run);
 /* Converts the value to the variable's declared type and stores it. */
 MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
                                     const struct value *value);
+/* Returns what a variable of the type `to` gets for the value of `expr`. As in MySQL, a string gets
+ * the digits of a BIT value, but the bytes of a literal such as X'41'. */
+struct value routine_assigned_form(const struct ast_expr *expr, const struct value *value,
+                                   const struct column_type *to);
 MUST_USE enum status routine_convert(struct session *session,
                                      const struct column_definition *column,
                                      const struct value *value, struct value *out);

@@ -18,6 +18,7 @@
 #include "sql/common/stack.h"
 #include "sql/dml/dml.h"
 #include "sql/expr/operand.h"
+#include "sql/function/function.h"
 #include "sql/routine/private.h"
 
 #define STEPS_PER_YIELD 256
@@ -34,6 +35,32 @@ enum status routine_convert(struct session *session, const struct column_definit
     if (status != STATUS_OK) return status;
     *out = value_named(out, &column->type, session->frame->arena);
     return STATUS_OK;
+}
+
+/* Returns whether an expression of the type BIT is a literal such as X'41', or may choose one. */
+static bool may_choose_bit_literal(const struct ast_expr *expr) {
+    if (expr->kind == AST_EXPR_LITERAL)
+        return expr->literal.kind == AST_LITERAL_HEX || expr->literal.kind == AST_LITERAL_BIT;
+    if (expr->kind == AST_EXPR_SUBQUERY && expr->subquery.query->body->kind == AST_BODY_SELECT) {
+        const struct ast_expr *item = expr->subquery.query->body->select->items.items[0].expr;
+        return item != NULL && may_choose_bit_literal(item);
+    }
+    const bool is_builtin = expr->kind == AST_EXPR_CALL && function_find(expr->call.name) != NULL;
+    if (!is_builtin && expr->kind != AST_EXPR_CASE) return false;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        const bool is_then = !is_builtin && i > 0 && i % 2 != expr->branches.has_operand;
+        const bool is_result = is_builtin || is_then || i + 1 == expr->arg_count;
+        if (is_result && may_choose_bit_literal(expr->args[i])) return true;
+    }
+    return false;
+}
+
+struct value routine_assigned_form(const struct ast_expr *expr, const struct value *value,
+                                   const struct column_type *to) {
+    if (value->kind != VALUE_BIT) return *value;
+    if (expr->kind == AST_EXPR_PARAMETER) return dml_selected_form(value, to);
+    return to->kind == COLUMN_NULL || may_choose_bit_literal(expr) ? *value
+                                                                   : value_of_uint(value->u);
 }
 
 enum status routine_assign(struct routine_run *run, uint32_t variable, const struct value *value) {
@@ -188,10 +215,10 @@ static enum status run_set(struct routine_run *run) {
     struct value value;
     const struct query *query = &run->routine->queries[run->at];
     enum status status = routine_eval(run, &step->fragment, query, &value);
-    const struct ast_expr *expr = step->fragment.expr;
-    if (query->text.size > 0 || (expr != NULL && expr->kind == AST_EXPR_PARAMETER))
-        value = dml_selected_form(&value, &run->routine->variables[step->number].type);
-    return status == STATUS_OK ? routine_assign(run, step->number, &value) : status;
+    if (status != STATUS_OK) return status;
+    value = routine_assigned_form(step->fragment.expr, &value,
+                                  &run->routine->variables[step->number].type);
+    return routine_assign(run, step->number, &value);
 }
 
 static enum status run_unless(struct routine_run *run) {
@@ -219,7 +246,9 @@ static enum status run_return(struct routine_run *run) {
     if (result.type.kind == COLUMN_TIMESTAMP) result.type.kind = COLUMN_DATETIME;
     enum status status =
         routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
-    if (status == STATUS_OK) status = routine_convert(run->session, &result, &value, &value);
+    if (status != STATUS_OK) return status;
+    value = routine_assigned_form(step->fragment.expr, &value, &result.type);
+    status = routine_convert(run->session, &result, &value, &value);
     if (status != STATUS_OK) return status;
     kept_value_set(&run->result, run->arena, &value);
     run->is_returned = 1;
