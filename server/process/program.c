@@ -19,15 +19,21 @@
 #define SELF    "/proc/self/exe"
 #define DELETED " (deleted)"
 
+/* Gets the path that a link such as /proc/self/exe names, even if that file has been replaced. */
+static bool program_read_link(const char *link, char path_out[PATH_MAX]) {
+    memset(path_out, 0, PATH_MAX);
+    if (readlink(link, path_out, PATH_MAX - 1) < 0) return false;
+    char *mark = strstr(path_out, DELETED);
+    if (mark != NULL && strcmp(mark, DELETED) == 0) *mark = '\0';
+    return true;
+}
+
 void program_own_path(char path_out[PATH_MAX]) {
     const char *started_as = (const char *)getauxval(AT_EXECFN);
     if (started_as != NULL && started_as[0] == '/' && realpath(started_as, path_out) != NULL)
         return;
-    memset(path_out, 0, PATH_MAX);
-    if (readlink(SELF, path_out, PATH_MAX - 1) < 0)
+    if (!program_read_link(SELF, path_out))
         die_errno("cannot read " SELF ", which locates the daemons' programs");
-    char *mark = strstr(path_out, DELETED);
-    if (mark != NULL && strcmp(mark, DELETED) == 0) *mark = '\0';
 }
 
 void program_path(const char *name, char path_out[PATH_MAX]) {
@@ -58,4 +64,11 @@ bool program_is_run_by(int pid) {
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/exe", pid);
     return program_compare(path) == FILE_IS_OWN;
+}
+
+bool program_has_other_path(int pid) {
+    char link[64], own[PATH_MAX], other[PATH_MAX];
+    snprintf(link, sizeof link, "/proc/%d/exe", pid);
+    program_own_path(own);
+    return program_read_link(link, other) && strcmp(own, other) != 0;
 }

@@ -14,5 +14,7 @@ void program_path(const char *name, char path_out[PATH_MAX]);
 bool program_is_replaced(void);
 /* Returns whether the process `pid` runs the same file as this one. */
 bool program_is_run_by(int pid);
+/* Returns whether the program of the process `pid` is known to have another path than this one. */
+bool program_has_other_path(int pid);
 
 #endif

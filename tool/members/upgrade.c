@@ -7,7 +7,9 @@
 #include <stdio.h>
 
 #include "base/version.h"
+#include "server/process/program.h"
 #include "tool/host/console_node.h"
+#include "tool/host/supervisor.h"
 #include "tool/link/admin_request.h"
 #include "tool/members/rolling.h"
 #include "tool/members/stop_wait.h"
@@ -115,6 +117,16 @@ static bool upgrade_is_needless(const struct deployment *deployment) {
     return is_needless;
 }
 
+/* Restarts an archiver that runs from another directory than this command. One whose program has
+ * been replaced restarts by itself, after the backup that it may be taking. */
+static bool archiver_renew(const struct deployment *deployment) {
+    struct deployment_node node;
+    if (!deployment_archiver_node(deployment, &node)) return true;
+    const int pid = deployment_node_pid(deployment, &node);
+    if (pid == 0 || !program_has_other_path(pid)) return true;
+    return supervisor_end(deployment, &node, SUPERVISOR_END_NODE) && start_archiver(deployment);
+}
+
 int tool_upgrade(int argument_count, char **arguments) {
     bool finishes = false, is_forced = false;
     uint64_t timeout_s = 0;
@@ -142,5 +154,5 @@ int tool_upgrade(int argument_count, char **arguments) {
                         upgrade_choose) != 0)
         return 1;
     console_node_renew(&call.deployment);
-    return upgrade_conclude(&call.deployment);
+    return archiver_renew(&call.deployment) ? upgrade_conclude(&call.deployment) : 1;
 }

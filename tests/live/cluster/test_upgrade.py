@@ -92,13 +92,16 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             cluster.tool("start")
 
 
-def test_an_upgrade_to_another_directory_includes_the_console():
+def test_an_upgrade_to_another_directory_includes_the_console_and_the_archiver():
     with with_release(Cluster("--memory", "512M"), OLD) as cluster:
+        cluster.tool("backup", "schedule", os.path.join(cluster.directory, "store"))
         cluster.build = os.path.join(cluster.directory, "new")
         os.mkdir(cluster.build)
         install(NEW, os.path.join(cluster.build, "bin"))
         cluster.tool("upgrade", timeout=300)
-        assert os.path.samefile(f"/proc/{cluster.pid('console')}/exe", os.path.join(cluster.build, "bin", "tessera"))
+        assert wait_until(lambda: cluster.tool("pid", "archiver", check=False).strip().isdigit())
+        for node in ("console", "archiver"):
+            assert os.path.samefile(f"/proc/{cluster.pid(node)}/exe", os.path.join(cluster.build, "bin", "tessera"))
 
 
 def test_old_programs_refuse_an_embedded_server_after_its_upgrade():
