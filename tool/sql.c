@@ -18,7 +18,7 @@ static const char usage[] =
     "Runs the MySQL command-line client, `mysql` or `mariadb`, as root@localhost on the cluster.\n"
     "All other arguments go to the client, such as -e 'SELECT 1', --user=NAME or --password.";
 
-enum { ADDED_ARGUMENTS_MAX = 7, OPTION_BYTES_MAX = DEPLOYMENT_PATH_BYTES_MAX + 32 };
+enum { ADDED_ARGUMENTS_MAX = 8, OPTION_BYTES_MAX = DEPLOYMENT_PATH_BYTES_MAX + 32 };
 
 struct argument_list {
     char **words;
@@ -86,6 +86,8 @@ static void sql_execute(const struct deployment *deployment, const struct argume
     char path[DEPLOYMENT_PATH_BYTES_MAX], protocol[] = "--protocol=socket", user[] = "--user=root";
     /* MariaDB's client would remove the comments in which a dump has shard keys and quotas. */
     char comments[] = "--comments";
+    /* Without a UTF-8 locale, the client would declare latin1, and UTF-8 would be stored garbled. */
+    char charset[] = "--default-character-set=utf8mb4";
     if (!sql_find_socket(deployment, socket_option)) return;
     deployment_path(deployment, NULL, ROOT_PASSWORD_FILE, path);
     if (!ownership_check_entry(path)) return;
@@ -103,6 +105,7 @@ static void sql_execute(const struct deployment *deployment, const struct argume
     list.words[list.count++] = socket_option;
     list.words[list.count++] = user;
     list.words[list.count++] = comments;
+    list.words[list.count++] = charset;
     while (next < passed->count) list.words[list.count++] = passed->words[next++];
     (void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     for (size_t i = 0; i < ARRAY_COUNT(programs); i++) {

@@ -1,4 +1,5 @@
 /* up_options.c: defines and reads the options of `tessera up`. */
+#include <signal.h>
 #include <stdlib.h>
 
 #include "server/process/daemon.h"
@@ -157,6 +158,7 @@ int tool_up(int argument_count, char **arguments) {
     if (outcome == SETTING_RUN && up_clients_check(&up->clients) &&
         host_options_check(&up->given_host)) {
         up->directory = tool_data_directory(up->given_directory);
+        signal(SIGPIPE, SIG_IGN); /* `tessera up | head` must not leave half a cluster. */
         result = up_in_directory(up);
     }
     setting_close(&program);

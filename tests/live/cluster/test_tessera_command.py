@@ -99,6 +99,10 @@ def test_clients_are_served_without_the_controller(running):
     running.tool("start", "meta1")
 
 
+def test_the_shell_speaks_utf8mb4_in_any_locale(running):
+    succeeds("env", "LC_ALL=C", TOOL, "sql", "--no-defaults", "--data", running.path, "-Ne", "SELECT @@character_set_client", saying="utf8mb4")
+
+
 def test_pause_and_resume(running):
     running.tool("pause", "store1")
     assert running.state("store1") == "paused"
