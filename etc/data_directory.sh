@@ -24,6 +24,15 @@ data_directory_find() {
     done
 }
 
+# Names the clusters in the home directory. The name of each depends on the path of its tree, so a
+# tree that has been moved no longer finds its own.
+data_directory_name_others() {
+    local file
+    for file in "$(dirname "$(data_directory_in_home)")"/*/cluster.conf; do
+        [ ! -e "$file" ] || say "this starts a new cluster. An earlier one needs --data ${file%/*}"
+    done
+}
+
 # data_directory_is_accepted TOOL: the tool's own checks decide. They run before it finds that there
 # is no cluster in tessera-data.
 data_directory_is_accepted() { [[ $("$1" status 2>&1) = *"there is no cluster"* ]]; }

@@ -29,3 +29,11 @@ def test_the_first_session_works_and_a_second_start_keeps_its_changes(run):
     run("./quickstart", "stop")
     client = next(line.split()[1:] for line in run("./quickstart").splitlines() if line.startswith("  mysql "))
     assert run(*client, "-Ne", "SELECT stock FROM sample.products WHERE code = 'GLOB'").split()[-1] == "13"
+
+
+def test_a_new_cluster_names_that_of_a_moved_tree(run, tmp_path):
+    earlier = tmp_path / ".local/state/tessera/0123abcd"
+    earlier.mkdir(parents=True)
+    (earlier / "cluster.conf").touch()
+    assert f"--data {earlier}" in run("./quickstart", "--embedded", "--port", str(free_port()))
+    assert str(earlier) not in run("./quickstart")
