@@ -86,7 +86,7 @@ static void sql_execute(const struct deployment *deployment, const struct argume
     char path[DEPLOYMENT_PATH_BYTES_MAX], protocol[] = "--protocol=socket", user[] = "--user=root";
     /* MariaDB's client would remove the comments in which a dump has shard keys and quotas. */
     char comments[] = "--comments";
-    /* Without a UTF-8 locale, the client would declare latin1, and UTF-8 would be stored garbled. */
+    /* Without a UTF-8 locale, the client declares latin1, and UTF-8 is stored garbled. */
     char charset[] = "--default-character-set=utf8mb4";
     if (!sql_find_socket(deployment, socket_option)) return;
     deployment_path(deployment, NULL, ROOT_PASSWORD_FILE, path);
