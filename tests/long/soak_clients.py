@@ -7,6 +7,7 @@ import collections
 import contextlib
 import json
 import random
+import re
 import socket
 import subprocess
 import threading
@@ -28,6 +29,8 @@ NEW_PAGE = "body = CONCAT(RANDOM_BYTES(1024), REPEAT(MD5(id), 32)), checksum = C
 TENANT_BYTES, TENANT_ROW_BYTES = 1 << 20, 20000
 QUOTA = "MAX_STORED_BYTES = 100G MAX_TRANSACTION_BYTES = 64M MAX_CPU_PERCENT = 50"
 BENCHMARKS = {"tpcc": "0.05", "tpch": "0.002"}  # These are the scales.
+# A host may go down before a login or during it. In the TLS handshake, the connector reports the socket's error as one of TLS.
+NO_CONNECTION = re.compile("cannot connect to .*(Can't connect to server|Lost connection|TLS/SSL error: (Connection|unexpected eof))")
 
 # The client last had an answer at `since`, so the cause of the error lies between that time and `until`.
 Error = collections.namedtuple("Error", "since until client number text")
@@ -56,7 +59,7 @@ def create_data(site):
 def run_benchmark(site, name, *options):
     done = subprocess.run([TOOL, "bench", name, *site.login_options(), "--json", *options], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                           text=True, timeout=COMMAND_SECONDS, check=False)
-    if done.returncode != 0 and "Can't connect to server" in done.stderr:  # It retries only after its first connection.
+    if done.returncode != 0 and NO_CONNECTION.search(done.stderr):  # It retries only after its first connection.
         raise ConnectionError(done.stderr)
     expect(done.returncode == 0, f"tessera bench {name}: {done.stderr[-600:]} {done.stdout[-900:]}")
     return json.loads(done.stdout)
