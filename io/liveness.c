@@ -36,7 +36,8 @@
 #include "io/mailbox.h"
 #include "io/ownership.h"
 
-enum { LIVENESS_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
+/* On arm64, glibc refuses a stack of less than 128 KiB (PTHREAD_STACK_MIN). */
+enum { LIVENESS_THREADS_MAX = 32, WATCH_STACK_BYTES = 128 << 10 };
 #define LIVENESS_MAGIC UINT64_C(0x7465737365726131)
 
 struct liveness_page {
