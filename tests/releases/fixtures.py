@@ -72,6 +72,8 @@ class Session(contextlib.ExitStack):
             expect(not answer or not answer[0].startswith("ERROR"), f"{text}: {answer}")
 
     def check(self, path):
+        # The first login with a password waits for a new RSA key, which takes long under qemu.
+        self.answer("SET GLOBAL connect_timeout = 300")
         wrong = [f"{text}: {answer}" for prompt, text, rows in records(path) if (answer := self.answer(text, prompt)) != rows]
         expect(not wrong, "\n".join(wrong))
 

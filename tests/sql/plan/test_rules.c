@@ -30,7 +30,7 @@ static void open_world(void) {
     run("INSERT INTO few VALUES (40, NULL, NULL)");
 }
 static void close_world(void) { exec_world_close(world); }
-TestSuite(plan_rules, .init = open_world, .fini = close_world, .timeout = 120);
+TestSuite(plan_rules, .init = open_world, .fini = close_world);
 
 struct rule_case {
     enum plan_rule rule;

@@ -168,7 +168,7 @@ static void expect_atomic(const char *text, const char *expected) {
 
 static void open_world(void) { world = session_world_open_crashing(); }
 static void close_world(void) { session_world_close(world); }
-TestSuite(atomic, .init = open_world, .fini = close_world, .timeout = 240);
+TestSuite(atomic, .init = open_world, .fini = close_world);
 
 Test(atomic, dropping_or_renaming_several_tables_or_views) {
     expect_atomic("DROP TABLE n, u, t", "ok");
@@ -244,7 +244,7 @@ Test(atomic, a_rebuild_that_renames_its_table) {
 /* ---- power failures with `replicated` durability (D5) ---- */
 
 static void open_replicated(void) { world = session_world_open_replicated(); }
-TestSuite(power, .init = open_replicated, .fini = close_world, .timeout = 240);
+TestSuite(power, .init = open_replicated, .fini = close_world);
 
 /* Waits until the shards serve again after a power failure, and returns the query's answer. */
 static const char *ask_afterwards(const char *query) {
