@@ -19,11 +19,13 @@ io_tests = [
     'topology',
 ]
 
+# qemu-user cannot run the suite `native`. It has no robust futexes, and its version 7.2 aborts when
+# the child of a fork starts a thread.
 foreach name : io_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
             dependencies: [io_dep, criterion_dep]),
-        suite: ['unit', 'io'], timeout: 120)
+        suite: ['unit', 'io', name == 'log' ? ['native'] : []], timeout: 120)
 endforeach
 
 # Tests with threads are plain programs named thread_<name>.c, because Criterion runs no tests under
@@ -38,5 +40,5 @@ io_thread_tests = [
 foreach name : io_thread_tests
     test('thread_' + name,
         executable('thread_' + name, 'thread_' + name + '.c', dependencies: io_dep),
-        suite: ['unit', 'io', 'threads'], timeout: 120)
+        suite: ['unit', 'io', 'threads', name == 'liveness' ? ['native'] : []], timeout: 120)
 endforeach

@@ -3,7 +3,7 @@
 #
 # After the unit tests, the live tests start clusters on the data directories and backups that x86-64 has written.
 # qemu keeps the page size and the strong memory order of its host. Only a real processor can therefore show a
-# missing barrier, or a fault with pages of 64 KiB.
+# missing barrier, or a fault with pages of 64 KiB. tests/io/meson.build names the tests that qemu cannot run.
 set -euo pipefail
 self=$(readlink -f "$0")
 cd "$(dirname "$self")/../.."
@@ -48,7 +48,7 @@ if [ "${1-}" = --inside ]; then
     register_qemu || skip "binfmt_misc in a user namespace needs Linux 6.7"
     passed=0 failed=0
     export BUILD=$build MARIADB_PLUGIN_DIR=$sysroot/usr/lib/aarch64-linux-gnu/libmariadb3/plugin
-    fact "unit tests" meson test -C "$build" --no-rebuild --print-errorlogs --quiet --timeout-multiplier 20 --suite unit
+    fact "unit tests" meson test -C "$build" --no-rebuild --print-errorlogs --quiet --timeout-multiplier 20 --suite unit --no-suite native
     fact "live tests" /usr/bin/python3 -m pytest -q tests/live/cluster/test_releases.py
     printf '%d passed, %d failed\n' $passed $failed
     exit $((failed > 0))
