@@ -47,8 +47,9 @@ fact() {
 if [ "${1-}" = --inside ]; then
     register_qemu || skip "binfmt_misc in a user namespace needs Linux 6.7"
     passed=0 failed=0
-    export BUILD=$build MARIADB_PLUGIN_DIR=$sysroot/usr/lib/aarch64-linux-gnu/libmariadb3/plugin
     fact "unit tests" meson test -C "$build" --no-rebuild --print-errorlogs --quiet --timeout-multiplier 20 --suite unit --no-suite native
+    # The unit tests must not see these plugins, because they run this machine's MySQL client.
+    export BUILD=$build MARIADB_PLUGIN_DIR=$sysroot/usr/lib/aarch64-linux-gnu/libmariadb3/plugin
     fact "live tests" /usr/bin/python3 -m pytest -q tests/live/cluster/test_releases.py
     printf '%d passed, %d failed\n' $passed $failed
     exit $((failed > 0))
