@@ -2,6 +2,7 @@ lint_tests = {
     'tidy': files('tidy.py'),
     'tidy-self-test': [files('tidy.py'), '--self-test'],
     'blocking': files('blocking.py'),
+    'claims': files('claims.py'),
     'pages': files('pages.py'),
     'recursion': files('recursion.py'),
     'symbols-self-test': [files('symbols.py'), '--self-test'],

@@ -71,12 +71,13 @@ def test_a_password_that_is_set_through_one_sql_daemon_admits_remote_clients_to_
     script = f"""ip link set lo up; ip address add 192.0.2.1/32 dev lo
                  trap '{TOOL} down' EXIT
                  {TOOL} up --background --sql 2 --storage 2 --memory 512M --bind-address 0.0.0.0
-                 remote() {{ mariadb --no-defaults --skip-ssl-verify-server-cert -h192.0.2.1 -P3308 -uapp -pword -BN -e "SELECT 'admitted'"; }}
+                 remote() {{ mariadb --no-defaults --skip-ssl-verify-server-cert -h192.0.2.1 -P3308 -uapp -pword "$@" -BN -e "SELECT 'admitted'"; }}
                  remote || true
                  {TOOL} sql -e "CREATE USER app IDENTIFIED BY 'word'"
+                 remote -uroot --password= || true
                  remote"""
     environment = {**os.environ, "TESSERA_DATA": str(tmp_path_factory.mktemp("remote") / "data")}
-    succeeds("unshare", "--net", "bash", "-ec", script, env=environment, saying=r"1130.*\nadmitted$")
+    succeeds("unshare", "--net", "bash", "-ec", script, env=environment, saying=r"1130.*\n.*1045.*'root'@.*\nadmitted$")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="a second user needs root")

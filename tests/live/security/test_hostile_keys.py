@@ -135,10 +135,18 @@ def test_a_command_that_runs_in_memory_is_listed_and_can_be_killed(cluster, root
 
 def test_sending_does_not_postpone_the_timeout_of_the_login(cluster, root):
     run(root, "SET GLOBAL connect_timeout = 2")
-    with Client(cluster.redis) as stranger, pytest.raises(ConnectionError):
-        for _ in range(300):
-            stranger("PING")
-            select.select([stranger.socket], [], [], 0.1)
+    with Client(cluster.redis) as stranger, socket.create_connection(("127.0.0.1", cluster.http), 60) as browser:
+        browser.sendall(b"POST /0.1.0/d/t/pk-read HTTP/1.1\r\nX-Slow: ")
+        with pytest.raises(ConnectionError):
+            for _ in range(300):
+                stranger("PING")
+                with contextlib.suppress(ConnectionError):
+                    browser.sendall(b"a")
+                select.select([stranger.socket], [], [], 0.1)
+        with pytest.raises(ConnectionError):
+            for _ in range(300):
+                browser.sendall(b"a")
+                select.select([], [], [], 0.1)
 
 
 # ---- failed logins ----

@@ -169,6 +169,9 @@ def test_files_are_private_whatever_the_umask(machine, data):
         with contextlib.suppress(FileNotFoundError):  # The daemons still rename files.
             bits = stat.S_IMODE(os.lstat(path).st_mode)
             assert bits == 0o777 if path.endswith("mysql.sock") else bits & 0o077 == 0, f"{path} has mode {bits:o}"
+    maps = "".join(read(f"/proc/{pid}/maps").decode() for pid in pids_of(data))
+    shared = set(re.findall(r"^\S+ rw.s (?:\S+ +){3}(/.*)", maps, re.MULTILINE))
+    assert shared and all(path.startswith((f"{data}/", "/memfd:", "/dev/zero", "/[aio]")) for path in shared), shared
 
 
 def test_arguments_environment_logs_and_status_hide_the_secret(machine, data):

@@ -5,9 +5,12 @@ expectation here. Each statement runs against a database that exists and against
 as text and prepared. The answers must not tell the two apart, and must not contain a name that the
 statement did not supply.
 """
+import glob
 import os
 import re
+import socket
 import struct
+import subprocess
 import threading
 
 import pymysql
@@ -342,3 +345,49 @@ def test_longest_password_logs_in(cluster):
     cluster.mysql(f"CREATE USER lengthy IDENTIFIED BY '{'a' * 256}'")
     connection = connect(cluster.port, "lengthy", password="a" * 256, ssl={"check_hostname": False})
     assert error_of(connection, f"SET PASSWORD = '{'a' * 257}'") == 1396, "a longer password was accepted"
+
+
+def test_a_grant_and_a_revoke_apply_at_once_to_open_sessions(root, ports):
+    run(root, "CREATE USER granted")
+    run(root, "GRANT SELECT ON there.t TO granted")
+    sessions = [connect(port, "granted") for port in ports]
+    for session in sessions:
+        run(session, "PREPARE s FROM 'TABLE there.t'")
+    for change, expected in [("REVOKE SELECT ON there.t FROM granted", TABLE_DENIED), ("GRANT SELECT ON there.t TO granted", OK)] * 3:
+        run(root, change)
+        assert [error_of(session, sql) for session in reversed(sessions) for sql in ("EXECUTE s", "TABLE there.t")] == [expected] * 4
+
+
+def test_not_even_root_reaches_the_servers_files(root, tmp_path):
+    (tmp_path / "in").write_text("7\t7\n")
+    for sql in (f"SELECT 1 INTO OUTFILE '{tmp_path}/out'", f"SELECT 1 INTO DUMPFILE '{tmp_path}/out'",
+                f"LOAD DATA INFILE '{tmp_path}/in' INTO TABLE there.t", "INSTALL PLUGIN a SONAME 'libm.so.6'",
+                "INSTALL COMPONENT 'file://libm'", "CREATE FUNCTION there.cbrt RETURNS REAL SONAME 'libm.so.6'"):
+        assert error_of(root, sql) is not OK, sql
+    assert run(root, f"SELECT LOAD_FILE('{tmp_path}/in'), COUNT(*) FROM there.t") == ((None, 1),)
+    assert os.listdir(tmp_path) == ["in"]
+
+
+def test_no_file_has_a_password_and_no_log_a_statement(cluster, root):
+    for sql in ("CREATE USER stored_name IDENTIFIED BY 'zq7password'", "SELECT 'zq7literal'", "SELECT 'zq7literal' FROM there.absent",
+                "zq7literal", "CREATE TABLE there.commented (a INT COMMENT 'zq7literal')"):
+        error_of(root, sql)
+    with pytest.raises(pymysql.err.OperationalError):
+        connect(cluster.port, "stored_name", password="zq7password, mistyped", ssl={"check_hostname": False})
+
+    def files_with(text):
+        return subprocess.run(["grep", "-rlF", "--devices=skip", text, cluster.data], capture_output=True, text=True).stdout.split()
+
+    assert files_with("stored_name") and not files_with("zq7password")
+    logs = set(glob.glob(f"{cluster.data}/*/tessera.log"))
+    assert logs and not logs & set(files_with("zq7literal"))
+
+
+def test_a_statement_in_place_of_the_login_is_not_run(root, ports):
+    packet = b"\x03CREATE DATABASE before_the_login_of_a_stranger"
+    for sequence in (0, 1):
+        with socket.create_connection(("127.0.0.1", ports[0]), 60) as client:
+            client.recv(4096)
+            client.sendall(len(packet).to_bytes(3, "little") + bytes([sequence]) + packet)
+            assert client.recv(4096)[4:5] in (b"", b"\xff")
+    assert not run(root, "SHOW DATABASES LIKE 'before%'")
