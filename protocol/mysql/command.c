@@ -115,6 +115,6 @@ enum status command_decode(const struct protocol *protocol, struct slice payload
 void command_note_dropped(struct protocol *protocol, struct slice beginning) {
     struct reader reader = reader_of(beginning);
     protocol->command = (struct client_command){.kind = COMMAND_DROPPED};
-    protocol->command.dropped.is_long_data = reader_u8(&reader) == COMMAND_STMT_SEND_LONG_DATA;
+    protocol->command.dropped.kind = reader_u8(&reader);
     protocol->command.dropped.statement_id = reader_u32(&reader);
 }

@@ -222,12 +222,11 @@ struct command_query {
     struct slice text;
 };
 
-/* Bits of execute.flags. */
+/* Bits of execute.flags. The other bits have no effect in MySQL either. */
 enum cursor_flag {
     CURSOR_READ_ONLY = 1,
-    CURSOR_FOR_UPDATE = 2,
-    CURSOR_SCROLLABLE = 4,
-    CURSOR_COUNT_AVAILABLE = 8, /* This bit says that the packet states its number of parameters. */
+    /* The packet states its number of values, even if the statement has no placeholders. */
+    CURSOR_COUNT_AVAILABLE = 8,
 };
 
 struct client_command {
@@ -249,10 +248,8 @@ struct client_command {
             struct slice bytes;
         } long_data; /* This command gets no reply, not even an error. */
         struct {
-            /* The dropped command was COM_STMT_SEND_LONG_DATA, to which the client expects no
-             * reply. */
-            bool is_long_data;
-            uint32_t statement_id; /* The prepared statement, if is_long_data is set. */
+            uint8_t kind;          /* The enum client_command_kind of the discarded command. */
+            uint32_t statement_id; /* The prepared statement, if that kind names one. */
         } dropped;
         struct {
             uint32_t statement_id, row_count;
@@ -351,11 +348,12 @@ void protocol_set_multi_statements(struct protocol *protocol, enum multi_stateme
 /* ---- Parameters ---- */
 
 struct parameter {
-    /* VALUE_NULL if the value came by COM_STMT_SEND_LONG_DATA. The caller holds that data. */
+    /* If the value came by COM_STMT_SEND_LONG_DATA, this is an empty string with the collation that
+     * its type implies. The caller holds the data. */
     struct value value;
     struct slice name; /* The name of a query attribute, or empty for a placeholder. */
-    uint8_t type;      /* The enum mysql_type that the client sent. */
-    uint8_t is_unsigned, is_long_data;
+    uint16_t type;     /* The enum mysql_type that the client sent, plus 0x8000 if unsigned. */
+    uint8_t is_long_data;
 };
 
 struct parameter_list {
@@ -378,7 +376,7 @@ struct parameter_binding {
 /* Decodes the parameters of a COMMAND_STMT_EXECUTE. The list is allocated in `arena`, and its
  * strings point into the command. Returns
  *     STATUS_CORRUPT  the packet is malformed: ER_MALFORMED_PACKET (1835)
- *     STATUS_INVALID  a type is unknown or was never sent: ER_WRONG_ARGUMENTS (1210)
+ *     STATUS_INVALID  a value is missing or has no valid type: ER_WRONG_ARGUMENTS (1210)
  */
 MUST_USE enum status protocol_decode_execute(const struct protocol *protocol,
                                              const struct client_command *command,

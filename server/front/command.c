@@ -15,7 +15,12 @@ struct long_data {
 };
 
 /* COM_STMT_SEND_LONG_DATA has no reply, so its errors are saved for the next COM_STMT_EXECUTE. */
-enum long_data_fault { LONG_DATA_WHOLE, LONG_DATA_TOO_LONG, LONG_DATA_NO_MEMORY };
+enum long_data_fault {
+    LONG_DATA_WHOLE,
+    LONG_DATA_TOO_LONG,
+    LONG_DATA_NO_MEMORY,
+    LONG_DATA_NO_PARAMETER,
+};
 
 /* The protocol state of a prepared statement. It is allocated in one block, followed by the arrays
  * long_data, binding.types and long_flags. */
@@ -146,18 +151,36 @@ static void reply_unknown_statement(struct connection *connection, uint32_t id, 
         mysql_error_print(ER_UNKNOWN_STMT_HANDLER, message, sizeof message, size, number, who));
 }
 
-static struct value *parameter_values(const struct connection *connection,
-                                      const struct statement *statement,
+static struct value *parameter_values(const struct statement *statement,
                                       const struct parameter_list *list, struct arena *arena) {
     struct value *values = arena_alloc(arena, statement->binding.count * sizeof *values);
     for (uint32_t i = 0; i < statement->binding.count; i++) {
         const struct long_data *data = &statement->long_data[i];
         values[i] = list->items[i].value;
         if (list->items[i].is_long_data)
-            values[i] =
-                value_of_string(slice_of(data->bytes, data->size), connection->collation_id);
+            values[i] = value_of_string(slice_of(data->bytes, data->size), values[i].collation);
     }
     return values;
+}
+
+static const char too_long_text[] =
+    "Parameter of prepared statement which is set through mysql_send_long_data() is longer than "
+    "'max_allowed_packet' bytes";
+static const char wrong_arguments_text[] = "Incorrect arguments to mysqld_stmt_execute";
+
+/* Sends the error that COM_STMT_SEND_LONG_DATA has saved, and returns whether there was one. */
+static bool reply_long_data_fault(struct connection *connection, enum long_data_fault fault) {
+    switch (fault) {
+    case LONG_DATA_WHOLE: return false;
+    case LONG_DATA_TOO_LONG: reply_text_error(connection, ER_UNKNOWN_ERROR, too_long_text); break;
+    case LONG_DATA_NO_MEMORY:
+        session_refuse_for_memory(connection->session, &connection->result.sink);
+        break;
+    case LONG_DATA_NO_PARAMETER:
+        reply_text_error(connection, ER_WRONG_ARGUMENTS, wrong_arguments_text);
+        break;
+    }
+    return true;
 }
 
 /* Decodes the parameter values of COM_STMT_EXECUTE, including long data. Returns NULL after it has
@@ -168,16 +191,17 @@ static struct value *execute_values(struct connection *connection, struct statem
     statement->binding.collation = connection->collation_id;
     enum status status =
         protocol_decode_execute(connection->protocol, command, &statement->binding, arena, &list);
+    /* This check comes after the decoding, which saves the types for the next execution. */
+    if (reply_long_data_fault(connection, statement->fault)) return NULL;
     if (status == STATUS_CORRUPT) {
         reply_text_error(connection, ER_MALFORMED_PACKET, mysql_error_format(ER_MALFORMED_PACKET));
         return NULL;
     }
     if (status != STATUS_OK) {
-        reply_text_error(connection, ER_WRONG_ARGUMENTS,
-                         "Incorrect arguments to mysqld_stmt_execute");
+        reply_text_error(connection, ER_WRONG_ARGUMENTS, wrong_arguments_text);
         return NULL;
     }
-    return parameter_values(connection, statement, &list, arena);
+    return parameter_values(statement, &list, arena);
 }
 
 static void cursor_keep_types(struct statement *statement, const struct result *result) {
@@ -187,10 +211,6 @@ static void cursor_keep_types(struct statement *statement, const struct result *
     statement->cursor_types = statement->source->take(statement->source, size + 1);
     if (size > 0) memcpy(statement->cursor_types, result->types, size);
 }
-
-static const char too_long_text[] =
-    "Parameter of prepared statement which is set through mysql_send_long_data() is longer than "
-    "'max_allowed_packet' bytes";
 
 static void on_execute(struct connection *connection, struct task *task,
                        const struct client_command *command) {
@@ -202,20 +222,12 @@ static void on_execute(struct connection *connection, struct task *task,
         reply_unknown_statement(connection, id, "mysqld_stmt_execute");
         return;
     }
-    if (command->execute.flags & (CURSOR_FOR_UPDATE | CURSOR_SCROLLABLE)) {
-        reply_unsupported(connection, "scrollable or updatable cursors");
-        return;
-    }
-    if (statement->fault != LONG_DATA_WHOLE) {
-        if (statement->fault == LONG_DATA_TOO_LONG)
-            reply_text_error(connection, ER_UNKNOWN_ERROR, too_long_text);
-        else
-            session_refuse_for_memory(connection->session, &result->sink);
+    struct value *values = execute_values(connection, statement, command, &task->arena);
+    if (values == NULL) {
+        /* The client's next packet has these values inline, unless it sends them again. */
         statement_drop_long_data(statement);
         return;
     }
-    struct value *values = execute_values(connection, statement, command, &task->arena);
-    if (values == NULL) return;
     bool has_cursor = (command->execute.flags & CURSOR_READ_ONLY) != 0;
     result_begin(result, RESULT_BINARY, &task->arena);
     session_execute(connection->session, prepared, values, has_cursor ? CURSOR_READ : CURSOR_NONE,
@@ -270,7 +282,11 @@ static void on_long_data(struct connection *connection, const struct client_comm
         map_find(&connection->statements, command->long_data.statement_id);
     uint16_t index = command->long_data.parameter_index;
     /* This command never gets a reply, not even an error. */
-    if (statement == NULL || index >= statement->binding.count) return;
+    if (statement == NULL) return;
+    if (index >= statement->binding.count) {
+        statement_lose_long_data(statement, LONG_DATA_NO_PARAMETER);
+        return;
+    }
     statement->has_long_data = true;
     struct long_data *data = &statement->long_data[index];
     struct slice piece = command->long_data.bytes;
@@ -293,12 +309,17 @@ static void on_long_data(struct connection *connection, const struct client_comm
 
 /* Handles a command whose packet was discarded because the connection had no memory for it. */
 static void on_dropped(struct connection *connection, const struct client_command *command) {
-    if (!command->dropped.is_long_data) {
-        session_refuse_for_memory(connection->session, &connection->result.sink);
+    struct statement *statement = map_find(&connection->statements, command->dropped.statement_id);
+    if (command->dropped.kind == COMMAND_STMT_SEND_LONG_DATA) {
+        if (statement != NULL) statement_lose_long_data(statement, LONG_DATA_NO_MEMORY);
         return;
     }
-    struct statement *statement = map_find(&connection->statements, command->dropped.statement_id);
-    if (statement != NULL) statement_lose_long_data(statement, LONG_DATA_NO_MEMORY);
+    if (command->dropped.kind == COMMAND_STMT_EXECUTE && statement != NULL) {
+        /* The packet may have had new types, and the old ones would misread the next values. */
+        statement->binding.has_types = 0;
+        statement_drop_long_data(statement);
+    }
+    session_refuse_for_memory(connection->session, &connection->result.sink);
 }
 
 static void on_statement_reset(struct connection *connection, uint32_t id) {
@@ -469,7 +490,7 @@ static bool peek_execute(struct connection *connection, struct client_command *c
     if (protocol_decode_execute(connection->protocol, command, &statement->binding, arena, &list) !=
         STATUS_OK)
         return false;
-    out->values = parameter_values(connection, statement, &list, arena);
+    out->values = parameter_values(statement, &list, arena);
     return true;
 }
 

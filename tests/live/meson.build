@@ -17,6 +17,7 @@ live_tests = {
     'binlog/stream_hosts': ['extended', 'alone'],
     'binlog/stream_nodes': [],
     'clients/bench': [],
+    'clients/binary_protocol': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
     'clients/import_files': ['extended'],

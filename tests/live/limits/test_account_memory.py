@@ -160,6 +160,20 @@ def test_the_memory_share_limits(cluster, small_share, attack):
     exhausts(cluster, "memory_bytes", ATTACKS[attack])
 
 
+def test_the_types_of_a_discarded_execution_are_not_guessed(cluster, small_share):
+    """The client takes the types of the refused packet for sent, so the older ones would misread its next packet."""
+    with connect(cluster, "hog") as hog:
+        statement = longs.prepare(hog, "DO ?")
+
+        def execute(*parts):
+            longs.send(hog, COMMAND.COM_STMT_EXECUTE, struct.pack("<IBIB", statement, 0, 1, 0), *parts)
+            hog._read_packet()
+
+        execute(struct.pack("<BHB", 1, 1, 7))  # A TINY.
+        assert refusal_of(execute, struct.pack("<BHBQ", 1, 252, 0xfe, 40 * MIB), bytes(40 * MIB))[0] == 1226
+        assert refusal_of(execute, b"\0\3abc")[0] == 1210
+
+
 def test_memory_is_given_back(cluster, small_share):
     """Each statement of the loop frees what the one before it allocated, so the loop must stay
     within the share."""

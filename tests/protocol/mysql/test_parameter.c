@@ -57,7 +57,7 @@ Test(parameter, integers_have_their_width_and_sign) {
     struct bench *bench = bench_open(0, 6);
     cr_assert_eq(EXECUTE(bench, 0,
                          "\0\1"
-                         "\1\0\1\x80\2\0\3\x80\x08\0\x0D\0"
+                         "\1\0\1\x80\2\0\3\x80\x08\0\2\0"
                          "\xFF\xFF\xFE\xFF\xFD\xFF\xFF\xFF\xFC\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xE8\7"),
                  STATUS_OK);
     const struct parameter *p = bench->list.items;
@@ -91,7 +91,7 @@ Test(parameter, numbers_texts_and_bytes_become_their_values) {
                          "\2hi\3\0\1\2\5-1.50"),
                  STATUS_OK);
     const struct parameter *p = bench->list.items;
-    cr_assert(p[0].value.kind == VALUE_FLOAT && p[0].value.d > 1.49 && p[0].value.d < 1.51);
+    cr_assert(p[0].value.kind == VALUE_DOUBLE && p[0].value.d > 1.49 && p[0].value.d < 1.51);
     cr_assert(p[1].value.kind == VALUE_DOUBLE && p[1].value.d < -2.49 && p[1].value.d > -2.51);
     cr_assert(slice_equal(value_slice(&p[2].value), SLICE_LITERAL("hi")));
     cr_assert_eq(p[2].value.collation, COLLATION_UTF8MB4_0900_AI_CI);
@@ -174,9 +174,12 @@ Test(parameter, malformed_packets_are_refused) {
         {"\0\1\x64\0\1", 5, STATUS_INVALID},
         {"\0\1\xFF\0\1", 5, STATUS_INVALID},
         {"\0\1\x0A\0\5\xE8\7\2\x1D\0", 10, STATUS_CORRUPT},
-        {"\0\1\x0A\0\4\xE8\7\x0D\x1D", 9, STATUS_CORRUPT},
+        {"\0\1\x0C\0\x0B\xE8\7\1\1\0\0\0\x40\x42\x0F\0", 16, STATUS_CORRUPT},
+        {"\0\1\x0C\0\x0E\xE8\7\1\1\0\0\0\0\0\0\0\0\0\0", 19, STATUS_CORRUPT},
         {"\0\1\x0A\0\4\xFF\xFF\1\1", 9, STATUS_CORRUPT},
-        {"\0\1\x0B\0\x08\0\x23\0\0\0\0\0\0", 13, STATUS_CORRUPT},
+        {"\0\1\x0B\0\x08\0\0\0\0\0\0\x3C\0", 13, STATUS_CORRUPT},
+        {"\0\1\x0B\0\x09\0\0\0\0\0\0\0\0\0", 14, STATUS_CORRUPT},
+        {"\0\1\6\0", 4, STATUS_INVALID},
     };
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct bench *bench = bench_open(0, 1);
@@ -188,7 +191,7 @@ Test(parameter, malformed_packets_are_refused) {
 
 Test(parameter, a_count_below_the_placeholders_or_absurd_is_refused) {
     struct bench *bench = bench_open(CAPABILITY_QUERY_ATTRIBUTES, 2);
-    cr_assert_eq(EXECUTE(bench, CURSOR_COUNT_AVAILABLE, "\1\0\1\1\0\0\5"), STATUS_CORRUPT);
+    cr_assert_eq(EXECUTE(bench, CURSOR_COUNT_AVAILABLE, "\1\0\1\1\0\0\5"), STATUS_INVALID);
     cr_assert_eq(EXECUTE(bench, CURSOR_COUNT_AVAILABLE, "\xFE\0\0\0\0\0\0\0\1"), STATUS_CORRUPT);
     bench_close(bench);
 }
