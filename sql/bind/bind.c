@@ -235,7 +235,6 @@ enum status bind_expression(const struct bind_input *input, const struct ast_exp
     binder_open(&binder, input);
     scope_open(&binder, &scope, NULL);
     enum status status = bind_expr(&binder, ast, expr_out);
-    if (status == STATUS_OK) status = bind_scalar(&binder, *expr_out);
     bool needs_statement = status == STATUS_OK && ((*expr_out)->flags & EXPR_HAS_SUBQUERY) != 0;
     if (needs_statement)
         return diagnostics_unsupported(input->diagnostics, "a subquery in this clause");

@@ -65,7 +65,7 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     binder->scope->clause = clause;
     if (status != STATUS_OK) return status;
     *out = expr_all_places(binder->arena, *out);
-    return bind_scalar(binder, *out);
+    return STATUS_OK;
 }
 
 /* Casts a value that MySQL writes into a string column as a plain number, and not as it

@@ -7,8 +7,9 @@
 #include "cluster/table.h"
 #include "sql/bind/private.h"
 
-enum status bind_scalar(struct binder *binder, const struct expr *expr) {
-    if (expr->kind != EXPR_ROW) return STATUS_OK;
+enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
+    enum status status = bind_expr_or_row(binder, ast, out);
+    if (status != STATUS_OK || (*out)->kind != EXPR_ROW) return status;
     return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, 1);
 }
 
@@ -16,7 +17,6 @@ enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint
                        struct expr **out) {
     for (uint32_t i = 0; i < count; i++) {
         enum status status = bind_expr(binder, list[i], &out[i]);
-        if (status == STATUS_OK) status = bind_scalar(binder, out[i]);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -225,7 +225,7 @@ static enum status bind_default(struct binder *binder, struct expr **out) {
 static enum status bind_row(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     struct expr *row = expr_new(binder->arena, EXPR_ROW, ast->arg_count);
     for (uint32_t i = 0; i < ast->arg_count; i++) {
-        enum status status = bind_expr(binder, ast->args[i], &row->args[i]);
+        enum status status = bind_expr_or_row(binder, ast->args[i], &row->args[i]);
         if (status != STATUS_OK) return status;
     }
     expr_inherit(row);
@@ -302,7 +302,7 @@ static enum status bind_node(struct binder *binder, const struct ast_expr *ast, 
     }
 }
 
-enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
+enum status bind_expr_or_row(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const uint64_t expanded_before = binder->expanded_count;
     enum status status = bind_yield(binder);
     if (status == STATUS_OK) status = bind_node(binder, ast, out);

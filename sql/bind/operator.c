@@ -211,8 +211,8 @@ static enum status bind_comparison(struct binder *binder, const struct ast_expr 
     const bool is_search =
         binder->predicate == ast && ast->kind != unequal && ast->kind != AST_EXPR_NULL_SAFE_EQUAL;
     struct expr *left, *right;
-    enum status status = bind_expr(binder, ast->args[0], &left);
-    if (status == STATUS_OK) status = bind_expr(binder, ast->args[1], &right);
+    enum status status = bind_expr_or_row(binder, ast->args[0], &left);
+    if (status == STATUS_OK) status = bind_expr_or_row(binder, ast->args[1], &right);
     if (status != STATUS_OK) return status;
     left = bind_indexed_for(binder, left, is_search ? right : NULL);
     right = bind_indexed_for(binder, right, is_search ? left : NULL);
@@ -311,7 +311,7 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
     const bool is_search = binder->predicate == ast;
     struct expr *expr = expr_new(binder->arena, EXPR_IN, ast->arg_count);
     for (uint32_t i = 0; i < ast->arg_count; i++) {
-        enum status status = bind_expr(binder, ast->args[i], &expr->args[i]);
+        enum status status = bind_expr_or_row(binder, ast->args[i], &expr->args[i]);
         if (status != STATUS_OK) return status;
     }
     expr->args[0] = bind_indexed_for(binder, expr->args[0],
@@ -651,7 +651,7 @@ static enum status bind_when(struct binder *binder, const struct ast_expr *when,
         return status;
     }
     *out = coerce_branch_condition(binder->arena, value);
-    return bind_scalar(binder, value);
+    return STATUS_OK;
 }
 
 /* Binds the ELSE of a CASE, which is NULL if it is omitted. */

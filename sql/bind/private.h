@@ -272,8 +272,12 @@ MUST_USE enum status bind_target_checks(struct binder *binder, struct bound_targ
 
 /* ---- expressions: expr.c, literal.c, operator.c, call.c ---- */
 
+/* Binds an expression that has one value. A row such as (a, b) is ER_OPERAND_COLUMNS (1241). */
 MUST_USE enum status bind_expr(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out);
+/* Binds an operand of a comparison or of IN, which are the only places that may hold a row. */
+MUST_USE enum status bind_expr_or_row(struct binder *binder, const struct ast_expr *ast,
+                                      struct expr **out);
 MUST_USE enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint32_t count,
                                 struct expr **out);
 /* Binds a condition and appends its conjuncts to the list. `ast` may be NULL. */
@@ -281,10 +285,6 @@ MUST_USE enum status bind_condition(struct binder *binder, const struct ast_expr
                                     struct expr ***list, uint32_t *count);
 /* Gives a node whose arguments are set the type of a condition, and its arguments' flags. */
 void bind_set_boolean(struct expr *expr);
-MUST_USE enum status bind_scalar(struct binder *binder,
-                                 /* Raises ER_OPERAND_COLUMNS (1241) if the expression is a row such
-                                  * as (a, b). */
-                                 const struct expr *expr);
 MUST_USE enum status bind_literal_expr(struct binder *binder, const struct ast_expr *ast,
                                        struct expr **out);
 MUST_USE enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr **out);

@@ -138,7 +138,6 @@ static enum status bind_item(struct binder *binder, const struct ast_select_item
                              struct bound_select *select) {
     struct expr *expr;
     enum status status = bind_expr(binder, ast->expr, &expr);
-    if (status == STATUS_OK) status = bind_scalar(binder, expr);
     if (status != STATUS_OK) return status;
     struct bound_item *item = item_push(binder, select, &select->item_count);
     item->expr = shown(binder, expr);
@@ -329,8 +328,7 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
         }
         return bind_check_size(binder, *out, binder->expanded_count);
     }
-    enum status status = bind_expr(binder, ast, out);
-    return status == STATUS_OK ? bind_scalar(binder, *out) : status;
+    return bind_expr(binder, ast, out);
 }
 
 /* Moves the subqueries in a group key from the per-group list to the per-row list, because keys are
@@ -530,7 +528,6 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         if (items[i] >= 0) continue;
         struct expr *expr;
         status = bind_expr(binder, by, &expr);
-        if (status == STATUS_OK) status = bind_scalar(binder, expr);
         if (status != STATUS_OK) return status;
         if (select->group_count == 0 && !is_one_group && (expr->flags & EXPR_HAS_AGGREGATE) != 0)
             return diagnostics_error(binder->diagnostics, ER_AGGREGATE_ORDER_NON_AGG_QUERY,

@@ -213,7 +213,7 @@ struct expr *bind_number_for_temporal(const struct bound_subquery *subquery,
 static enum status bind_compared(struct binder *binder, const struct ast_expr *ast,
                                  struct bound_subquery *subquery, struct expr **out) {
     struct expr *left;
-    enum status status = bind_expr(binder, ast->args[0], &left);
+    enum status status = bind_expr_or_row(binder, ast->args[0], &left);
     if (status == STATUS_OK) status = bind_inner(binder, ast, subquery);
     if (status != STATUS_OK) return status;
     struct expr *number = bind_number_for_temporal(subquery, left);
