@@ -521,7 +521,8 @@ enum status value_convert(const struct value *value, const struct column_type *t
                           const struct convert_options *options, struct arena *arena,
                           struct value *out) {
     static const struct convert_options no_options;
-    struct conversion c = {value, type, options == NULL ? &no_options : options, arena};
+    const struct value given = *value; /* `out` may be the same object. */
+    struct conversion c = {&given, type, options == NULL ? &no_options : options, arena};
     if (value->kind == VALUE_NULL || type->kind == COLUMN_NULL) {
         *out = value_null();
         return STATUS_OK;

@@ -373,7 +373,8 @@ struct value dml_selected_form(const struct value *value, const struct column_ty
 enum status dml_assign(struct eval_context *eval, const struct column_definition *variable,
                        const struct value *given, struct value *out) {
     struct execution execution = {.eval = eval, .arena = eval->arena};
-    return dml_convert(&execution, variable, DML_NULL_ERROR, given, out);
+    const struct value copy = *given; /* `out` may be the same object, and an error shows this. */
+    return dml_convert(&execution, variable, DML_NULL_ERROR, &copy, out);
 }
 
 /* ---- converting for ALTER TABLE ---- */

@@ -33,6 +33,8 @@ enum status routine_convert(struct session *session, const struct column_definit
     query_context(session, session->frame->arena, &context);
     enum status status = dml_assign(&context, column, value, out);
     if (status != STATUS_OK) return status;
+    /* A value that already fits has kept the fractional digits of its source. */
+    if (out->kind == VALUE_DATETIME || out->kind == VALUE_TIME) out->scale = column->type.scale;
     *out = value_named(out, &column->type, session->frame->arena);
     return STATUS_OK;
 }
