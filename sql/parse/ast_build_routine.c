@@ -72,6 +72,8 @@ static void take_targets(struct parser *p, const struct ast_exprs *variables) {
             if (target.variable == STEPS_NONE)
                 build_mysql_error(p, ER_SP_UNDECLARED_VAR,
                                   arena_text(p->arena, expr->column.column));
+        } else if (target.user.size == 0) { /* It would be taken for a local variable. */
+            build_mysql_error(p, ER_ILLEGAL_USER_VAR, "");
         }
         *(struct ast_target *)build_push(p, &p->targets, sizeof target) = target;
     }

@@ -216,6 +216,8 @@ struct ast_target steps_target(struct steps_parser *r) {
     struct ast_target target = {0};
     if (r->token.kind == TOKEN_AT_NAME) {
         target.user = build_at_name(r->p, &r->token);
+        /* An empty name would make the target a local variable. */
+        if (target.user.size == 0) build_mysql_error(r->p, ER_ILLEGAL_USER_VAR, "");
         steps_next(r);
         return target;
     }
