@@ -78,7 +78,6 @@ static bool call_command(lua_State *lua) {
     struct redis_group *group = run->group;
     struct redis_call *call = arena_new(group->arena, struct redis_call);
     const uint32_t first_item = group->item_count;
-    script_need_stack(lua);
     const char *refusal = take_call(lua, call);
     if (refusal != NULL)
         redis_reply_error(group, refusal);

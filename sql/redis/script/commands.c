@@ -143,11 +143,14 @@ static int compile_and_run(lua_State *lua) {
         return 0;
     }
     const int status = lua_pcall(lua, 0, 1, -2);
-    if (status == 0)
+    if (status == 0) {
         script_reply(lua);
-    else
-        redis_reply_error(group,
-                          status == LUA_ERRRUN ? error_text(lua) : "ERR error in error handling");
+        return 0;
+    }
+    /* Lua has not called describe_error for the other kinds of error. */
+    if (status != LUA_ERRRUN) script_name_error(lua);
+    redis_reply_error(group, arena_printf(group->arena, "%s%s", status == LUA_ERRRUN ? "" : "ERR ",
+                                          error_text(lua)));
     return 0;
 }
 

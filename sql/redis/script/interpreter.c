@@ -19,12 +19,17 @@
  *       direction, or may not want the reply.
  *   (INTERPRETER-7) Every script has a time limit. The default is below innodb_lock_wait_timeout,
  *       so that the writers that wait for the keys of an endless script still succeed.
+ *   (INTERPRETER-8) Every call of a function checks the fiber's stack (STACK-1), because any
+ *       function can recurse as an error handler or a metamethod. The overflow is raised as a memory
+ *       error. An ordinary error would run the handler of xpcall, on a stack that is deeper still.
  */
 #include "sql/common/stack.h"
 #include "sql/redis/script/script.h"
 
 #define CLASS_BYTES     16
 #define SMALL_BYTES_MAX (CLASS_BYTES * SCRIPT_SIZE_CLASSES)
+/* A request of this size raises a memory error that the script can catch (INTERPRETER-8). */
+#define REFUSED_BYTES (SIZE_MAX / 2)
 
 #define PERIOD_MAX       128       /* The most steps between two checks. */
 #define PERIOD_BYTES     (2 * MIB) /* The product of the period and the size of the heap. */
@@ -101,14 +106,27 @@ void script_check(struct script_run *run) {
     UNREACHABLE();
 }
 
-static void on_count(lua_State *lua, lua_Debug *event) {
-    (void)event;
-    script_check(script_run_of(lua));
+static void on_hook(lua_State *lua, lua_Debug *event) {
+    struct script_run *run = script_run_of(lua);
+    if (event->event == LUA_HOOKCOUNT) {
+        script_check(run);
+    } else if (!run->is_in_json && stack_is_below(stack_floor(run->group->waiter))) {
+        run->has_stack_overflow = true; /* INTERPRETER-8 */
+        lua_newuserdata(lua, REFUSED_BYTES);
+        UNREACHABLE();
+    }
 }
 
-void script_need_stack(lua_State *lua) {
-    if (stack_is_below(stack_floor(script_run_of(lua)->group->waiter)))
-        luaL_error(lua, "C stack overflow");
+static void set_hook(struct script_run *run) {
+    if (run->lua != NULL) lua_sethook(run->lua, on_hook, LUA_MASKCOUNT | LUA_MASKCALL, run->period);
+}
+
+void script_name_error(lua_State *lua) {
+    struct script_run *run = script_run_of(lua);
+    if (!run->has_stack_overflow) return;
+    run->has_stack_overflow = false;
+    lua_pop(lua, 1);
+    lua_pushstring(lua, "C stack overflow");
 }
 
 /* The linker sends the calls of these functions here, also those of cjson (meson.build). Each
@@ -166,7 +184,7 @@ static void follow_growth(struct script_run *run) { /* INTERPRETER-3 */
     if (period >= run->period) return;
     run->period = period;
     run->steps_left = MIN(run->steps_left, period);
-    if (run->lua != NULL) lua_sethook(run->lua, on_count, LUA_MASKCOUNT, period);
+    set_hook(run);
 }
 
 static size_t class_of(size_t size) { return (size - 1) / CLASS_BYTES; }
@@ -236,6 +254,7 @@ static void judge_suspect(struct script_run *run) {
 static void *allocate(void *argument, void *old, size_t old_size, size_t size) {
     struct script_run *run = argument;
     void *block = NULL;
+    if (size >= REFUSED_BYTES) return NULL;
     if (run->suspect.size > 0) judge_suspect(run);
     if (--run->steps_left <= 0) take_turns(run);
     if (size > old_size) { /* Lua assumes that a block can always shrink. */
@@ -308,7 +327,7 @@ void script_execute(struct script_run *run, lua_CFunction body) {
     struct redis_group *group = run->group;
     waiter_count(group->waiter, START_WORK);
     run->lua = lua_newstate(allocate, run); /* INTERPRETER-1 */
-    if (run->lua != NULL) lua_sethook(run->lua, on_count, LUA_MASKCOUNT, run->period);
+    set_hook(run);
     if (run->lua == NULL || lua_cpcall(run->lua, body, NULL) != 0)
         fail(run, "ERR the Lua interpreter has failed");
     if (!run->running.is_killed) return;

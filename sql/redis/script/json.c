@@ -111,7 +111,6 @@ static int guard_encode(lua_State *lua) {
 static int guard_decode(lua_State *lua) {
     luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
     const struct slice input = script_check_string(lua, 1);
-    script_need_stack(lua);
     return convert(lua, input, input.size);
 }
 

@@ -98,6 +98,7 @@ static int guard_catch(lua_State *lua) {
     struct script_run *run = script_run_of(lua);
     const int count = script_call_guarded(lua);
     if (run->group->error != NULL) script_check(run); /* INTERPRETER-2 */
+    if (!lua_toboolean(lua, 1)) script_name_error(lua);
     return count;
 }
 
@@ -213,7 +214,6 @@ static int counted_callback(lua_State *lua) {
 
 /* A callback that is a C function, or none at all, would run no instruction. */
 static int guard_callback(lua_State *lua) {
-    script_need_stack(lua);
     lua_settop(lua, 2);
     if (lua_isnil(lua, 2) || lua_iscfunction(lua, 2)) lua_pushcclosure(lua, counted_callback, 1);
     return script_call_guarded(lua);

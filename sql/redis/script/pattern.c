@@ -383,7 +383,6 @@ static void add_replacement(const struct matcher *matcher, luaL_Buffer *result) 
 int script_gsub(lua_State *lua) {
     struct matcher matcher;
     luaL_Buffer result;
-    script_need_stack(lua); /* The frame is large, and a replacement may call gsub again. */
     matcher_open(&matcher, lua, 1, 2);
     luaL_argcheck(lua, lua_isstring(lua, 3) || lua_isfunction(lua, 3) || lua_istable(lua, 3), 3,
                   "string/function/table expected");

@@ -32,6 +32,7 @@ struct script_run {
     size_t large_bytes;
     struct slice suspect; /* The last block, if it has the size of a hash part above the limit. */
     int period, steps_left;
+    bool has_stack_overflow; /* The memory error that is being raised stands for one. */
     uint64_t began_us, turn_began_us, until_us;
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */
     bool is_in_json;
@@ -60,8 +61,8 @@ static inline void script_step(struct script_run *run) {
 }
 /* (fiber) Ends the script, unless `size` more bytes fit into its limits. */
 void script_need_memory(struct script_run *run, size_t size);
-/* Raises a Lua error if the fiber has only the reserve of its stack left (STACK-1). */
-void script_need_stack(lua_State *lua);
+/* Corrects the text of the error on top of the stack if it was a stack overflow (INTERPRETER-8). */
+void script_name_error(lua_State *lua);
 /* Works like luaL_loadbuffer, for source text only. */
 int script_compile(lua_State *lua, struct slice text, const char *chunk_name);
 

@@ -3,12 +3,14 @@
 The published attacks on Redis have their CVE numbers. SECURITY.md says how each of them is closed.
 """
 import contextlib
+import pathlib
+import re
 import socket
 
 import pymysql
 import pytest
 
-from live import Cluster, cpu_seconds, free_port, resident_kb, wait_until
+from live import ROOT, Cluster, cpu_seconds, free_port, resident_kb, wait_until
 from queries import run
 from resp import Client, Error
 
@@ -268,3 +270,50 @@ def test_a_script_leaves_nothing_for_the_next(server):
         assert not isinstance(drawn, Error)
         for each in client, server.bystander:
             assert each("EVAL", victim, 0, drawn) == [b"A", b"b", b"123", 0, 1]
+
+
+def test_a_stack_overflow_can_be_caught(server):
+    assert server.eval("return {xpcall(string.match, string.match)}") == [None, b"C stack overflow"]
+    assert server.eval("local function f() ('a'):gsub('.', f) end pcall(f) return {pcall(error, 'own')}") == [None, b"own"]
+
+
+# A script cannot list a library, so it tries these names of the Lua, BitOp and CJSON manuals, and those in the sources.
+MANUAL_NAMES = """byte dump len lower reverse sub upper getn setn abs acos asin atan atan2 ceil cos cosh deg exp floor fmod frexp
+    ldexp log log10 mod modf pow rad sin sinh sqrt tan tanh tobit bnot lshift rshift arshift rol ror bswap
+    encode_number_precision encode_invalid_numbers decode_invalid_numbers""".split()
+FIND_FUNCTIONS = """local found = {"('ab'):gmatch('.')", '(ipairs({}))'}
+    for _, name in ipairs(ARGV) do
+        local exists, global = pcall(function() return _G[name] end)
+        if exists and type(global) == 'function' then found[#found + 1] = name end
+        for _, key in ipairs(exists and type(global) == 'table' and name ~= '_G' and name ~= 'server' and ARGV or {}) do
+            if type(global[key]) == 'function' then found[#found + 1] = name .. '.' .. key end
+        end
+    end
+    return found"""
+OBJECT = """local function object(f)
+        return setmetatable({1, 'a'}, {__index = f, __newindex = f, __call = f, __tostring = f, __concat = f, __add = f,
+                                       __unm = f, __eq = f, __lt = f, __le = f})
+    end """
+# Each body runs for all pairs of the functions f and g. The third function h is a random one.
+COMBINATIONS = {
+    "arguments": "pcall(f, g) pcall(f, g, h) pcall(f, g, g, h) pcall(f, 'a', g, h) pcall(f, h, f, g)",
+    "callbacks": "pcall(f, {3, 'a', h, {}}, g) pcall(f, {g, h, f}, g) pcall(f, 'a1', '(.)()', g) pcall(f, 'ab', '.', object(g))",
+    "metamethods": "local o = object(g) pcall(f, o, o, o) pcall(f, o, h) pcall(f, '%s', o) pcall(f, {o, object(g), o})",
+    "handlers": "xpcall(f, g)",
+    "recursion": """if f == g then
+        local function again() return (f(object(again), again, again)) end pcall(again) xpcall(again, again)
+        local o = object(f) pcall(function() return o.x end) pcall(function() o.x = o end) pcall(o, o)
+        xpcall(function() return o .. o, o + o, -o, o < o end, f) end""",
+}
+
+
+@pytest.mark.parametrize("body", COMBINATIONS.values(), ids=COMBINATIONS)
+def test_the_library_bears_its_own_functions_as_arguments(server, body, seed):
+    sources = "".join(path.read_text(encoding="utf-8") for path in pathlib.Path(ROOT, "sql/redis/script").glob("*.c"))
+    functions = [name.decode() for name in server.eval(FIND_FUNCTIONS, *sorted({*re.findall(r'"(\w+)"', sources), *MANUAL_NAMES}))]
+    assert {"xpcall", "string.match", "cjson.encode", "redis.call", "bit.rol"} < set(functions)
+    script = OBJECT + f"""local all = {{{", ".join(functions)}}} local f = all[tonumber(ARGV[1])] math.randomseed(ARGV[2])
+        for _, g in ipairs(all) do local h = all[math.random(#all)] {body} end return 1"""
+    with server.tenant() as client:
+        for number, function in enumerate(functions, 1):
+            assert client("EVAL_RO", script, 0, number, seed * 1000 + number) == 1, function
