@@ -12,9 +12,9 @@
  *
  *   (PARAMETER-1) No size in a packet is trusted. All reads go through a struct reader, and a count
  *       is bounded before memory is allocated for it.
- *   (PARAMETER-2) A date or time that a temporal value cannot hold, because it has an offset from
- *       UTC or a field out of range, is passed on as text. The SQL layer then applies the session's
- *       time zone or reports the value, as it does for a string.
+ *   (PARAMETER-2) A date that has an offset from UTC, or is not in the calendar, is passed on as
+ *       text. The SQL layer applies the session's time zone and SQL mode to a string, whereas it
+ *       stores a temporal value unchecked.
  *   (PARAMETER-3) Only the types that MySQL 8.4 accepts are read. The size of any other value is
  *       unknown, and a wrong guess would shift all later values.
  *   (PARAMETER-4) No NaN or infinity is passed on, because the SQL layer and the messages to the
@@ -26,6 +26,7 @@
 #include "protocol/mysql/connection.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
+#include "row/type/value.h"
 
 #define UNSIGNED_BIT     0x8000
 #define NULL_MAP_SIZE(n) (((size_t)(n) + 7) / 8)
@@ -127,25 +128,36 @@ static struct value decode_real(struct parameter_reader *from, struct slice byte
  * statement reports the usual conversion error or warning. */
 static struct value decode_decimal(const struct parameter_reader *from, struct slice text) {
     struct decimal decimal;
-    if (decimal_from_text(text, &decimal) != STATUS_OK)
-        return value_of_string(text, from->collation);
+    double number;
+    enum status status = decimal_from_text(text, &decimal);
+    /* A well-formed number is only rounded if it has more places than a DECIMAL. */
+    if (status == STATUS_TRUNCATED) status = text_to_double(text, &number);
+    if (status != STATUS_OK) return value_of_string(text, from->collation);
     return value_of_decimal(&decimal, from->arena);
 }
 
-/* Spells out a datetime and its offset in minutes, which may be TEMPORAL_OFFSET_NONE
+/* Spells out a date or datetime and its offset in minutes, which may be TEMPORAL_OFFSET_NONE
  * (PARAMETER-2). */
-static struct value date_time_as_text(const struct parameter_reader *from,
+static struct value date_time_as_text(const struct parameter_reader *from, enum value_kind kind,
                                       const struct date_time *t, int32_t offset) {
-    char fraction[16] = "", zone[24] = "", text[96];
+    char time[40] = "", fraction[16] = "", zone[24] = "", text[128];
+    if (kind != VALUE_DATE)
+        snprintf(time, sizeof time, " %02u:%02u:%02u", t->hour, t->minute, t->second);
     if (t->microsecond != 0) snprintf(fraction, sizeof fraction, ".%06u", t->microsecond);
     if (offset != TEMPORAL_OFFSET_NONE) {
         int32_t minutes = offset < 0 ? -offset : offset;
         snprintf(zone, sizeof zone, "%c%02d:%02d", offset < 0 ? '-' : '+', minutes / 60,
                  minutes % 60);
     }
-    snprintf(text, sizeof text, "%04u-%02u-%02u %02u:%02u:%02u%s%s", t->year, t->month, t->day,
-             t->hour, t->minute, t->second, fraction, zone);
+    snprintf(text, sizeof text, "%04u-%02u-%02u%s%s%s", t->year, t->month, t->day, time, fraction,
+             zone);
     return value_of_string(arena_copy(from->arena, slice_of_text(text)), from->collation);
+}
+
+static bool date_time_exists(const struct date_time *t) {
+    return t->month >= 1 && t->month <= 12 && t->day >= 1 &&
+           t->day <= temporal_days_in_month(t->year, t->month) && t->hour < 24 && t->minute < 60 &&
+           t->second < 60;
 }
 
 /* Decodes a date or datetime of 0, 4, 7, 11 or 13 bytes. The longer forms add the time of day, the
@@ -173,8 +185,8 @@ static struct value decode_date_time(struct parameter_reader *from, struct slice
     /* Excess digits cannot be passed on as text, which would then spell another valid time. */
     bool has_excess = t.year > 9999 || t.microsecond >= US_PER_SECOND;
     if (fields.failed || reader_left(&fields) > 0 || has_excess) reader_fail(from->reader);
-    bool fits = t.month <= 12 && t.day <= 31 && t.hour < 24 && t.minute < 60 && t.second < 60;
-    if (!fits || offset != TEMPORAL_OFFSET_NONE) return date_time_as_text(from, &t, offset);
+    if (!date_time_exists(&t) || offset != TEMPORAL_OFFSET_NONE)
+        return date_time_as_text(from, kind, &t, offset);
     return value_of_temporal(kind, temporal_pack(&t), t.microsecond != 0 ? FSP_MAX : 0);
 }
 

@@ -123,7 +123,10 @@ static enum status to_decimal(const struct conversion *c, struct value *out) {
     enum status fit = decimal_fit(&decimal, c->type->precision, c->type->scale, &decimal);
     *out = value_of_decimal(&decimal, c->arena);
     if (fit == STATUS_OUT_OF_RANGE || read == STATUS_OUT_OF_RANGE) return STATUS_OUT_OF_RANGE;
-    return read; /* MySQL reports rounding as a note, never as an error. */
+    /* MySQL reports rounding as a note, never as an error. Reading a text rounds too, beyond 30
+     * places, so only characters that are no part of a number count as a truncation. */
+    double number;
+    return read == STATUS_TRUNCATED ? value_to_double(c->value, &number) : read;
 }
 
 static enum status to_bit(const struct conversion *c, struct value *out) {

@@ -272,8 +272,10 @@ static bool is_shortened(struct execution *execution, const struct column_defini
     const struct column_type *type = &column->type;
     struct decimal whole, kept;
     if (type->kind == COLUMN_DECIMAL) {
-        return value_to_decimal(given, &whole) == STATUS_OK &&
-               value_to_decimal(out, &kept) == STATUS_OK && decimal_compare(&whole, &kept) != 0;
+        enum status read = value_to_decimal(given, &whole);
+        if (read == STATUS_TRUNCATED) return true; /* The text has more than 30 places. */
+        return read == STATUS_OK && value_to_decimal(out, &kept) == STATUS_OK &&
+               decimal_compare(&whole, &kept) != 0;
     }
     if (type->kind == COLUMN_DATE &&
         (given->kind == VALUE_STRING || given->kind == VALUE_DATETIME)) {

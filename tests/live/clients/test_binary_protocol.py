@@ -35,7 +35,7 @@ def client(cluster, request):
         client.query("CREATE DATABASE IF NOT EXISTS wire")
         client.query("USE wire")
         client.query("CREATE TABLE IF NOT EXISTS t (k DATETIME(6), q TIMESTAMP(6) NULL, h TIME(6), f FLOAT, g DOUBLE,"
-                     " l TEXT CHARSET latin1)")
+                     " d DECIMAL(30,2), l TEXT CHARSET latin1)")
         client.query("SET time_zone = '+02:00'")
         yield client
 
@@ -73,6 +73,14 @@ def test_numbers_keep_their_value(client):
     assert stored(client, "l", Parameter(wire.FLOAT, struct.pack("<f", 0.1))) == b"0.10000000149011612"
 
 
+def test_a_decimal_may_have_any_number_of_places(client):
+    digits = sized(b"12345678901234567." + b"6" * 40)
+    for type in wire.NEWDECIMAL, wire.VAR_STRING:
+        assert stored(client, "d", Parameter(type, digits)) == b"12345678901234567.67"
+    client.execute(client.prepare("UPDATE t SET d = d + ?"), [Parameter(wire.NEWDECIMAL, digits)])
+    assert client.query("SELECT d FROM t") == [(b"24691357802469135.34",)]
+
+
 def test_an_infinity_is_compared_but_not_stored(client):
     for column in "fg":
         with refusal(OUT_OF_RANGE):
@@ -102,12 +110,13 @@ def test_an_offset_is_converted_to_the_time_zone_of_the_session(client):
 
 
 def test_an_impossible_date_is_judged_by_the_sql_mode(client):
-    impossible = [packed(wire.DATE, "HBB", 2024, 13, 1), packed(wire.DATETIME, "HBBBBB", 2024, 1, 1, 24, 0, 0)]
+    impossible = [packed(wire.DATE, "HBB", 2024, 13, 1), packed(wire.DATETIME, "HBBBBB", 2024, 1, 1, 24, 0, 0),
+                  packed(wire.DATETIME, "HBB", 2024, 2, 31), packed(wire.DATETIME, "")]
     for parameter in impossible:
         with refusal(WRONG_VALUE):
             stored(client, "k", parameter)
     client.query("SET sql_mode = ''")
-    assert [stored(client, "k", parameter) for parameter in impossible] == [b"0000-00-00 00:00:00.000000"] * 2
+    assert [stored(client, "k", parameter) for parameter in impossible] == [b"0000-00-00 00:00:00.000000"] * 4
 
 
 def test_a_type_of_unknown_size_is_refused(client):
