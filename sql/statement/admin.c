@@ -8,6 +8,7 @@
 #include "cluster/statistics.h"
 #include "row/table/partition.h"
 #include "row/text/collation.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/monitor/log_tables.h"
@@ -254,7 +255,11 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     const struct table *found = catalog_find(session, database, name->object);
     struct value row[] = {text_value(table), text_value(what->op), text_value("status"),
                           text_value("OK")};
-    if (found == NULL) {
+    if (found == NULL && built_in_table(session, database, name->object) != NULL) {
+        row[2] = text_value("note");
+        row[3] = text_value(
+            arena_printf(arena, "The storage engine for the table doesn't support %s", what->op));
+    } else if (found == NULL) {
         row[2] = text_value("Error");
         row[3] = text_value(arena_printf(arena, "Table '%s' doesn't exist", table));
     } else if (what->checks) {
