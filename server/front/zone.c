@@ -27,14 +27,15 @@ enum status zone_read(void *context, struct slice name, struct arena *arena,
     (void)context;
     char path[128] = "/etc/localtime";
     struct slice bytes;
+    const bool is_index = slice_equal(name, SLICE_LITERAL("tzdata.zi"));
     if (!slice_equal(name, SLICE_LITERAL("SYSTEM"))) {
-        if (!zone_name_is_legal(name)) return STATUS_NOT_FOUND;
+        if (!is_index && !zone_name_is_legal(name)) return STATUS_NOT_FOUND;
         snprintf(path, sizeof path, "/usr/share/zoneinfo/%.*s", (int)name.size,
                  (const char *)name.data);
     }
     if (file_read(path, ZONE_FILE_BYTES_MAX, &bytes) != STATUS_OK) return STATUS_NOT_FOUND;
     *bytes_out = arena_copy(arena, bytes);
     free((void *)(uintptr_t)bytes.data);
-    return bytes_out->size >= 4 && memcmp(bytes_out->data, "TZif", 4) == 0 ? STATUS_OK
+    return is_index || slice_has_prefix(*bytes_out, SLICE_LITERAL("TZif")) ? STATUS_OK
                                                                            : STATUS_NOT_FOUND;
 }

@@ -6,8 +6,8 @@
 #include "base/status.h"
 
 /* Copies the file of a time zone such as "Europe/Berlin" into the arena. "SYSTEM" is the zone of
- * this machine. Returns STATUS_NOT_FOUND if there is no such zone. This is a callback of
- * sql_server_options, and `context` is unused. */
+ * this machine, and "tzdata.zi" is the index of all zones. Returns STATUS_NOT_FOUND if there is no
+ * such file. This is a callback of sql_server_options, and `context` is unused. */
 MUST_USE enum status zone_read(void *context, struct slice name, struct arena *arena,
                                struct slice *bytes_out);
 

@@ -1,4 +1,4 @@
-/* built_in.c: resolves names in the schemas `sys` and `tessera`. */
+/* built_in.c: resolves the names of the tables and views that are part of the program. */
 #include "sql/catalog/built_in.h"
 
 #include "cluster/dictionary.h"
@@ -38,8 +38,27 @@ static const struct sys_view *sys_view_of(struct slice database, struct slice na
     return NULL;
 }
 
+/* Returns whether a stored object of this name takes precedence (BUILT-IN-1, BUILT-IN-5). */
+static bool can_be_hidden(struct slice database, struct slice name) {
+    static const char *const fixed[] = {"db",
+                                        "default_roles",
+                                        "general_log",
+                                        "global_grants",
+                                        "innodb_index_stats",
+                                        "innodb_table_stats",
+                                        "proxies_priv",
+                                        "role_edges",
+                                        "slow_log",
+                                        "tables_priv",
+                                        "user"};
+    if (!slice_equal(database, SYSTEM_DATABASE)) return built_in_is_database(database);
+    for (size_t i = 0; i < ARRAY_COUNT(fixed); i++)
+        if (slice_equal(name, slice_of_text(fixed[i]))) return false;
+    return true;
+}
+
 bool built_in_has_name(const struct session *session, struct slice database, struct slice name) {
-    if (!built_in_is_database(database)) return false;
+    if (!can_be_hidden(database, name)) return false;
     const struct virtual_table *table = info_schema_find(session->server->info, database, name);
     return table != NULL ? is_named(table, database, name) : sys_view_of(database, name) != NULL;
 }
@@ -49,7 +68,7 @@ const struct virtual_table *built_in_table(struct session *session, struct slice
     const struct virtual_table *table = info_schema_find(session->server->info, database, name);
     if (table == NULL || catalog_is_virtual(database)) return table;
     if (!is_named(table, database, name)) return NULL;
-    return built_in_is_database(database) && is_stored(session, database, name) ? NULL : table;
+    return can_be_hidden(database, name) && is_stored(session, database, name) ? NULL : table;
 }
 
 bool built_in_or_stored_view(struct session *session, struct slice database, struct slice name,

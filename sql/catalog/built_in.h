@@ -12,6 +12,9 @@
  *   (BUILT-IN-4) Hiding a built-in object needs SUPER. The views of `sys`, the console and `tessera
  *       top` read these names as an administrator, who would otherwise see forged rows, or run a
  *       function of the database's owner with all privileges.
+ *   (BUILT-IN-5) The virtual tables of `mysql` are hidden by the same rules, because a user may
+ *       have stored rows under a name that a later release gives to one of them. Those of the
+ *       first release are never hidden, since a dump of MySQL leaves empty tables of their names.
  */
 #ifndef SQL_CATALOG_BUILT_IN_H
 #define SQL_CATALOG_BUILT_IN_H
@@ -24,7 +27,7 @@
 bool built_in_is_database(struct slice database);
 /* Returns whether a client can select the database and list its tables. */
 bool built_in_or_stored_database(const struct session *session, struct slice database);
-/* Returns whether `sys` or `tessera` has a built-in table or view of this name, hidden or not. */
+/* Returns whether a stored table or view of this name hides a built-in one, or would hide it. */
 bool built_in_has_name(const struct session *session, struct slice database, struct slice name);
 /* Finds a virtual table of any schema, or returns NULL if it is missing or hidden (BUILT-IN-1). */
 const struct virtual_table *built_in_table(struct session *session, struct slice database,

@@ -11,6 +11,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/role.h"
+#include "sql/catalog/routine.h"
 
 enum account_audience { SEES_OWN, SEES_REGULAR, SEES_ALL };
 
@@ -159,14 +160,42 @@ enum status info_mysql_db(struct info_row *row) {
     return info_each_account(row, rows_of_databases);
 }
 
+/* Returns the privileges as a value of the SET columns of MySQL's grant tables. */
 static struct slice names_of(struct info_row *row, uint64_t privileges) {
+    static const struct {
+        uint64_t privilege;
+        const char *name;
+    } members[] = {{PRIVILEGE(SELECT), "Select"},
+                   {PRIVILEGE(INSERT), "Insert"},
+                   {PRIVILEGE(UPDATE), "Update"},
+                   {PRIVILEGE(DELETE), "Delete"},
+                   {PRIVILEGE(CREATE), "Create"},
+                   {PRIVILEGE(DROP), "Drop"},
+                   {PRIVILEGE(EXECUTE), "Execute"},
+                   {PRIVILEGE(ALTER_ROUTINE), "Alter Routine"},
+                   {PRIVILEGE(GRANT), "Grant"},
+                   {PRIVILEGE(REFERENCES), "References"},
+                   {PRIVILEGE(INDEX), "Index"},
+                   {PRIVILEGE(ALTER), "Alter"},
+                   {PRIVILEGE(CREATE_VIEW), "Create View"},
+                   {PRIVILEGE(SHOW_VIEW), "Show view"},
+                   {PRIVILEGE(TRIGGER), "Trigger"}};
     struct buffer names = buffer_of(row->arena);
-    for (uint32_t i = 0; i < PRIVILEGE_COUNT; i++) {
-        if ((privileges >> i & 1) == 0) continue;
+    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
+        if ((privileges & members[i].privilege) == 0) continue;
         if (names.size > 0) buffer_append_byte(&names, ',');
-        buffer_append_text(&names, privilege_info((enum privilege_place)i)->text);
+        buffer_append_text(&names, members[i].name);
     }
     return buffer_slice(&names);
+}
+
+/* Adds the first four columns of tables_priv, columns_priv and procs_priv. */
+static void put_object(struct info_row *row, const struct account *account, struct slice database,
+                       struct slice name) {
+    info_text(row, account->host);
+    info_text(row, database);
+    info_text(row, account->user);
+    info_text(row, name);
 }
 
 static enum status rows_of_tables(struct info_row *row, const struct account *account) {
@@ -176,10 +205,7 @@ static enum status rows_of_tables(struct info_row *row, const struct account *ac
         uint64_t of_columns = 0;
         for (uint32_t c = 0; c < table->column_count; c++)
             of_columns |= table->columns[c].privileges;
-        info_text(row, account->host);
-        info_text(row, table->database);
-        info_text(row, account->user);
-        info_text(row, table->table);
+        put_object(row, account, table->database, table->table);
         info_literal(row, "");
         info_null(row);
         info_text(row, names_of(row, table->privileges));
@@ -191,6 +217,59 @@ static enum status rows_of_tables(struct info_row *row, const struct account *ac
 
 enum status info_mysql_tables_priv(struct info_row *row) {
     return info_each_account(row, rows_of_tables);
+}
+
+static enum status rows_of_columns(struct info_row *row, const struct account *account) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < account->table_count; i++) {
+        const struct account_table *table = &account->tables[i];
+        for (uint32_t c = 0; c < table->column_count && status == STATUS_OK; c++) {
+            put_object(row, account, table->database, table->table);
+            info_text(row, table->columns[c].name);
+            info_null(row);
+            info_text(row, names_of(row, table->columns[c].privileges));
+            status = info_emit(row);
+        }
+    }
+    return status;
+}
+
+enum status info_mysql_columns_priv(struct info_row *row) {
+    return info_each_account(row, rows_of_columns);
+}
+
+static enum status rows_of_routines(struct info_row *row, const struct account *account) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < account->routine_count && status == STATUS_OK; i++) {
+        const struct account_routine *routine = &account->routines[i];
+        put_object(row, account, routine->database, routine->name);
+        info_literal(row, routine_kind_name((enum ast_routine_kind)routine->kind));
+        info_literal(row, "");
+        info_text(row, names_of(row, routine->privileges));
+        info_null(row);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_mysql_procs_priv(struct info_row *row) {
+    return info_each_account(row, rows_of_routines);
+}
+
+static enum status rows_of_passwords(struct info_row *row, const struct account *account) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < account->past_count && status == STATUS_OK; i++) {
+        info_text(row, account->host);
+        info_text(row, account->user);
+        info_precise_time(row, account->past[i].set_us);
+        info_text(row, account->past[i].stored);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_mysql_password_history(struct info_row *row) {
+    return info_each_account(row, rows_of_passwords);
 }
 
 static enum status rows_of_global_grants(struct info_row *row, const struct account *account) {
@@ -345,4 +424,81 @@ static enum status rows_of_column_grants(struct info_row *row, const struct acco
 
 enum status info_column_privileges(struct info_row *row) {
     return each_grantee(row, rows_of_column_grants);
+}
+
+/* ---- the grants of the active roles ---- */
+
+/* Visits the principal's active roles, and the roles that those have at any depth. */
+static enum status each_active_role(struct info_row *row, info_on_account *visit) {
+    const struct account *own = role_own_account(row->session);
+    const struct holders holders = role_holders_of_principal(row->session);
+    struct account **roles = arena_array(row->arena, struct account *, holders.count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < holders.count; i++)
+        if (holders.items[i] != own) roles[count++] = account_copy(holders.items[i], row->arena);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) status = visit(row, roles[i]);
+    return status;
+}
+
+/* Begins a row of the ROLE_*_GRANTS tables. The grantor is not stored. */
+static void put_role_object(struct info_row *row, const struct account *role, struct slice database,
+                            struct slice name) {
+    info_nulls(row, 2);
+    info_text(row, role->user);
+    info_text(row, role->host);
+    info_table_name(row, database, name);
+}
+
+/* Ends such a row. `on_object` has the privileges on the whole table or routine. */
+static enum status emit_role_grant(struct info_row *row, uint64_t privileges, uint64_t on_object) {
+    info_text(row, names_of(row, privileges));
+    info_literal(row, (on_object & PRIVILEGE(GRANT)) != 0 ? "YES" : "NO");
+    return info_emit(row);
+}
+
+static enum status rows_of_role_tables(struct info_row *row, const struct account *role) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < role->table_count && status == STATUS_OK; i++) {
+        const struct account_table *table = &role->tables[i];
+        put_role_object(row, role, table->database, table->table);
+        status = emit_role_grant(row, table->privileges, table->privileges);
+    }
+    return status;
+}
+
+enum status info_role_table_grants(struct info_row *row) {
+    return each_active_role(row, rows_of_role_tables);
+}
+
+static enum status rows_of_role_columns(struct info_row *row, const struct account *role) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < role->table_count; i++) {
+        const struct account_table *table = &role->tables[i];
+        for (uint32_t c = 0; c < table->column_count && status == STATUS_OK; c++) {
+            put_role_object(row, role, table->database, table->table);
+            info_text(row, table->columns[c].name);
+            status = emit_role_grant(row, table->columns[c].privileges, table->privileges);
+        }
+    }
+    return status;
+}
+
+enum status info_role_column_grants(struct info_row *row) {
+    return each_active_role(row, rows_of_role_columns);
+}
+
+static enum status rows_of_role_routines(struct info_row *row, const struct account *role) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < role->routine_count && status == STATUS_OK; i++) {
+        const struct account_routine *routine = &role->routines[i];
+        put_role_object(row, role, routine->database, routine->name);
+        info_table_name(row, routine->database, routine->name);
+        status = emit_role_grant(row, routine->privileges, routine->privileges);
+    }
+    return status;
+}
+
+enum status info_role_routine_grants(struct info_row *row) {
+    return each_active_role(row, rows_of_role_routines);
 }

@@ -124,6 +124,25 @@ enum status info_table_constraints(struct info_row *row) {
     return info_each_table(row, rows_of_constraints);
 }
 
+/* As in MySQL, only the constraints that are indexes have a row. */
+static enum status rows_of_extensions(struct info_row *row,
+                                      const struct table_definition *definition,
+                                      const struct table *base) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; base != NULL && i < definition->index_count && status == STATUS_OK; i++) {
+        if (!is_constraint(definition, i)) continue;
+        info_table_name(row, definition->database, definition->indexes[i].name);
+        info_text(row, definition->name);
+        info_nulls(row, 2);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_table_constraints_extensions(struct info_row *row) {
+    return info_each_table(row, rows_of_extensions);
+}
+
 /* ---- CHECK_CONSTRAINTS ---- */
 
 static enum status rows_of_checks(struct info_row *row, const struct table_definition *definition,

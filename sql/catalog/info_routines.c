@@ -25,8 +25,8 @@ static bool sees_text(struct session *session, const struct stored_routine *rout
     return is_definer(session, routine) || (privilege_global(session) & all) != 0;
 }
 
-static bool sees_routine(struct session *session, struct slice database,
-                         const struct stored_routine *routine) {
+bool info_sees_routine(struct session *session, struct slice database,
+                       const struct stored_routine *routine) {
     const uint64_t any = PRIVILEGE(CREATE_ROUTINE) | PRIVILEGE(ALTER_ROUTINE) | PRIVILEGE(EXECUTE);
     return sees_text(session, routine) ||
            (privilege_routine(session, database, routine->kind, routine->name) & any) != 0;
@@ -52,7 +52,7 @@ static enum status each_of_database(struct info_row *row, struct slice database,
             has_prefix(key, AST_PROCEDURE, row->arena) || has_prefix(key, AST_FUNCTION, row->arena);
         struct reader reader = reader_of(bytes);
         if (!is_routine || !routine_decode(&reader, row->arena, &routine)) continue;
-        if (sees_routine(session, database, &routine)) status = visit(row, database, &routine);
+        if (info_sees_routine(session, database, &routine)) status = visit(row, database, &routine);
     }
     return status;
 }

@@ -9,8 +9,10 @@
 #include "row/type/type.h"
 
 struct account_name;
+struct ast_statement;
 struct info_schema;
 struct session;
+struct stored_routine;
 struct table;
 struct table_definition;
 struct value;
@@ -25,11 +27,18 @@ const struct virtual_table *info_schema_find(const struct info_schema *info, str
 /* Returns the virtual table at an index, or NULL past the last. */
 const struct virtual_table *info_schema_at(const struct info_schema *info, uint32_t place);
 
-/* Returns whether the table has counters that TRUNCATE TABLE resets. */
+/* Returns whether TRUNCATE TABLE accepts the table. Most such tables have counters. */
 bool info_schema_can_truncate(const struct virtual_table *table);
 /* Resets them. Fails with ER_TABLEACCESS_DENIED_ERROR (1142) without the privilege DROP. */
 MUST_USE enum status info_schema_truncate(struct session *session,
                                           const struct virtual_table *table);
+
+/* Returns whether the statement is one of the INSERTs that mysql_tzinfo_to_sql prints. */
+bool info_time_zones_is_load(struct session *session, const struct ast_statement *statement);
+/* Answers such a statement with a warning, and stores nothing (INFO-ZONES-1). Fails with
+ * ER_UNKNOWN_TIME_ZONE (1298) if it names a zone that the server lacks. */
+MUST_USE enum status info_time_zones_load(struct session *session,
+                                          const struct ast_statement *statement);
 
 /* ---- for the functions that generate rows ---- */
 
@@ -75,6 +84,11 @@ void info_double(struct info_row *row, double number);
 void info_text_or_null(struct info_row *row, struct slice text);
 void info_null(struct info_row *row);
 void info_nulls(struct info_row *row, uint32_t count);
+/* Adds the three columns that name an object: its catalog, its database and its own name. */
+void info_table_name(struct info_row *row, struct slice database, struct slice name);
+/* Returns whether ROUTINES lists the routine for the session. */
+bool info_sees_routine(struct session *session, struct slice database,
+                       const struct stored_routine *routine);
 /* Adds a definer in the form user@host. */
 void info_definer(struct info_row *row, const struct account_name *definer);
 /* Adds microseconds since 1970 as a DATETIME in the session's time zone. 0 becomes NULL. */
@@ -97,6 +111,10 @@ MUST_USE enum status info_emit(struct info_row *row);
 typedef enum status info_on_table(struct info_row *row, const struct table_definition *definition,
                                   const struct table *base);
 MUST_USE enum status info_each_table(struct info_row *row, info_on_table *visit);
+/* Visits the columns of those tables that the session may see. It uses row->context. */
+typedef enum status info_on_column(struct info_row *row, const struct table_definition *definition,
+                                   uint32_t place);
+MUST_USE enum status info_each_column(struct info_row *row, info_on_column *visit);
 
 typedef enum status info_rows(struct info_row *row);
 typedef enum status info_truncate(struct session *session);

@@ -17,6 +17,11 @@ enum status info_nothing(struct info_row *row) {
     return STATUS_OK;
 }
 
+enum status info_truncate_nothing(struct session *session) {
+    (void)session;
+    return STATUS_OK;
+}
+
 bool info_wants_name(struct info_row *row, const char *name) {
     if (row->wants == NULL) return true;
     row->values[0] =
@@ -54,6 +59,22 @@ enum status info_session_variables(struct info_row *row) {
 
 enum status info_global_variables(struct info_row *row) {
     return rows_of_variables(row, AST_SCOPE_GLOBAL);
+}
+
+enum status info_mysql_gtid_executed(struct info_row *row) {
+    struct binlog_status position;
+    enum status status = binlog_position(row->session, &position);
+    for (uint32_t i = 0; status == STATUS_OK && i < position.executed.count; i++) {
+        const struct gtid_range *range = &position.executed.ranges[i];
+        struct buffer uuid = buffer_of(row->arena);
+        gtid_uuid_print(range->source.uuid, &uuid);
+        info_text(row, buffer_slice(&uuid));
+        info_int(row, (int64_t)range->first);
+        info_int(row, (int64_t)range->last);
+        info_text(row, gtid_tag(&range->source));
+        status = info_emit(row);
+    }
+    return status;
 }
 
 /* ---- status counters ---- */

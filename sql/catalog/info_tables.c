@@ -1,5 +1,4 @@
-/* info_tables.c: the virtual tables that list databases, tables, views, columns, indexes and
- * partitions.
+/* info_tables.c: the virtual tables that list databases, tables, columns, indexes and partitions.
  *
  * They show only the objects on which the principal has some privilege. Virtual tables are listed
  * with their databases.
@@ -77,7 +76,9 @@ static enum status each_virtual(struct info_row *row, struct slice database, inf
          status == STATUS_OK && (table = info_schema_at(row->session->server->info, i)) != NULL;
          i++) {
         bool is_here = slice_equal_nocase(table->definition->database, database);
-        if (is_here && may_see(row, table->definition->database, table->definition->name))
+        const struct slice name = table->definition->name;
+        if (is_here && may_see(row, table->definition->database, name) &&
+            built_in_table(row->session, database, name) != NULL)
             status = visit(row, table->definition, NULL);
     }
     return status;
@@ -164,6 +165,12 @@ enum status info_each_table(struct info_row *row, info_on_table *visit) {
     return status == STATUS_OK ? each_built_in(row, visit) : status;
 }
 
+void info_table_name(struct info_row *row, struct slice database, struct slice name) {
+    info_literal(row, CATALOG);
+    info_text(row, database);
+    info_text(row, name);
+}
+
 /* ---- SCHEMATA ---- */
 
 static enum status row_of_database(struct info_row *row, struct slice database) {
@@ -247,9 +254,7 @@ static void put_counter(struct info_row *row, const struct table *base) {
 }
 
 static enum status row_of_view(struct info_row *row, const struct table_definition *definition) {
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     info_literal(row, "VIEW");
     info_nulls(row, row->count - 5);
     info_text(row, definition->comment);
@@ -268,9 +273,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
                                 const struct table *base) {
     bool is_virtual = base == NULL;
     if (definition->options & TABLE_VIEW) return row_of_view(row, definition);
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     info_literal(row, is_virtual ? "SYSTEM VIEW" : "BASE TABLE");
     if (is_virtual)
         info_null(row);
@@ -299,44 +302,19 @@ enum status info_tables(struct info_row *row) {
     return each_with_sizes(row, TABLES_ROWS_COLUMN, row_of_table);
 }
 
-/* ---- VIEWS ---- */
-
-static bool sees_text(struct session *session, const struct table_definition *definition,
-                      const struct view *view) {
-    const uint64_t needed = PRIVILEGE(SELECT) | PRIVILEGE(SHOW_VIEW);
-    struct account_name definer;
-    view_definer(view, session->frame->arena, &definer.user, &definer.host);
-    return principal_is_account(session_principal(session), &definer) ||
-           (privilege_table(session, definition->database, definition->name) & needed) == needed;
-}
-
-static enum status row_of_views(struct info_row *row, const struct table_definition *definition,
-                                const struct table *base) {
-    static const char *const check_options[] = {[VIEW_CHECK_NONE] = "NONE",
-                                                [VIEW_CHECK_LOCAL] = "LOCAL",
-                                                [VIEW_CHECK_CASCADED] = "CASCADED"};
-    struct view view;
+/* No attribute for a storage engine is ever stored, so the *_EXTENSIONS tables have only names. */
+static enum status row_of_table_extension(struct info_row *row,
+                                          const struct table_definition *definition,
+                                          const struct table *base) {
     (void)base;
-    if ((definition->options & TABLE_VIEW) == 0) return STATUS_OK;
-    if (!built_in_or_stored_view(row->session, definition->database, definition->name, &view))
-        return STATUS_OK;
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
-    info_text(row, sees_text(row->session, definition, &view) ? view.text : SLICE_EMPTY);
-    info_literal(row, check_options[view.check]);
-    info_literal(row, view.is_updatable ? "YES" : "NO");
-    struct slice user, host;
-    view_definer(&view, row->arena, &user, &host);
-    info_literal(row, arena_printf(row->arena, "%s@%s", arena_text(row->arena, user),
-                                   arena_text(row->arena, host)));
-    info_literal(row, view.is_invoker ? "INVOKER" : "DEFINER");
-    info_literal(row, "utf8mb4");
-    info_literal(row, collation_find(view.collation)->name);
+    info_table_name(row, definition->database, definition->name);
+    info_nulls(row, 2);
     return info_emit(row);
 }
 
-enum status info_views(struct info_row *row) { return info_each_table(row, row_of_views); }
+enum status info_tables_extensions(struct info_row *row) {
+    return info_each_table(row, row_of_table_extension);
+}
 
 /* ---- COLUMNS ---- */
 
@@ -412,9 +390,7 @@ void info_type(struct info_row *row, const struct column_type *type) {
 static enum status row_of_column(struct info_row *row, const struct table_definition *definition,
                                  uint32_t place) {
     const struct column_definition *column = &definition->columns[place];
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     info_text(row, column->name);
     info_uint(row, place + 1);
     struct value text = column_default(column, row->arena);
@@ -440,16 +416,37 @@ static enum status row_of_column(struct info_row *row, const struct table_defini
 
 static enum status rows_of_columns(struct info_row *row, const struct table_definition *definition,
                                    const struct table *base) {
+    info_on_column *const *visit = row->context;
     uint32_t count =
         base == NULL ? definition->column_count : table_visible_column_count(definition);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         if (privilege_sees_column(row->session, definition, i))
-            status = row_of_column(row, definition, i);
+            status = (*visit)(row, definition, i);
     return status;
 }
 
-enum status info_columns(struct info_row *row) { return info_each_table(row, rows_of_columns); }
+enum status info_each_column(struct info_row *row, info_on_column *visit) {
+    row->context = &visit;
+    const enum status status = info_each_table(row, rows_of_columns);
+    row->context = NULL;
+    return status;
+}
+
+enum status info_columns(struct info_row *row) { return info_each_column(row, row_of_column); }
+
+static enum status row_of_column_extension(struct info_row *row,
+                                           const struct table_definition *definition,
+                                           uint32_t place) {
+    info_table_name(row, definition->database, definition->name);
+    info_text(row, definition->columns[place].name);
+    info_nulls(row, 2);
+    return info_emit(row);
+}
+
+enum status info_columns_extensions(struct info_row *row) {
+    return info_each_column(row, row_of_column_extension);
+}
 
 /* ---- STATISTICS ---- */
 
@@ -484,9 +481,7 @@ static enum status row_of_part(struct info_row *row, const struct table *base,
                                const struct index_definition *index, uint32_t part) {
     const struct table_definition *definition = base->definition;
     const struct column_definition *column = &definition->columns[index->parts[part].column];
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     bool is_full_text = index->kind == INDEX_INVERTED;
     bool is_spatial = index->kind == INDEX_SPATIAL;
     info_int(row, is_full_text || is_spatial || index->kind == INDEX_ORDERED);
@@ -593,9 +588,7 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     struct buffer values = buffer_of(row->session->frame->arena);
     if (partitioning->kind >= PARTITION_BY_RANGE)
         partition_print_values(&values, partitioning, place);
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     put_partition_levels(row, definition, place);
     info_text_or_null(row, buffer_slice(&values));
     info_put_sizes(row, place);
@@ -616,9 +609,7 @@ static enum status row_of_partition(struct info_row *row, const struct table_def
     uint32_t count = is_partitioned ? base->partitions->partitioning->count : 0;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) status = row_of_one(row, base, i);
     if (count > 0) return status;
-    info_literal(row, CATALOG);
-    info_text(row, definition->database);
-    info_text(row, definition->name);
+    info_table_name(row, definition->database, definition->name);
     put_no_partition(row, definition);
     put_sizes(row, base);
     info_time(row, definition->created_epoch_s * 1000000);

@@ -10,6 +10,7 @@
 #include "cluster/table.h"
 #include "cluster/dictionary.h"
 #include "cluster/fault.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/unfinished.h"
@@ -519,8 +520,19 @@ static enum status create_table(struct session *session, const struct ast_statem
     const struct table *old = schema_table(session->schema, database, create->table.object);
     if (old != NULL && unfinished_is_marked(old->definition))
         return refuse_unfinished(session, create);
-    if (old != NULL || catalog_view(session, database, create->table.object, &ignored))
+    /* A script that makes sure that MySQL's system tables exist must not hide them, and a table
+     * that cannot hide its namesake could never be read (BUILT-IN-5). */
+    const bool is_built_in = slice_equal(database, SYSTEM_DATABASE) &&
+                             !ddl_is_replicated(session) &&
+                             built_in_table(session, database, create->table.object) != NULL;
+    if (old != NULL || catalog_view(session, database, create->table.object, &ignored) ||
+        (is_built_in &&
+         (create->if_not_exists || !built_in_has_name(session, database, create->table.object))))
         return table_exists(session, create);
+    if (is_built_in)
+        diagnostics_warn_text(session->frame->diagnostics, ER_TABLE_EXISTS_ERROR,
+                              "The new table hides the system table mysql.%s until it is dropped",
+                              session_text(session, create->table.object));
     ddl_table_open(&table, session, database, create->table.object);
     status = create->is_like ? copy_definition(&table, create) : create_definition(&table, create);
     if (status == STATUS_OK) status = ddl_table_finish(&table, &definition);

@@ -15,6 +15,7 @@
 #include "sql/expr/timezone.h"
 
 #include "row/type/temporal.h"
+#include "sql/expr/tzif.h"
 
 #define TYPES_MAX       256
 #define TRANSITIONS_MAX 4096
@@ -171,30 +172,37 @@ static void skip_data(struct reader *reader, const struct tzif_header *header, s
                             header->standard_count + header->utc_count);
 }
 
-/* Reads the transitions and their offsets. Invalid data marks the reader as failed (TIMEZONE-2). */
-static void data_read(struct reader *reader, const struct tzif_header *header, struct arena *arena,
-                      struct time_zone *zone) {
-    int64_t *transitions = arena_array(arena, int64_t, header->time_count + 1);
-    int32_t *offsets = arena_array(arena, int32_t, header->time_count + 1);
-    for (uint32_t i = 0; i < header->time_count; i++) {
-        transitions[i] = (int64_t)__builtin_bswap64(reader_u64(reader));
-        if (i > 0 && transitions[i] <= transitions[i - 1]) reader_fail(reader);
-    }
-    struct slice types = reader_take(reader, header->time_count);
-    struct slice kinds = reader_take(reader, header->type_count * 6u);
-    for (uint32_t i = 0; i < header->time_count && !reader->failed; i++) {
-        if (types.data[i] >= header->type_count) {
-            reader_fail(reader);
-            return;
-        }
-        offsets[i] = (int32_t)load_be32(kinds.data + types.data[i] * 6u);
-    }
-    if (!reader->failed) zone->first_offset = (int32_t)load_be32(kinds.data);
-    reader_take(reader, header->name_bytes + header->leap_count * 12u + header->standard_count +
-                            header->utc_count);
-    zone->transitions = transitions;
-    zone->offsets = offsets;
-    zone->transition_count = header->time_count;
+enum status tzif_open(struct slice bytes, struct tzif *out) {
+    struct reader reader = reader_of(bytes);
+    struct tzif_header header;
+    if (!header_read(&reader, &header) || header.version < '2') return STATUS_CORRUPT;
+    skip_data(&reader, &header, 4);
+    if (!header_read(&reader, &header)) return STATUS_CORRUPT;
+    *out = (struct tzif){.transition_count = header.time_count, .type_count = header.type_count};
+    out->times = reader_take(&reader, header.time_count * sizeof(int64_t));
+    out->type_ids = reader_take(&reader, header.time_count);
+    out->types = reader_take(&reader, header.type_count * 6u);
+    out->names = reader_take(&reader, header.name_bytes);
+    reader_take(&reader, header.leap_count * 12u + header.standard_count + header.utc_count);
+    if (reader_u8(&reader) != '\n' || reader.failed) return STATUS_CORRUPT;
+    out->footer = slice_of(reader.at, reader_left(&reader));
+    for (uint32_t i = 0; i < out->transition_count; i++)
+        if (out->type_ids.data[i] >= out->type_count ||
+            (i > 0 && tzif_time(out, i) <= tzif_time(out, i - 1)))
+            return STATUS_CORRUPT;
+    return STATUS_OK;
+}
+
+int64_t tzif_time(const struct tzif *tzif, uint32_t transition) {
+    return (int64_t)__builtin_bswap64(load_le64(tzif->times.data + transition * sizeof(int64_t)));
+}
+
+struct tzif_type tzif_type(const struct tzif *tzif, uint32_t type_id) {
+    const uint8_t *entry = tzif->types.data + type_id * 6u;
+    struct slice name =
+        slice_part(tzif->names, MIN((size_t)entry[5], tzif->names.size), tzif->names.size);
+    if (name.size > 0) name.size = strnlen((const char *)name.data, name.size);
+    return (struct tzif_type){(int32_t)load_be32(entry), entry[4] != 0, name};
 }
 
 static bool offsets_are_sane(const struct time_zone *zone) {
@@ -205,16 +213,21 @@ static bool offsets_are_sane(const struct time_zone *zone) {
 }
 
 enum status time_zone_open(struct slice tzif, struct arena *arena, const struct time_zone **out) {
-    struct reader reader = reader_of(tzif);
-    struct tzif_header header;
-    if (!header_read(&reader, &header) || header.version < '2') return STATUS_CORRUPT;
-    skip_data(&reader, &header, 4);
-    if (!header_read(&reader, &header)) return STATUS_CORRUPT;
+    struct tzif file;
+    if (tzif_open(tzif, &file) != STATUS_OK) return STATUS_CORRUPT;
+    int64_t *transitions = arena_array(arena, int64_t, file.transition_count + 1);
+    int32_t *offsets = arena_array(arena, int32_t, file.transition_count + 1);
+    for (uint32_t i = 0; i < file.transition_count; i++) {
+        transitions[i] = tzif_time(&file, i);
+        offsets[i] = tzif_type(&file, file.type_ids.data[i]).offset_s;
+    }
     struct time_zone *zone = arena_new(arena, struct time_zone);
-    data_read(&reader, &header, arena, zone);
-    bool has_footer = reader_u8(&reader) == '\n';
-    if (reader.failed || !has_footer || !offsets_are_sane(zone)) return STATUS_CORRUPT;
-    footer_read(zone, slice_of(reader.at, reader_left(&reader)));
+    *zone = (struct time_zone){.transition_count = file.transition_count,
+                               .transitions = transitions,
+                               .offsets = offsets,
+                               .first_offset = tzif_type(&file, 0).offset_s};
+    if (!offsets_are_sane(zone)) return STATUS_CORRUPT;
+    footer_read(zone, file.footer);
     *out = zone;
     return STATUS_OK;
 }

@@ -7,6 +7,7 @@
  * Any other text is parsed statement by statement, and each statement gets its own reply. Reads in
  * such a text use the plan cache too, and overlap (pipeline.c).
  */
+#include "base/text.h"
 #include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
@@ -260,6 +261,12 @@ static enum status run_parsed(struct session *session, struct slice text, size_t
     return statement_dispatch(session, result.statement);
 }
 
+/* The INSERTs of mysql_tzinfo_to_sql have no plan, so they need the parser (INFO-ZONES-1). */
+static bool may_load_zones(const struct session *session, struct slice text, size_t offset) {
+    return slice_equal(session->frame->database, SYSTEM_DATABASE) &&
+           text_mentions(slice_part(text, offset, IDENTIFIER_CHARS_MAX), "time_zone");
+}
+
 /* Runs the statement that starts at *offset, without the parser if its plan is cached. */
 static enum status run_next(struct session *session, struct slice text, size_t *offset) {
     /* One packet may hold a million statements that never wait, so yield and check for KILL between
@@ -269,7 +276,8 @@ static enum status run_next(struct session *session, struct slice text, size_t *
         if (waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }
-    if (session->must_change_password || session->gtid_next != NULL)
+    if (session->must_change_password || session->gtid_next != NULL ||
+        may_load_zones(session, text, *offset))
         return run_parsed(session, text, offset);
     enum status status;
     bool may_have_more = (session->capabilities & CLIENT_MULTI_STATEMENTS) != 0 && text.size > 0;

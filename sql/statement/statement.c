@@ -484,6 +484,8 @@ static enum status dispatch(struct session *session, const struct ast_statement 
         if (!routine_is_inner(session)) session->table_uses.is_defining = 0;
     }
     if (status != STATUS_OK) return status;
+    if (info_time_zones_is_load(session, statement))
+        return info_time_zones_load(session, statement);
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));

@@ -275,16 +275,35 @@ static bool table_forget(struct restore *restore, uint32_t item) {
     return true;
 }
 
+/* Returns OK if the database, table or view exists, and NOT_FOUND if it does not. A system table
+ * that the server generates does not count, because a stored one may hide it (BUILT-IN-5). */
+static enum status name_find(struct job *job, struct target target) {
+    struct buffer probe = buffer_of(&job->arena);
+    uint64_t is_generated = 0;
+    buffer_printf(&probe, "SHOW CREATE %s ", target.name.size == 0 ? "DATABASE" : "TABLE");
+    if (target.name.size == 0)
+        sql_put_name(&probe, target.database);
+    else
+        target_put(&probe, target);
+    enum status status = job_run_statement(job, buffer_slice(&probe));
+    const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
+    if (error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR) return STATUS_NOT_FOUND;
+    if (status != STATUS_OK || !slice_equal(target.database, SLICE_LITERAL("mysql"))) return status;
+    buffer_replace(
+        &probe,
+        SLICE_LITERAL("SELECT MIN(table_type = 'SYSTEM VIEW') FROM information_schema.tables WHERE "
+                      "table_schema = 'mysql' AND table_name = "));
+    sql_put_bytes(&probe, target.name);
+    status = job_query_number(job, buffer_slice(&probe), &is_generated);
+    return status == STATUS_OK && is_generated != 0 ? STATUS_NOT_FOUND : status;
+}
+
 static bool name_check(struct restore *restore, uint32_t place) {
     struct job *job = &restore->main;
     const struct backup_item *item = &restore->backup.definitions.items[place];
     const struct target target = restore_target_of(restore, item);
-    struct buffer probe = buffer_of(&job->arena);
-    buffer_printf(&probe, "SHOW CREATE TABLE ");
-    target_put(&probe, target);
-    const enum status status = job_run_statement(job, buffer_slice(&probe));
-    const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
-    if (error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR)
+    const enum status status = name_find(job, target);
+    if (status == STATUS_NOT_FOUND)
         return !restore->has_progress_table || !item_is_table(item) || table_forget(restore, place);
     /* The installation of the item reports a refusal, or a name that was taken since. */
     if (status == STATUS_ABORTED && sql_link_is_open(&job->link)) return true;
@@ -319,12 +338,12 @@ void restore_put_choice(struct buffer *out, const struct restore_options *option
 
 /* Returns OK if the chosen name exists, NOT_FOUND, or INVALID after a message. */
 static enum status restore_find_choice(struct job *job, const struct restore_options *options) {
-    struct buffer probe = buffer_of(&job->arena);
-    buffer_printf(&probe, "SHOW CREATE %s ", options->table == NULL ? "DATABASE" : "TABLE");
-    restore_put_choice(&probe, options);
-    const enum status status = job_run_statement(job, buffer_slice(&probe));
-    const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
-    if (error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR) return STATUS_NOT_FOUND;
+    const char *table = options->new_table != NULL ? options->new_table : options->table;
+    const struct target target = {
+        slice_of_text(options->new_database != NULL ? options->new_database : options->database),
+        options->table == NULL ? SLICE_EMPTY : slice_of_text(table)};
+    const enum status status = name_find(job, target);
+    if (status == STATUS_NOT_FOUND) return status;
     return job_report(job, status, "look for the name") ? STATUS_OK : STATUS_INVALID;
 }
 

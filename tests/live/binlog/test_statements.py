@@ -41,6 +41,8 @@ def test_statements_have_their_logged_form(cluster, check):
         texts = [text for text in texts if text != "BEGIN"]
         matches = [re.fullmatch(".*".join(map(re.escape, pattern.split("…"))), text, re.DOTALL) for pattern, text in zip(patterns, texts)]
         check(sql, len(texts) == len(patterns) and all(matches) and "secret" not in str(texts), texts)
+    assert run(connection, "SELECT CONCAT(source_uuid, ':', interval_start, '-', interval_end) FROM mysql.gtid_executed") == \
+        run(connection, "SELECT @@GLOBAL.gtid_executed")
     for sql, words in UNFOLLOWED:
         run(connection, sql)
         check(sql, len(found := obstacles_of(connection)) == 1 and words in found[0], found)

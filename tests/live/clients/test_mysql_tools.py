@@ -261,3 +261,28 @@ def test_a_dump_restores_the_same_tables(port, options):
 
 def test_a_dump_of_all_databases(port):
     succeeds("mysqldump", *at(port), "--no-data", "--all-databases")
+
+
+# This is what MySQL's mysql_tzinfo_to_sql prints for a zone. Debian has only MariaDB's program, which prints another dialect.
+ZONE = """TRUNCATE TABLE time_zone; TRUNCATE TABLE time_zone_name; START TRANSACTION;
+INSERT INTO time_zone (Use_leap_seconds) VALUES ('N'); SET @time_zone_id= LAST_INSERT_ID();
+INSERT INTO time_zone_name (Name, Time_zone_id) VALUES ('{}', @time_zone_id);
+INSERT INTO time_zone_transition (Time_zone_id, Transition_time, Transition_type_id) VALUES (@time_zone_id, -1830383032, 1);
+COMMIT;"""
+
+
+def test_loading_the_time_zone_tables_succeeds_if_the_server_has_the_zones(cluster):
+    count = "SELECT COUNT(*) FROM mysql.time_zone_name"
+    before = cluster.mysql(count)
+    assert cluster.mysql(ZONE.format("Africa/Abidjan"), "--show-warnings", "mysql").count("need no loading") == 5
+    assert "ERROR 1298" in cluster.mysql(ZONE.format("Mars/Olympus"), "mysql", check=False)
+    assert "ERROR 1288" in cluster.mysql("DELETE FROM time_zone_name", "mysql", check=False)
+    assert cluster.mysql(count) == before
+
+
+def test_a_dump_has_the_stored_table_that_hides_a_system_table(cluster):
+    cluster.mysql("CREATE TABLE time_zone (n INT); INSERT INTO time_zone (n) VALUES (7)", "mysql")
+    dump = succeeds("mysqldump", *at(cluster.port), "--complete-insert", "mysql")
+    assert "time_zone_name" not in dump
+    cluster.mysql("DROP TABLE time_zone;" + dump, "mysql")
+    assert cluster.mysql("SELECT * FROM time_zone; DROP TABLE time_zone", "-N", "mysql") == "7\n"

@@ -210,12 +210,15 @@ def test_loose_definitions_and_persisted_variables_are_restored(tmp_path):
         server.mysql("CREATE DATABASE d; USE d; CREATE TABLE p (a INT, b INT, KEY (a)); SET restrict_fk_on_non_standard_key = OFF;"
                      "CREATE TABLE c (a INT, FOREIGN KEY (a) REFERENCES p (a));"
                      "CREATE TRIGGER broken BEFORE INSERT ON p FOR EACH ROW SET NEW.b = 1; ALTER TABLE p DROP b;"
+                     "CREATE TABLE mysql.servers SELECT 7 AS hides_a_system_table;"
                      "SET PERSIST time_zone = '+02:00', wait_timeout = 700, long_query_time = 1.5, local_infile = ON, read_only = ON;"
                      "SET PERSIST_ONLY lock_wait_timeout = 9")
         succeed("backup", tmp_path, *data)
         server.mysql("SET GLOBAL read_only = OFF, time_zone = DEFAULT; DROP DATABASE d; RESET PERSIST; SET PERSIST wait_timeout = 800")
+        server.mysql("DROP TABLE mysql.servers")
         server.mysql("SET GLOBAL transaction_read_only = ON, completion_type = 'RELEASE', sql_require_primary_key = ON, local_infile = OFF")
         succeed("restore", tmp_path, *data)
+        assert query(server.port, "SELECT * FROM mysql.servers") == ((7,),)
         assert "NEW.b" in server.mysql("SHOW CREATE TRIGGER d.broken")
         assert "REFERENCES `p`" in server.mysql("SHOW CREATE TABLE d.c")
         assert dict(query(server.port, "SELECT * FROM performance_schema.persisted_variables")) == {
