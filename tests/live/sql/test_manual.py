@@ -1,5 +1,5 @@
-"""Tries the statements, functions, types and variables of MySQL's manual (manual.txt), and compares
-the results with docs/reference/mysql-compatibility.md.
+"""Tries the statements, functions, types, variables and system tables of MySQL's manual (manual.txt),
+and compares the results with docs/reference/mysql-compatibility.md.
 
 Each item must work, unless that page lists it as refused. Then it must return the error that the
 page states. The page may list nothing that manual.txt lacks, and every test that it cites must
@@ -21,6 +21,7 @@ USES = {
     "type": ("CREATE TEMPORARY TABLE typed (c {})", "DROP TABLE typed"),
     "variable": ("SELECT @@{}",),
     "status": ("SHOW GLOBAL STATUS LIKE '{}'",),
+    "table": ("SELECT * FROM {} LIMIT 0",),
 }
 
 
@@ -31,7 +32,7 @@ def text_of(path):
 
 def listed():
     items, kind = collections.defaultdict(list), None
-    for line in text_of("tests/live/sql/manual.txt").splitlines():
+    for line in text_of("tests/live/sql/manual.txt").replace("\n    ", " ").splitlines():
         if line.startswith("["):
             kind = line.strip("[]")
         elif line and not line.startswith("#"):
@@ -51,10 +52,13 @@ def names(pattern, item):
 
 
 def answer_of(cursor, kind, item):
+    name, *columns = item.split() if kind == "table" else [item]
     try:
-        counts = [cursor.execute(use.format(item)) for use in USES[kind]]
+        counts = [cursor.execute(use.format(name)) for use in USES[kind]]
     except pymysql.err.MySQLError as error:
         return str(error.args[0])
+    if kind == "table" and (found := [column[0] for column in cursor.description]) != columns:
+        return f"the columns {' '.join(found)}"
     return "no row" if kind == "status" and counts == [0] else "works"
 
 
