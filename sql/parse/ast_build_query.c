@@ -19,6 +19,12 @@ static struct slice source_from(const struct parser *p, const uint8_t *start) {
 
 /* ---- Queries ---- */
 
+/* Returns the INTO clause of the body's last SELECT, which applies to the whole query, or NULL. */
+static struct ast_into *into_of(const struct ast_body *body) {
+    while (body->kind == AST_BODY_SET) body = body->set.arms[body->set.arm_count - 1].body;
+    return body->kind == AST_BODY_SELECT ? body->select->into : NULL;
+}
+
 struct ast_query *build_query(struct parser *p, struct ast_body *body,
                               const struct ast_orders *order, const struct ast_limit *limit,
                               const struct ast_locks *locks) {
@@ -33,7 +39,7 @@ struct ast_query *build_query(struct parser *p, struct ast_body *body,
     }
     if (limit != NULL) query->limit = *limit;
     if (locks != NULL) query->locks = *locks;
-    if (body->kind == AST_BODY_SELECT) query->into = body->select->into;
+    query->into = into_of(body);
     query->depth = build_depth(p, query->depth);
     query->source = source_from(p, body->source.data);
     return query;
@@ -128,8 +134,6 @@ struct ast_body *build_body_query(struct parser *p, struct ast_query *query) {
 static void set_add(struct parser *p, struct ast_body *set, const struct ast_set_arm *arm) {
     *(struct ast_set_arm *)build_push(p, &set->set.arms, sizeof(*arm)) = *arm;
     set->depth = MAX(set->depth, build_depth(p, arm->body->depth));
-    if (arm->body->kind == AST_BODY_SELECT && arm->body->select->into != NULL)
-        error_misplaced_into(p);
 }
 
 struct ast_body *build_body_set(struct parser *p, struct ast_body *left, int op, int is_all,
@@ -138,6 +142,7 @@ struct ast_body *build_body_set(struct parser *p, struct ast_body *left, int op,
     bool continues =
         left->kind == AST_BODY_SET && (left->set.arms[1].op == AST_SET_INTERSECT) == is_intersect;
     struct ast_body *set = left;
+    if (into_of(left) != NULL) error_misplaced_into(p);
     if (!continues) {
         set = body_new(p, AST_BODY_SET, left->source.data, left->depth);
         set_add(p, set, &(struct ast_set_arm){AST_SET_FIRST, false, left});
