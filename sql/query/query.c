@@ -20,6 +20,7 @@
 #include "sql/query/private.h"
 
 #include "binlog/format/session_state.h"
+#include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/privilege.h"
 #include "sql/dml/copy.h"
@@ -274,10 +275,18 @@ static bool writes_for_others(const struct bound_statement *bound) {
     return false;
 }
 
+/* The tables of information_schema and performance_schema do not count, as in MySQL. */
+static bool may_use_table(const struct bound_statement *bound) {
+    for (uint32_t i = 0; i < bound->access_count; i++)
+        if (!catalog_is_virtual(bound->accesses[i].schema)) return true;
+    return bound->kind != BOUND_QUERY || bound->temporary_count > 0 || bound->has_table_routine;
+}
+
 static enum transaction_use use_of(const struct query *query, const struct bound_statement *bound) {
     bool writes = !query->is_explained && writes_for_others(bound);
     return (writes ? TRANSACTION_WRITES : TRANSACTION_READS) |
-           (bound->has_routine ? TRANSACTION_HAS_INNER : 0);
+           (bound->has_routine ? TRANSACTION_HAS_INNER : 0) |
+           (may_use_table(bound) ? 0 : TRANSACTION_NO_TABLE);
 }
 
 /* Returns whether the statement's plain reads lock rows or use the snapshot (SQL-QUERY-4), as
@@ -377,16 +386,10 @@ static enum status query_attempt(struct session *session, const struct query *qu
         if (query->may_overlap) status = read_group_join(session, query, entry);
         if (status == STATUS_OK) status = attempt_exec_outermost(&attempt, retry);
         status = time_limit_end(session, cause_of(session, status));
-        bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
-                                    !session->transaction->is_explicit &&
-                                    !session->transaction->is_autocommit;
-        if (needs_no_transaction)
-            transaction_roll_back(session);
-        else
-            status = transaction_end_statement(session, status);
-        /* The statement did not run, so it releases the shared metadata locks that it took on its
-     * tables. */
+        status = transaction_end_statement(session, status);
     } else {
+        /* The statement did not run, so it releases the shared metadata locks that it took on its
+         * tables. */
         table_lock_end_uses(session, use_count);
     }
     session->frame->entry = NULL;

@@ -19,6 +19,10 @@
  *   (TRANSACTION-6) A stored function or trigger sees only the savepoints that were set during its
  *       run, and they are released when it returns. It can therefore undo no write of the statement
  *       that has called it. A procedure shares the savepoints of its caller.
+ *   (TRANSACTION-7) A successful statement never rolls back: it commits, or leaves the transaction
+ *       open. With autocommit off it leaves it open, unless the transaction has used no table and
+ *       has no write, lock or snapshot. The transaction's own state decides that, because the text
+ *       of a statement does not show what its stored functions have done.
  */
 #include "sql/query/transaction.h"
 
@@ -137,7 +141,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
     transaction->is_explicit = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
-    transaction->has_sent_rows = 0;
+    transaction->has_sent_rows = transaction->has_used_table = 0;
     transaction->statement_count = 0;
     transaction->started_us = session->server->wall_us;
 }
@@ -268,9 +272,31 @@ static bool seeds_consumer(struct session *session) {
            (privilege_global(session) & allowed) != 0;
 }
 
+static void span_open(struct session *session, struct transaction_span *span) {
+    struct transaction *transaction = transaction_of(session);
+    if (transaction->txn == NULL) {
+        span->is_own = session->settings->is_autocommit;
+        transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
+        transaction->is_explicit = 1;
+    }
+    span->savepoint = txn_savepoint(transaction->txn);
+}
+
+/* With autocommit off, the first use of a table makes the transaction outlast its statement. */
+static void note_table_use(struct transaction *transaction) {
+    transaction->has_used_table = 1;
+    if (!transaction->is_autocommit) transaction->is_explicit = 1;
+}
+
 enum status transaction_begin_statement(struct session *session, enum transaction_use use) {
     struct transaction *transaction = transaction_of(session);
     if (transaction->branch_phase > BRANCH_IS_ACTIVE) return transaction_refuse_phase(session);
+    /* The statement may still be retried as the first of its transaction (TRANSACTION-3), because
+     * the span's savepoint then stands for the start of the new transaction as well. */
+    struct transaction_span *span = transaction->deferred_span;
+    if (span != NULL && span->savepoint == 0 &&
+        (use & (TRANSACTION_HAS_INNER | TRANSACTION_NO_TABLE)) == TRANSACTION_HAS_INNER)
+        span_open(session, span);
     if (transaction->txn == NULL) {
         bool is_auto = session->settings->is_autocommit && !transaction->is_explicit;
         bool is_single =
@@ -284,7 +310,7 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     if (refused != STATUS_OK) {
         /* The statement has not begun, so SET TRANSACTION still applies to the next one. */
         const uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
-        if (transaction->is_autocommit) transaction_roll_back(session);
+        if (!transaction->is_explicit) transaction_roll_back(session);
         transaction->next_isolation = isolation;
         transaction->next_access = access;
         return refused;
@@ -293,6 +319,7 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     txn_set_lock_wait(transaction->txn, session->settings->lock_wait_ms);
     const bool shows_expired =
         session->settings->shows_expired || (use == TRANSACTION_READS && seeds_consumer(session));
+    if ((use & TRANSACTION_NO_TABLE) == 0) note_table_use(transaction);
     txn_set_expired(transaction->txn, shows_expired ? EXPIRED_SHOWN : EXPIRED_HIDDEN);
     if (writes)
         transaction->has_written = 1;
@@ -327,7 +354,7 @@ static struct transaction_retry retry_of(const struct transaction *transaction) 
     CHECK(transaction->txn != NULL);
     return (struct transaction_retry){
         .is_possible = transaction->is_autocommit || transaction->statement_count == 1,
-        .is_explicit = !transaction->is_autocommit,
+        .is_explicit = transaction->is_explicit,
         .isolation = transaction->next_isolation,
         .access = transaction->is_read_only ? AST_READ_ONLY : transaction->next_access,
     };
@@ -346,7 +373,7 @@ static enum status end_failed(struct session *session, enum status status) {
      * (TRANSACTION-2). */
     if (status == STATUS_UNKNOWN_OUTCOME || txn_may_have_committed(transaction->txn))
         session_doubt(session);
-    if (transaction->is_autocommit || outcome_ends_it(status)) {
+    if (!transaction->is_explicit || outcome_ends_it(status)) {
         transaction_roll_back(session);
         if (status == STATUS_DEADLOCK) transaction->branch_error = ER_XA_RBDEADLOCK;
         return status;
@@ -363,15 +390,21 @@ enum status transaction_end_statement(struct session *session, enum status statu
     transaction->is_running = 0;
     transaction->id_memo = NULL;
     session->restartable_txn = NULL;
+    if (!txn_is_untouched(transaction->txn)) note_table_use(transaction); /* TRANSACTION-7 */
     transaction->retry = retry_of(transaction);
     txn_end_statement(transaction->txn);
     if (status != STATUS_OK || !transaction->is_autocommit) table_lock_end_statement(session);
-    if (status != STATUS_OK) return end_failed(session, status);
-    if (!transaction->is_autocommit) {
-        transaction->is_explicit = 1;
-        return STATUS_OK;
+    const uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
+    const bool is_empty = !transaction->is_explicit && !transaction->has_used_table;
+    if (status != STATUS_OK)
+        status = end_failed(session, status);
+    else if (!transaction->is_explicit)
+        status = transaction_commit(session);
+    if (is_empty) { /* As in MySQL, SET TRANSACTION waits for a statement that uses a table. */
+        transaction->next_isolation = isolation;
+        transaction->next_access = access;
     }
-    return transaction_commit(session);
+    return status;
 }
 
 enum status transaction_enter_statement(struct session *session, enum transaction_use use,
@@ -381,6 +414,7 @@ enum status transaction_enter_statement(struct session *session, enum transactio
     enum status refused = writes ? admit_write(session) : STATUS_OK;
     if (refused != STATUS_OK) return refused;
     *outer_out = txn_enter_statement(transaction->txn);
+    if ((use & TRANSACTION_NO_TABLE) == 0) note_table_use(transaction);
     if (writes) transaction->has_written = 1;
     return STATUS_OK;
 }
@@ -461,25 +495,27 @@ void transaction_repeat(struct session *session) {
 }
 
 enum status transaction_span_begin(struct session *session, struct transaction_span *span) {
-    struct transaction *transaction = transaction_of(session);
     *span = (struct transaction_span){0};
-    if (transaction->txn == NULL) {
-        span->is_own = session->settings->is_autocommit;
-        transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
-        transaction->is_explicit = 1;
-    }
-    span->savepoint = txn_savepoint(transaction->txn);
+    span_open(session, span);
     /* Count this as a statement, so that the next one is not retried in a new transaction, which
      * would lack the savepoint (TRANSACTION-3). */
-    transaction->statement_count++;
+    transaction_of(session)->statement_count++;
     return STATUS_OK;
+}
+
+void transaction_span_defer(struct session *session, struct transaction_span *span) {
+    struct transaction *transaction = transaction_of(session);
+    *span = (struct transaction_span){0};
+    if (!transaction->is_running) transaction->deferred_span = span;
 }
 
 enum status transaction_span_end(struct session *session, const struct transaction_span *span,
                                  enum status status) {
     struct transaction *transaction = transaction_of(session);
-    if (transaction->txn == NULL) return status;
-    if (status == STATUS_OK) return span->is_own ? transaction_commit(session) : STATUS_OK;
+    if (transaction->deferred_span == span) transaction->deferred_span = NULL;
+    if (span->savepoint == 0 || transaction->txn == NULL) return status;
+    if (status == STATUS_OK && span->is_own) status = transaction_commit(session);
+    if (status == STATUS_OK || transaction->txn == NULL) return status;
     bool is_undone =
         !span->is_own && txn_rollback_to(transaction->txn, span->savepoint) == STATUS_OK;
     if (!is_undone) transaction_roll_back(session);
@@ -550,9 +586,12 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     return diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* Opens the next transaction of COMMIT AND CHAIN, with the same isolation level and access mode. */
+/* Opens the next transaction of COMMIT AND CHAIN, with the same isolation level and access mode.
+ * Like BEGIN, it releases the locks of LOCK TABLES. */
 static enum status transaction_chain(struct session *session, uint8_t isolation, uint8_t access) {
     struct transaction *transaction = transaction_of(session);
+    const enum status status = table_lock_release_for_begin(session);
+    if (status != STATUS_OK) return status;
     transaction->next_isolation = isolation;
     transaction->next_access = access;
     transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);

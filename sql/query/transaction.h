@@ -7,6 +7,7 @@
 #include "sql/session/session.h"
 
 struct savepoint;
+struct transaction_span;
 
 /* Whether, and with which options, a failed statement's transaction can be opened again for a
  * retry. */
@@ -50,7 +51,9 @@ struct transaction {
     /* Whether the transaction has read a table, written a table, and sent a result set. track.c
      * reports these to clients that set session_track_transaction_info. */
     uint8_t has_read, has_written, has_sent_rows;
+    uint8_t has_used_table; /* A statement that names a table has begun, even if it has failed. */
     uint32_t statement_count;
+    struct transaction_span *deferred_span; /* See transaction_span_defer. It may be NULL. */
     /* Whether the outermost running statement reads from the snapshot or locks the rows that it
      * reads. */
     enum statement_reads outermost_reads;
@@ -74,7 +77,9 @@ enum transaction_use { /* The values are bit flags. */
                        TRANSACTION_READS = 0,
                        TRANSACTION_WRITES = 1,
                        /* The statement calls stored functions or triggers. */
-                       TRANSACTION_HAS_INNER = 2
+                       TRANSACTION_HAS_INNER = 2,
+                       /* Neither the statement nor a function that it calls names a table. */
+                       TRANSACTION_NO_TABLE = 4
 };
 /* Begins an outermost statement, and opens a transaction if none is open. Fails if the state of the
  * XA branch or READ ONLY forbids the statement. */
@@ -160,9 +165,14 @@ struct transaction_span {
     /* Autocommit is on and transaction_span_begin opened the transaction, so transaction_span_end
      * ends it. */
     uint8_t is_own;
-    uint32_t savepoint;
+    uint32_t savepoint; /* It is 0 while a deferred span has not begun. */
 };
 MUST_USE enum status transaction_span_begin(struct session *session, struct transaction_span *span);
+/* Works like transaction_span_begin, but the span begins only with the first query that calls a
+ * stored function with tables. SET and CALL evaluate each value by a query of its own, and the
+ * writes of all these functions must succeed or fail with the statement. The span is borrowed until
+ * transaction_span_end. It does nothing inside a stored function or trigger. */
+void transaction_span_defer(struct session *session, struct transaction_span *span);
 MUST_USE enum status transaction_span_end(struct session *session,
                                           const struct transaction_span *span, enum status status);
 

@@ -9,6 +9,7 @@
  */
 #include "sql/catalog/privilege.h"
 #include "sql/query/table_lock.h"
+#include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -208,8 +209,11 @@ enum status routine_call_run(struct session *session, const struct ast_statement
     if (!routine_find(session, AST_PROCEDURE, &ast->name, &stored, &bytes))
         return report_missing(session, database, ast->name.object);
     status = routine_check_depth(session, &stored, database);
-    if (status == STATUS_OK)
-        status = evaluate_args(&call, &stored, full_name(session, database, stored.name));
+    if (status != STATUS_OK) return status;
+    struct transaction_span span;
+    transaction_span_defer(session, &span);
+    status = evaluate_args(&call, &stored, full_name(session, database, stored.name));
+    status = transaction_span_end(session, &span, status);
     if (status != STATUS_OK) return status;
     return call_routine(&call, arena_copy(session->frame->arena, database), &stored, bytes);
 }

@@ -5,6 +5,7 @@
  *       result above the statement's memory limit fails with ER_OUT_OF_SORTMEMORY (1038).
  */
 #include "sql/dml/dml.h"
+#include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -36,7 +37,7 @@ static enum status assign_row(struct routine_run *run, const struct recorder *re
 
 /* ---- SELECT .. INTO ---- */
 
-enum status routine_select_into(struct routine_run *run, const struct query *query) {
+static enum status select_and_assign(struct routine_run *run, const struct query *query) {
     struct session *session = run->session;
     struct diagnostics *diagnostics = &run->diagnostics;
     struct result_sink *client = session->frame->sink;
@@ -54,6 +55,12 @@ enum status routine_select_into(struct routine_run *run, const struct query *que
     if (recorder.row_count > 0) return assign_row(run, &recorder, recorder.rows[0]);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_SP_FETCH_NO_DATA);
     return STATUS_OK;
+}
+
+enum status routine_select_into(struct routine_run *run, const struct query *query) {
+    struct transaction_span span;
+    transaction_span_defer(run->session, &span);
+    return transaction_span_end(run->session, &span, select_and_assign(run, query));
 }
 
 /* ---- cursors ---- */

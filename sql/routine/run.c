@@ -19,6 +19,7 @@
 #include "sql/dml/dml.h"
 #include "sql/expr/operand.h"
 #include "sql/function/function.h"
+#include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 
 #define STEPS_PER_YIELD 256
@@ -216,11 +217,15 @@ static enum status run_set(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct value value;
     const struct query *query = &run->routine->queries[run->at];
+    struct transaction_span span;
+    transaction_span_defer(run->session, &span);
     enum status status = routine_eval(run, &step->fragment, query, &value);
-    if (status != STATUS_OK) return status;
-    value = routine_assigned_form(step->fragment.expr, &value,
-                                  &run->routine->variables[step->number].type);
-    return routine_assign(run, step->number, &value);
+    if (status == STATUS_OK) {
+        value = routine_assigned_form(step->fragment.expr, &value,
+                                      &run->routine->variables[step->number].type);
+        status = routine_assign(run, step->number, &value);
+    }
+    return transaction_span_end(run->session, &span, status);
 }
 
 static enum status run_unless(struct routine_run *run) {

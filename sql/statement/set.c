@@ -2,7 +2,8 @@
  *
  * SET first evaluates all of its values from left to right, and then assigns them. An error during
  * evaluation therefore changes nothing. An error during assignment, such as an illegal value,
- * leaves the earlier assignments in effect.
+ * leaves the earlier assignments in effect. Both undo the writes of the stored functions that it
+ * has called.
  */
 #include "sql/catalog/binlog.h"
 #include "sql/statement/statement.h"
@@ -211,10 +212,8 @@ static enum status take_effect(struct session *session, const struct ast_setting
 
 #define SETTING_WORK (WAIT_TURN_BYTES / 256)
 
-enum status set_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_set *set = statement->set;
-    struct setting_value *values =
-        arena_array(session->frame->arena, struct setting_value, set->count);
+static enum status assign_all(struct session *session, const struct ast_set *set,
+                              struct setting_value *values) {
     for (uint32_t i = 0; i < set->count; i++) {
         waiter_count(session->waiter, SETTING_WORK);
         if (i > 0 && waiter_must_stop(session->waiter))
@@ -229,5 +228,15 @@ enum status set_run(struct session *session, const struct ast_statement *stateme
         enum status status = take_effect(session, &set->items[i], &values[i]);
         if (status != STATUS_OK) return status;
     }
-    return persist_all(session, set, values);
+    return STATUS_OK;
+}
+
+enum status set_run(struct session *session, const struct ast_statement *statement) {
+    const struct ast_set *set = statement->set;
+    struct setting_value *values =
+        arena_array(session->frame->arena, struct setting_value, set->count);
+    struct transaction_span span;
+    transaction_span_defer(session, &span);
+    enum status status = transaction_span_end(session, &span, assign_all(session, set, values));
+    return status == STATUS_OK ? persist_all(session, set, values) : status;
 }

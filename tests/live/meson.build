@@ -173,6 +173,7 @@ live_tests = {
     'sql/shard_joins': [],
     'sql/shard_key': [],
     'sql/spatial': [],
+    'sql/writes': [],
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],
     'transactions/blind_upserts': [],

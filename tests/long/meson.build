@@ -61,6 +61,7 @@ foreach script : [
     'updates.py',
     'upgrade.py',
     'valkey.py',
+    'writes.sh',
     'zones.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),

@@ -1,0 +1,25 @@
+"""Replays generated stored programs that write, and compares their transactions with MySQL's (tests/writes/README.md)."""
+import pytest
+
+from live import import_from, wait_until
+
+observe, sample = import_from("writes", "observe", "sample")
+
+
+@pytest.fixture(scope="module")
+def server():
+    with observe.launch.tessera(observe.Server, "embedded") as server:
+        yield server
+
+
+@pytest.mark.parametrize("seed", sample.SEEDS)
+def test_programs_commit_and_lock_what_they_do_on_mysql(server, seed):
+    schema, scripts, recorded = sample.load(seed)
+    faults = observe.faults_of(scripts, recorded, server.play(schema, scripts), observe.checksum)
+    assert not faults, "\n".join([f"tests/writes/run.py --seed {seed} --seconds 0 shows MySQL's outcomes", *faults])
+
+
+def test_an_event_commits_the_write_of_a_function(server):
+    server.play(["CREATE TABLE t (n INT)", "CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN INSERT INTO t VALUES (1); RETURN 1; END",
+                 "CREATE EVENT e ON SCHEDULE AT NOW() DO BEGIN SET autocommit = 0; DO f(); COMMIT; END"], [])
+    assert wait_until(lambda: server.observer.query("SELECT n FROM t") == [["1"]], 60)

@@ -1,0 +1,48 @@
+#!/usr/bin/python3
+"""Compares the transactions of generated stored programs with a live MySQL 8.4. The last line is "N passed, M failed"."""
+import argparse
+import itertools
+import random
+import sys
+import time
+
+import sample
+from generate import TABLES, cases_of
+from observe import Server, faults_of, launch
+
+SCRIPT_COUNT = 40
+
+
+def arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=60, help="how long to go on after the first seed")
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30), help="the first seed")
+    parser.add_argument("--tessera", default="sharded", help=f"one of {', '.join(launch.DEPLOYMENTS)}, or the ports of a running cluster")
+    parser.add_argument("--mysql-port", type=int, help="the port of a running MySQL")
+    parser.add_argument("--record", action="store_true", help="only write sample.txt")
+    return parser.parse_args()
+
+
+def compare(options, mysql, tessera):
+    passed, failed, end = 0, 0, time.monotonic() + options.seconds
+    for seed in itertools.count(options.seed):
+        schema, scripts = cases_of(seed, SCRIPT_COUNT)
+        if faults := faults_of(scripts, mysql.play(schema, scripts), tessera.play(schema, scripts)):
+            print(f"--seed {seed} --seconds 0:", *schema[len(TABLES):], *faults, sep="\n  ", flush=True)
+        passed, failed = passed + len(scripts) - len(faults), failed + len(faults)
+        if time.monotonic() >= end:
+            print(f"{passed} passed, {failed} failed")
+            return 1 if failed else 0
+
+
+def main():
+    options = arguments()
+    with launch.mysql(Server, options.mysql_port) as mysql:
+        if options.record:
+            return sample.record(mysql)
+        with launch.tessera(Server, options.tessera) as tessera:
+            return compare(options, mysql, tessera)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
