@@ -1,30 +1,5 @@
-/* storage_option.c: stores and prints the storage options of a table. */
+/* storage_option.c: prints the storage options of a table. */
 #include "sql/catalog/storage_option.h"
-
-static struct slice value_of(const struct table_definition *table, uint32_t option) {
-    struct slice text = table->storage_options;
-    size_t start = 0;
-    for (size_t at = 0; at < text.size; at++) {
-        if (text.data[at] != ',') continue;
-        if (option-- == 0) return slice_of(text.data + start, at - start);
-        start = at + 1;
-    }
-    return SLICE_EMPTY;
-}
-
-struct slice storage_option_get(const struct table_definition *table, enum storage_option option) {
-    return value_of(table, option);
-}
-
-void storage_option_set(struct table_definition *table, enum storage_option option,
-                        struct slice value, struct arena *arena) {
-    struct buffer text = buffer_of(arena);
-    for (uint32_t i = 0; i < STORAGE_OPTION_COUNT; i++) {
-        buffer_append(&text, i == option ? value : value_of(table, i));
-        buffer_append_byte(&text, ',');
-    }
-    table->storage_options = text.size > STORAGE_OPTION_COUNT ? buffer_slice(&text) : SLICE_EMPTY;
-}
 
 struct option_form {
     enum storage_option option;
@@ -34,7 +9,7 @@ struct option_form {
 static void print_forms(const struct table_definition *table, const struct option_form *forms,
                         size_t count, struct buffer *out) {
     for (size_t i = 0; i < count; i++) {
-        struct slice value = value_of(table, forms[i].option);
+        struct slice value = storage_option_get(table, forms[i].option);
         if (value.size == 0) continue;
         buffer_printf(out, " %s%.*s%s", forms[i].before, (int)value.size, (const char *)value.data,
                       forms[i].after);
@@ -70,10 +45,11 @@ void storage_option_print_tuning(const struct table_definition *table, struct bu
 
 const char *storage_option_row_format(const struct table_definition *table) {
     static const char *const names[] = {"Dynamic", "Compact", "Compressed", "Redundant", "Fixed"};
-    struct slice format = value_of(table, STORAGE_OPTION_ROW_FORMAT);
+    struct slice format = storage_option_get(table, STORAGE_OPTION_ROW_FORMAT);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (slice_is_word(format, names[i])) return names[i];
-    return value_of(table, STORAGE_OPTION_KEY_BLOCK_SIZE).size > 0 ? "Compressed" : "Dynamic";
+    return storage_option_get(table, STORAGE_OPTION_KEY_BLOCK_SIZE).size > 0 ? "Compressed"
+                                                                             : "Dynamic";
 }
 
 struct slice storage_option_create_options(const struct table_definition *table,

@@ -5,6 +5,7 @@
 
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "sql/common/engine.h"
 #include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 
@@ -75,6 +76,8 @@ bool foreign_key_resolve_tables(const struct schema *schema, const struct table 
 bool foreign_key_resolve_with(const struct table *parent_table, const struct table *child,
                               uint32_t foreign_key, struct resolved_foreign_key *relation_out) {
     const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
+    if (parent_table != NULL && engine_is_replaced(parent_table->definition))
+        parent_table = NULL; /* ENGINE-1 */
     struct resolved_foreign_key relation = {
         .foreign_key = definition, .child = child, .parent = parent_table};
     *relation_out = relation;

@@ -7,4 +7,5 @@ sources = files(
     'redact.c',
     'foreign_key.c',
     'stack.c',
+    'storage_option.c',
 )

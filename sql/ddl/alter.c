@@ -18,6 +18,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/catalog/privilege.h"
+#include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
 
 #define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */
@@ -61,8 +62,9 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
 static enum status add_index(struct ddl_alter *alter, const struct ast_key *key) {
     if (key->kind == AST_KEY_PRIMARY) alter->needs_copy = true;
     if (key->kind == AST_KEY_FULLTEXT) alter->changes_full_text = true;
-    alter->adds_foreign_key |=
-        key->kind == AST_KEY_FOREIGN && alter->table.session->settings->checks_foreign_keys;
+    alter->adds_foreign_key |= key->kind == AST_KEY_FOREIGN &&
+                               alter->table.session->settings->checks_foreign_keys &&
+                               !engine_is_replaced(&alter->table.definition);
     for (uint32_t i = 0; i < key->parts.count; i++)
         if (key->parts.items[i].expr != NULL) alter->needs_copy = true;
     return ddl_index_add(&alter->table, key);

@@ -16,6 +16,7 @@
 
 #include "base/grow.h"
 #include "sql/catalog/privilege.h"
+#include "sql/common/engine.h"
 #include "sql/common/foreign_key.h"
 
 #define COMPARE_WORK 16 /* The fixed cost of comparing two names, for waiter_count. */
@@ -162,7 +163,22 @@ static const struct ast_key *in_parent_order(struct ddl_table *table, const stru
     return ordered;
 }
 
+/* Adds the index that is all that a replaced engine keeps of a foreign key (ENGINE-1). */
+static enum status index_add_alone(struct ddl_table *table, const struct ast_key *key) {
+    struct foreign_key_definition unused = {
+        .name =
+            key->constraint.size > 0 ? key->constraint : SLICE_LITERAL("foreign key without name")};
+    if (ddl_is_temporary(&table->definition))
+        return diagnostics_error(table->diagnostics, ER_CANNOT_ADD_FOREIGN);
+    if (table->index_count >= TABLE_FOREIGN_KEY_MAX + TABLE_INDEX_COUNT_MAX)
+        return diagnostics_unsupported_count(table->diagnostics, TABLE_FOREIGN_KEY_MAX,
+                                             "foreign keys in one table");
+    const enum status status = columns_make(table, key, &unused);
+    return status == STATUS_OK ? ddl_index_add_implicit(table, key) : status;
+}
+
 enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key) {
+    if (engine_is_replaced(&table->definition)) return index_add_alone(table, key);
     const struct ast_foreign_key *ast = key->foreign_key;
     struct foreign_key_definition made = {.table = arena_copy(table->arena, ast->table.object)};
     const struct slice database =
@@ -194,6 +210,7 @@ enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *k
 
 enum status ddl_foreign_key_drop(struct ddl_table *table, struct slice name) {
     int32_t place = ddl_foreign_key_find(table, name);
+    if (place < 0 && engine_is_replaced(&table->definition)) return STATUS_OK; /* ENGINE-1 */
     if (place < 0)
         return diagnostics_error(table->diagnostics, ER_CANT_DROP_FIELD_OR_KEY,
                                  ddl_text(table, name));
@@ -251,7 +268,10 @@ const struct table *ddl_referring_table(struct session *session, struct slice da
                                         struct slice name, const struct ast_names *leaving,
                                         const struct foreign_key_definition **foreign_key_out) {
     const struct table_child_key *child_keys;
-    if (!session->settings->checks_foreign_keys) return NULL;
+    const struct table *parent = schema_table(session->schema, database, name);
+    if (!session->settings->checks_foreign_keys ||
+        (parent != NULL && engine_is_replaced(parent->definition))) /* ENGINE-1 */
+        return NULL;
     uint32_t count =
         schema_child_keys(session->schema, database, name, session->frame->arena, &child_keys);
     for (uint32_t i = 0; i < count; i++) {

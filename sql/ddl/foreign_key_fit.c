@@ -17,6 +17,7 @@
  */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "sql/common/engine.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
@@ -268,6 +269,7 @@ static enum status check_parent(struct ddl_table *table, const struct table_defi
     } else {
         const struct table *parent =
             schema_table(table->session->schema, foreign_key->database, foreign_key->table);
+        if (parent != NULL && engine_is_replaced(parent->definition)) parent = NULL; /* ENGINE-1 */
         if (parent == NULL && !(ends.is_new && table->session->settings->checks_foreign_keys))
             return STATUS_OK;
         if (parent == NULL)
@@ -353,6 +355,7 @@ static enum status check_children(const struct ddl_table *table,
                                   struct slice name) {
     const struct schema *schema = table->session->schema;
     const struct table_child_key *keys;
+    if (engine_is_replaced(parent)) return STATUS_OK; /* ENGINE-1 */
     uint32_t count = schema_child_keys(schema, database, name, table->arena, &keys);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {

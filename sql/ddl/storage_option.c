@@ -2,7 +2,7 @@
  *
  * Dumps and the schemas that products ship for InnoDB and NDB carry these options. An option that
  * only tunes an engine is checked as MySQL checks it, and is kept in the definition
- * (sql/catalog/storage_option.h). An option that promises something which Tessera does not do, such
+ * (sql/common/storage_option.h). An option that promises something which Tessera does not do, such
  * as encryption without a master key, is refused.
  */
 #include "sql/catalog/storage_option.h"

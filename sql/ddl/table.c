@@ -12,8 +12,8 @@
 #include "cluster/fault.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
-#include "sql/catalog/storage_option.h"
 #include "sql/catalog/unfinished.h"
+#include "sql/common/engine.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
@@ -179,12 +179,12 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
 /* ---- finishing the definition ---- */
 
 /* InnoDB needs an AUTO_INCREMENT column at the start of a key, and NDB and MyISAM anywhere in
- * one. */
+ * one. MySQL has no partitioned MyISAM tables, and GROUP-COUNTER-1 could not lock them. */
 static bool key_has_counter(const struct ddl_table *table, const struct index_definition *key,
                             uint32_t column) {
-    const bool is_anywhere =
-        table->definition.is_ndb ||
-        storage_option_get(&table->definition, STORAGE_OPTION_SOURCE_ENGINE).size > 0;
+    const bool is_anywhere = table->definition.is_ndb ||
+                             (strcmp(engine_name_of(&table->definition), ENGINE_MYISAM_NAME) == 0 &&
+                              table->partitioning == NULL);
     for (uint32_t i = 0; i < key->part_count && (i == 0 || is_anywhere); i++)
         if (key->parts[i].column == column) return true;
     return false;

@@ -161,23 +161,40 @@ enum status insertion_fill_row_id(struct insertion *insertion) {
     return STATUS_OK;
 }
 
+/* Finds the first value of the form auto_increment_offset + n * auto_increment_increment that is
+ * greater than `used`. */
+static enum status value_after(struct insertion *insertion, uint64_t used, uint64_t *out) {
+    const struct exec_context *context = insertion->execution->context;
+    const uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1), lowest = used + 1;
+    const uint64_t offset =
+        context->auto_increment_offset > step ? 0 : context->auto_increment_offset % step;
+    *out = lowest + (offset + step - lowest % step) % step;
+    if (*out <= used || *out == UINT64_MAX)
+        return diagnostics_error(insertion->execution->eval->diagnostics, ER_AUTOINC_READ_FAILED);
+    insertion->counter.raise_to = MAX(insertion->counter.raise_to, *out);
+    return STATUS_OK;
+}
+
+static enum status group_next(struct insertion *insertion, uint64_t *out) {
+    uint64_t largest;
+    enum status status = insertion_group_read(insertion, &largest);
+    if (status == STATUS_OK) status = value_after(insertion, largest, out);
+    if (status == STATUS_OK) insertion->group.largest = *out;
+    return status;
+}
+
 /* Takes the next reserved AUTO_INCREMENT value of the form auto_increment_offset + n *
  * auto_increment_increment, and reserves a new range from the table's sequence if necessary. */
 static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     struct exec_context *context = insertion->execution->context;
     uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
     uint64_t offset = context->auto_increment_offset % step;
+    if (context->copy != NULL) context->copy->has_numbered = true;
+    if (insertion->group.index >= 0 && context->insert_id == 0) return group_next(insertion, out);
     if (context->copy != NULL) {
-        const uint64_t lowest = context->copy->next_number;
-        if (context->auto_increment_offset > step) offset = 0;
-        *out = lowest + (offset + step - lowest % step) % step;
-        if (*out < lowest || *out == UINT64_MAX)
-            return diagnostics_error(insertion->execution->eval->diagnostics,
-                                     ER_AUTOINC_READ_FAILED);
+        const enum status status = value_after(insertion, context->copy->next_number - 1, out);
         context->copy->next_number = *out + 1;
-        context->copy->has_numbered = true;
-        insertion->counter.raise_to = MAX(insertion->counter.raise_to, *out);
-        return STATUS_OK;
+        return status;
     }
     /* After SET insert_id, the values count up from that number and none are taken from the table's
      * sequence. */
@@ -211,7 +228,8 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
     struct convert_options options = {0};
     enum status status = value_convert(&value, &column->type, &options, execution->eval->arena,
                                        &insertion->values[insertion->counter_column]);
-    bool is_first = insertion->counter.first_generated == 0;
+    /* Within groups, no unique key need refuse a clamped value. */
+    bool is_first = insertion->counter.first_generated == 0 && insertion->group.index < 0;
     bool is_strict =
         (execution->eval->mode & EVAL_STRICT) != 0 && (execution->eval->mode & EVAL_IGNORE) == 0;
     if (status == STATUS_OK || is_first || !is_strict) return STATUS_OK;
@@ -220,9 +238,7 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
                              (long)insertion->row_at + 1);
 }
 
-/* Returns the value as an unsigned integer. Returns 0 if it is not positive, because such a value
- * never raises the sequence. */
-static uint64_t positive_number(const struct value *value) {
+uint64_t insertion_counter_number(const struct value *value) {
     uint64_t number;
     if (value->kind == VALUE_INT && value->i <= 0) return 0;
     return value_to_uint(value, &number) == STATUS_OK ? number : 0;
@@ -236,7 +252,7 @@ static enum status fill_generated(struct insertion *insertion) {
     /* The value is read back from the column, because it may have been clamped. */
     if (insertion->counter.first_generated == 0)
         insertion->counter.first_generated =
-            positive_number(&insertion->values[insertion->counter_column]);
+            insertion_counter_number(&insertion->values[insertion->counter_column]);
     insertion->counter.generated = generated;
     return STATUS_OK;
 }
@@ -255,7 +271,7 @@ bool insertion_needs_counter(const struct insertion *insertion, const struct val
 void insertion_note_last_counter(struct insertion *insertion, const struct value *values) {
     if (insertion->counter_column < 0) return;
     const struct value *own = &values[insertion->counter_column];
-    insertion->counter.last_value = own->kind == VALUE_INT ? own->u : positive_number(own);
+    insertion->counter.last_value = own->kind == VALUE_INT ? own->u : insertion_counter_number(own);
 }
 
 static void note_explicit(struct counter_state *counter, uint64_t number) {
@@ -271,9 +287,9 @@ enum status insertion_fill_counter(struct insertion *insertion, const struct val
         status = fill_generated(insertion);
     } else {
         insertion->counter.has_explicit = true;
-        insertion->counter.generated = 0;
+        insertion->counter.generated = insertion->group.largest = 0;
         note_explicit(&insertion->counter,
-                      positive_number(&insertion->values[insertion->counter_column]));
+                      insertion_counter_number(&insertion->values[insertion->counter_column]));
         struct exec_copy *copy = insertion->execution->context->copy;
         if (copy != NULL)
             copy->next_number = MAX(copy->next_number, insertion->counter.explicit_max + 1);
@@ -287,7 +303,7 @@ enum status insertion_fill_counter(struct insertion *insertion, const struct val
 bool insertion_counter_is_fresh(const struct insertion *insertion) {
     const struct column_type *type =
         &insertion->table->definition->columns[insertion->counter_column].type;
-    if (insertion->execution->context->insert_id != 0) return false;
+    if (insertion->execution->context->insert_id != 0 || insertion->group.index >= 0) return false;
     /* A value at the column's maximum may be a greater value that was clamped, so another row may
      * already have it (DML-COUNTER-1). */
     return !column_kind_is_integer(type->kind) ||
@@ -313,7 +329,7 @@ void insertion_note_updated_counter(struct insertion *insertion, const struct va
     struct counter_state *counter = &insertion->counter;
     for (uint32_t i = 0; i < insertion->plan->on_duplicate_count; i++) {
         if ((int32_t)insertion->plan->on_duplicate[i].column != insertion->counter_column) continue;
-        uint64_t number = positive_number(&values[insertion->counter_column]);
+        uint64_t number = insertion_counter_number(&values[insertion->counter_column]);
         counter->raise_to = MAX(counter->raise_to, number);
         if (number < counter->drawn.end) skip_drawn(&counter->drawn, number);
     }

@@ -266,31 +266,6 @@ static enum status propose_row(struct insertion *insertion, const struct value *
     return STATUS_OK;
 }
 
-/* Completes the current row once its listed columns are set, and adds it to the batch. The
- * AUTO_INCREMENT value is generated after the checks, so a row that they refuse uses none. */
-static enum status finish_row(struct insertion *insertion) {
-    bool is_given =
-        insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
-    enum status status = fill_rest(insertion);
-    if (status == STATUS_OK) status = fire_before(insertion, &is_given);
-    if (status == STATUS_OK)
-        status = dml_generate(insertion->execution, insertion->table->definition,
-                              &insertion->plan->generated, insertion->on_null, insertion->values);
-    const struct value *counter = is_given ? &insertion->counter_given : NULL;
-    if (status == STATUS_OK) status = check_row(insertion, counter);
-    if (status == STATUS_END) return STATUS_OK; /* IGNORE skipped the row. */
-    if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
-    if (status != STATUS_OK) return status;
-    if (insertion->is_upsert) return propose_row(insertion, counter);
-    struct row_write write = {.kind = ROW_INSERT};
-    status = insertion_fill_counter(insertion, counter);
-    if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
-    if (status != STATUS_OK) return status;
-    status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);
-    if (status == STATUS_OK) dml_batch_add(&insertion->batch, &write);
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 /* ---- all rows ---- */
 
 static enum status send_batch(struct insertion *insertion, enum write_extent extent) {
@@ -323,6 +298,33 @@ static enum status flush_part(struct insertion *insertion) {
     context->txn = reader;
     if (status != STATUS_OK || !dml_fill_is_due(context->fill)) return status;
     return dml_fill_commit(insertion->execution);
+}
+
+/* Completes the current row once its listed columns are set, and adds it to the batch. The
+ * AUTO_INCREMENT value is generated after the checks, so a row that they refuse uses none. */
+static enum status finish_row(struct insertion *insertion) {
+    bool is_given =
+        insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
+    enum status status = fill_rest(insertion);
+    if (status == STATUS_OK) status = fire_before(insertion, &is_given);
+    if (status == STATUS_OK)
+        status = dml_generate(insertion->execution, insertion->table->definition,
+                              &insertion->plan->generated, insertion->on_null, insertion->values);
+    const struct value *counter = is_given ? &insertion->counter_given : NULL;
+    if (status == STATUS_OK) status = check_row(insertion, counter);
+    if (status == STATUS_END) return STATUS_OK; /* IGNORE skipped the row. */
+    if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
+    if (status != STATUS_OK) return status;
+    if (insertion->is_upsert) return propose_row(insertion, counter);
+    struct row_write write = {.kind = ROW_INSERT};
+    if (insertion_needs_counter(insertion, counter) && insertion_group_needs_flush(insertion))
+        status = flush_part(insertion);
+    if (status == STATUS_OK) status = insertion_fill_counter(insertion, counter);
+    if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
+    if (status != STATUS_OK) return status;
+    status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);
+    if (status == STATUS_OK) dml_batch_add(&insertion->batch, &write);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status flush_last(struct insertion *insertion, enum write_extent extent) {
@@ -600,7 +602,9 @@ static void insertion_result(const struct insertion *insertion, struct exec_resu
 enum status dml_insert(struct execution *execution, struct exec_result *result) {
     struct insertion insertion;
     insertion_open(&insertion, execution);
-    enum status status =
+    enum status status = insertion_group_open(&insertion);
+    if (status != STATUS_OK) return status;
+    status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
     if (status != STATUS_OK) return status;
     /* If the last batch is the whole statement, its request may also carry the commit. */

@@ -27,6 +27,14 @@ struct counter_state {
     uint64_t last_value; /* The value of the last row processed, generated or explicit. */
 };
 
+/* The state of a counter that counts within groups (group_counter.c). */
+struct counter_group {
+    int32_t index;     /* The index whose leading columns form the groups, or -1 for no groups. */
+    uint32_t part;     /* The position of the AUTO_INCREMENT column in that index. */
+    struct buffer key; /* The group of the previous row, if `largest` is not 0. */
+    uint64_t largest;  /* The value that was generated for that row, or else 0. */
+};
+
 struct insertion {
     struct execution *execution;
     const struct bound_insert *plan;
@@ -44,6 +52,7 @@ struct insertion {
     /* These fields serve AUTO_INCREMENT and hidden row ids. */
     struct value counter_given;
     struct counter_state counter;
+    struct counter_group group;
     /* Reserved ranges, kept so that rows which an upsert undoes and processes again get the same
      * values (DML-COUNTER-3). */
     struct drawn_range *draws;
@@ -80,6 +89,9 @@ MUST_USE enum status insertion_encode(struct insertion *insertion, struct slice 
 
 /* ---- AUTO_INCREMENT and hidden row ids (dml/counter.c) ---- */
 
+/* Returns the value as an unsigned integer. Returns 0 if it is not positive, because such a value
+ * never raises the sequence. */
+uint64_t insertion_counter_number(const struct value *value);
 /* Returns whether the current row has 0 in its AUTO_INCREMENT column. */
 bool insertion_counter_is_zero(const struct insertion *insertion);
 /* Returns whether the current row needs a generated AUTO_INCREMENT value. `given` is the value that
@@ -96,7 +108,8 @@ MUST_USE enum status insertion_fill_row_id(struct insertion *insertion);
 MUST_USE enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index);
 
 /* Returns whether we can assume that no stored row has the current row's generated AUTO_INCREMENT
- * value. We cannot after SET insert_id, or if the value is the column's maximum. */
+ * value. We cannot after SET insert_id, within groups, or if the value is the column's maximum.
+ */
 bool insertion_counter_is_fresh(const struct insertion *insertion);
 /* Takes back the AUTO_INCREMENT value of a row that was not inserted, so that the next row gets it.
  */
@@ -114,6 +127,16 @@ void insertion_note_last_counter(struct insertion *insertion, const struct value
 /* Records a value that ON DUPLICATE KEY UPDATE assigns to the AUTO_INCREMENT column, so that the
  * sequence is raised above it. */
 void insertion_note_updated_counter(struct insertion *insertion, const struct value *values);
+
+/* ---- AUTO_INCREMENT within groups (dml/group_counter.c) ---- */
+
+/* Sets up insertion->group. If the table has groups, it waits for the table's other inserters. */
+MUST_USE enum status insertion_group_open(struct insertion *insertion);
+/* Returns whether the current row's value can be generated only after the batch has been sent. */
+bool insertion_group_needs_flush(struct insertion *insertion);
+/* Sets *largest_out to the largest value in the current row's group, or to 0 if none is positive.
+ * The caller then stores the value that it generates in insertion->group.largest. */
+MUST_USE enum status insertion_group_read(struct insertion *insertion, uint64_t *largest_out);
 
 /* ---- ON DUPLICATE KEY UPDATE, REPLACE and IGNORE (sql/dml/on_duplicate.c) ---- */
 

@@ -9,6 +9,7 @@ sources = files(
     'dml.c',
     'fill.c',
     'foreign_key_virtual.c',
+    'group_counter.c',
     'image.c',
     'insert.c',
     'locator.c',

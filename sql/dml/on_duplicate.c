@@ -543,6 +543,7 @@ static bool is_repeatable(const struct insertion *insertion) {
     const struct plan *plan = insertion->execution->context->plan;
     const struct bound_insert *insert = insertion->plan;
     if (plan->bound->has_routine || insertion->execution->context->insert_id != 0) return false;
+    if (insertion->group.index >= 0) return false; /* GROUP-COUNTER-2 */
     if (insert->on_duplicate_count == 0) return true;
     if (plan->bound->rand_state_count > 0) return false;
     for (uint32_t i = 0; i < insert->on_duplicate_count; i++)

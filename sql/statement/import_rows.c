@@ -16,6 +16,7 @@
  */
 #include "cluster/table.h"
 #include "sql/catalog/routine.h"
+#include "sql/common/engine.h"
 #include "sql/ddl/ddl.h"
 #include "sql/dml/fill.h"
 #include "sql/dml/replay.h"
@@ -198,6 +199,8 @@ static enum status table_admit(struct session *session, const struct table *tabl
         return bulk_table_refuse(session, "into a system table or a temporary table");
     if (table_has_triggers(session, definition->database, definition->name))
         return bulk_table_refuse(session, "into a table with triggers");
+    if (engine_counter_group_index(definition) >= 0)
+        return bulk_table_refuse(session, "into a table that counts within groups");
     if (definition->foreign_key_count > 0 && session->settings->checks_foreign_keys)
         return bulk_table_refuse(session, "that checks foreign keys");
     return STATUS_OK;

@@ -6,7 +6,8 @@
  *                                  and at last LOGGED_FINISH or a DROP TABLE (A4)
  *     CREATE TABLE .. LIKE         the definition, if the other table is temporary
  *     CREATE TABLE                 the definition, if a variable may have given it an invisible
- *                                  primary key, or if it follows the rules of NDB
+ *                                  primary key, if it follows the rules of NDB, or if an engine
+ *                                  like MyISAM is implied or ignores a foreign key
  *     DROP TABLE                   only the tables that were dropped and are not temporary
  *     CREATE USER, ALTER USER, SET PASSWORD       no passwords (logged_account.c)
  *
@@ -23,6 +24,7 @@
 #include "cluster/transaction.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
+#include "sql/common/engine.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/replica.h"
 #include "sql/expr/locale.h"
@@ -145,10 +147,22 @@ struct slice logged_definition(struct session *session, const struct table_defin
                             &(struct ddl_change){.definition = definition});
 }
 
+/* For a table with a replaced engine, returns whether the text would give a replica another table.
+ * A MySQL replica uses InnoDB, which would enforce a foreign key (ENGINE-1), and no replica knows
+ * the session's default engine. */
+static bool misleads_replica(const struct ast_create_table *create) {
+    for (uint32_t i = 0; i < create->elements.keys.count; i++)
+        if (create->elements.keys.items[i]->kind == AST_KEY_FOREIGN) return true;
+    for (uint32_t i = 0; i < create->options.count; i++)
+        if (create->options.items[i].kind == AST_OPTION_ENGINE) return false;
+    return true;
+}
+
 static bool needs_definition(struct session *session, const struct ast_create_table *create,
                              const struct table_definition *definition) {
     if (create->query != NULL) return true;
     if (!create->is_like && definition->is_ndb) return true;
+    if (!create->is_like && engine_is_replaced(definition) && misleads_replica(create)) return true;
     const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
     if (!create->is_like) return settings_read(session, AST_SCOPE_SESSION, variable).i != 0;
     struct slice database =

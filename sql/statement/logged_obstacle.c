@@ -10,6 +10,7 @@
 #include "row/table/dictionary_table.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/routine.h"
+#include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
 #include "sql/expr/timezone.h"
 #include "sql/parse/grammar.h"
@@ -261,6 +262,10 @@ static const char *actions_obstacle(const struct ast_alters *actions,
         const struct ast_alter *action = &actions->items[i];
         if (action->kind >= AST_ALTER_ADD_PARTITIONS && actions->count > 1)
             return "combine an action on partitions with another one. Use two statements";
+        if (engine_is_replaced(table) &&
+            (action->kind == AST_ALTER_DROP_FOREIGN ||
+             (action->kind == AST_ALTER_ADD_KEY && action->key->kind == AST_KEY_FOREIGN)))
+            return "ignore a foreign key, because its table uses InnoDB. Change only the index";
         if (action->kind != AST_ALTER_ADD_KEY) continue;
         if (action->key->kind == AST_KEY_FULLTEXT && ++full_text_count > 1)
             return "add two FULLTEXT indexes in place. Use two statements";

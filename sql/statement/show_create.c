@@ -303,7 +303,8 @@ void show_put_options(struct buffer *out, const struct table_definition *definit
 
 struct slice show_create_table(struct session *session, const struct table_definition *definition,
                                const struct table *base) {
-    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;
+    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0 &&
+                       engine_counter_group_index(definition) < 0;
     return show_create_table_at(session, definition,
                                 has_counter ? catalog_counter(session, base) : 0);
 }

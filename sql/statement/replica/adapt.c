@@ -11,8 +11,6 @@
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/storage_option.h"
-#include "sql/common/engine.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
 
@@ -128,93 +126,19 @@ static enum status check_engine(struct session *session, const struct ast_option
 
 /* ---- statements ---- */
 
-static bool begins_with_columns(const struct ast_key *key, const struct ast_key *prefix) {
-    uint32_t i = 0;
-    while (i < MIN(key->parts.count, prefix->parts.count) &&
-           slice_equal_nocase(key->parts.items[i].column, prefix->parts.items[i].column))
-        i++;
-    return i == prefix->parts.count;
-}
-
-static bool has_index_for(const struct ast_table_elements *elements, const struct ast_key *key) {
-    for (uint32_t i = 0; i < elements->keys.count; i++)
-        if (elements->keys.items[i]->kind <= AST_KEY_UNIQUE &&
-            begins_with_columns(elements->keys.items[i], key))
-            return true;
-    for (uint32_t i = 0; i < elements->columns.count && key->parts.count == 1; i++) {
-        const struct ast_column *column = elements->columns.items[i];
-        if ((column->is_primary || column->is_unique) &&
-            slice_equal_nocase(column->name, key->parts.items[0].column))
-            return true;
-    }
-    return false;
-}
-
-/* MyISAM and its like keep only the index of a foreign key, so its actions must not run here. */
-static void keep_only_index(struct ast_key *key) {
-    *key = (struct ast_key){.kind = AST_KEY_INDEX,
-                            .name = key->constraint.size > 0 ? key->constraint : key->name,
-                            .parts = key->parts};
-}
-
-static void drop_foreign_keys(struct ast_table_elements *elements) {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < elements->keys.count; i++) {
-        struct ast_key *key = elements->keys.items[i];
-        if (key->kind == AST_KEY_FOREIGN) {
-            if (has_index_for(elements, key)) continue;
-            keep_only_index(key);
-        }
-        elements->keys.items[kept++] = key;
-    }
-    elements->keys.count = kept;
-}
-
 static enum status adapt_create(struct session *session, struct ast_create_table *create) {
     enum status status = STATUS_OK;
     adapt_options(&create->options);
     if (create->partitioning != NULL) adapt_partitions(&create->partitioning->partitions);
-    for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++) {
-        const struct ast_option *option = &create->options.items[i];
-        const struct engine *engine =
-            option->kind == AST_OPTION_ENGINE ? engine_find(option->value) : NULL;
-        if (engine != NULL && engine->kind == ENGINE_REPLACED) drop_foreign_keys(&create->elements);
-        status = check_engine(session, option);
-    }
+    for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
+        status = check_engine(session, &create->options.items[i]);
     return status;
-}
-
-static bool is_indexed(const struct table_definition *table, const struct ast_key *key) {
-    for (uint32_t i = 0; i < table->index_count; i++) {
-        const struct index_definition *index = &table->indexes[i];
-        uint32_t k = 0;
-        while (k < MIN((uint32_t)index->part_count, key->parts.count) &&
-               index->parts[k].column == table_find_column(table, key->parts.items[k].column))
-            k++;
-        if (k == key->parts.count) return true;
-    }
-    return false;
-}
-
-/* Returns whether the source's table has an engine without foreign keys after the statement. */
-static bool lacks_foreign_keys(const struct table *table, const struct ast_alters *actions) {
-    bool lacks = storage_option_get(table->definition, STORAGE_OPTION_SOURCE_ENGINE).size > 0;
-    for (uint32_t i = 0; i < actions->count; i++) {
-        const struct ast_alter *action = &actions->items[i];
-        if (action->kind != AST_ALTER_OPTION || action->option.kind != AST_OPTION_ENGINE) continue;
-        const struct engine *engine = engine_find(action->option.value);
-        if (engine != NULL) lacks = engine->kind == ENGINE_REPLACED;
-    }
-    return lacks;
 }
 
 static enum status adapt_alter(struct session *session, struct ast_alter_table *alter) {
     enum status status = STATUS_OK;
     uint32_t kept = 0;
     if (adapt_is_system_table(session, &alter->table)) return STATUS_END;
-    const struct table *table =
-        schema_table(session->schema, database_of(session, &alter->table), alter->table.object);
-    const bool drops_keys = table != NULL && lacks_foreign_keys(table, &alter->actions);
     /* A copy can give other rows than a change in place, for example where it replaces NULL. */
     if (!slice_is_word(alter->algorithm, "COPY")) alter->algorithm = SLICE_EMPTY;
     alter->lock = SLICE_EMPTY;
@@ -222,12 +146,6 @@ static enum status adapt_alter(struct session *session, struct ast_alter_table *
         const struct ast_alter *action = &alter->actions.items[i];
         if (action->partitioning != NULL) adapt_partitions(&action->partitioning->partitions);
         adapt_partitions(&action->partitions);
-        if (drops_keys && action->kind == AST_ALTER_DROP_FOREIGN) continue;
-        if (drops_keys && action->kind == AST_ALTER_ADD_KEY &&
-            action->key->kind == AST_KEY_FOREIGN) {
-            if (is_indexed(table->definition, action->key)) continue;
-            keep_only_index(action->key);
-        }
         if (action->kind == AST_ALTER_OPTION) {
             if (is_about_files(&action->option)) continue;
             status = check_engine(session, &action->option);

@@ -6,6 +6,7 @@ InnoDB takes the locks of every pattern in one order, so any error, above all ER
 """
 import random
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -167,6 +168,22 @@ def test_auto_increment_values_rise_across_daemons(cluster, ports):
     for i in range(20):
         run(connections[i % 2], f"INSERT INTO t VALUES ({i})")
     assert run(connections[0], "SELECT n FROM t") == tuple((i,) for i in range(20)), "rows without a key are out of order"
+
+
+@pytest.mark.parametrize("keys, level", [("PRIMARY KEY (k, id)", "REPEATABLE READ"), ("KEY (k, id)", "READ COMMITTED")])
+def test_concurrent_inserts_count_within_groups(cluster, ports, keys, level):
+    """Each group starts empty, and the clients name their groups in opposite orders."""
+    def insert(client):
+        with connect(ports[client % 2]) as connection:
+            run(connection, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+            for k in range(KEYS):
+                run(connection, f"INSERT {'IGNORE' * (client // 2)} INTO t (k) VALUES ({k + client % 2}), ({k + 1 - client % 2})")
+
+    fresh(cluster, f"k INT NOT NULL, id INT AUTO_INCREMENT, {keys}", "ENGINE = MyISAM")
+    with ThreadPoolExecutor(CLIENTS) as pool, connect(ports[0]) as connection:
+        list(pool.map(insert, range(CLIENTS)))
+        expected = tuple((k, i + 1) for k in range(KEYS + 1) for i in range(CLIENTS if k in (0, KEYS) else 2 * CLIENTS))
+        assert run(connection, "SELECT k, id FROM t ORDER BY k, id") == expected
 
 
 def test_a_cached_range_belongs_to_one_daemon(cluster, ports):
