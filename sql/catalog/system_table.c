@@ -7,6 +7,7 @@
 
 #include "cluster/dictionary.h"
 #include "cluster/dictionary/ddl.h"
+#include "row/table/backup_item.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/replica_state.h"
@@ -98,6 +99,18 @@ static enum status check_name(struct session *session, struct slice database, st
                              arena_text(arena, database), arena_text(arena, name));
 }
 
+/* Backups and the binlog leave out the tables whose names are reserved for the server, so a user's
+ * table must not get one. The name of a hidden copy ends with a space. */
+static enum status check_new_name(struct session *session, struct slice database,
+                                  struct slice name) {
+    struct arena *arena = session->frame->arena;
+    if (name.size == 0 || name.data[name.size - 1] == ' ' ||
+        table_name_is_published(database, name))
+        return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_NO_SYSTEM_TABLE_ACCESS, "system table",
+                             arena_text(arena, database), arena_text(arena, name));
+}
+
 /* Refuses to store a view under the name of a system table, or triggers for one. */
 static enum status check_object(struct session *session, const struct pack_change *change) {
     const struct slice prefixes[] = {VIEW_PREFIX,
@@ -122,13 +135,16 @@ enum status system_table_check_change(struct session *session, const struct ddl_
     const struct pack_change whole = {
         .kind = (uint8_t)change->kind, .database = change->database, .name = change->name};
     enum status status = check_part(session, &whole);
+    if (status == STATUS_OK && change->kind == DDL_CREATE_TABLE &&
+        !slice_has_prefix(change->name, SLICE_LITERAL(RESTORE_TABLE_PREFIX)))
+        status = check_new_name(session, change->database, change->name);
     for (uint32_t i = 0; i < change->part_count && status == STATUS_OK; i++)
         status = check_part(session, &change->parts[i]);
     for (uint32_t i = 0; i < change->rename_count && status == STATUS_OK; i++) {
         const struct ddl_rename *rename = &change->renames[i];
         status = check_name(session, rename->database, rename->name);
         if (status == STATUS_OK)
-            status = check_name(session, rename->new_database, rename->new_name);
+            status = check_new_name(session, rename->new_database, rename->new_name);
     }
     uint32_t foreign_key_count = definition == NULL ? 0 : definition->foreign_key_count;
     for (uint32_t i = 0; i < foreign_key_count && status == STATUS_OK; i++)

@@ -2,6 +2,8 @@
  *
  * Every list is sorted, so that unchanged definitions have the same fingerprint.
  */
+#include <stdio.h>
+
 #include "base/grow.h"
 #include "base/hash.h"
 #include "io/log.h"
@@ -306,11 +308,32 @@ static bool read_accounts(struct importer *import) {
     return true;
 }
 
+/* The system schemas are not copied, but a user may have created tables in them. */
+static bool note_tables_left_out(struct importer *import) {
+    struct query_result tables = {.column_count = 2};
+    if (import->source.is_tessera || import->choice.database_count > 0) return true;
+    if (!query_fetch(
+            &import->source, &tables,
+            "SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema IN "
+            "('mysql', 'sys') AND table_type = 'BASE TABLE' AND table_name NOT REGEXP "
+            "'^((columns|procs|proxies|tables)_priv|component|db|default_roles|(engine|server)_"
+            "cost|"
+            "func|(general|slow)_log|global_grants|gtid_executed|ndb_binlog_index|password_history|"
+            "plugin|role_edges|servers|sys_config|user|(help_|innodb_|replication_|slave_|"
+            "time_zone).*)$' ORDER BY 1, 2"))
+        return false;
+    for (uint32_t i = 0; i < tables.count; i++)
+        printf("  note: %s.%s is left out, because it is in a system schema\n",
+               query_cell(&tables, i, 0), query_cell(&tables, i, 1));
+    return true;
+}
+
 bool catalog_read(struct importer *import) {
     struct import_catalog *catalog = &import->catalog;
     const struct listing *listing = &catalog->listing;
     *catalog = (struct import_catalog){0};
     if (!listing_read(&import->source, &import->choice, &catalog->listing)) return false;
+    if (!note_tables_left_out(import)) return false;
     catalog->tables = arena_array(import->arena, struct import_table, listing->table_count);
     for (uint32_t i = 0; i < listing->database_count; i++)
         if (!read_database(import, listing->databases[i])) return false;

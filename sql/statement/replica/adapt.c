@@ -6,13 +6,10 @@
  */
 #include "sql/statement/replica/adapt.h"
 
-#include "cluster/dictionary.h"
-#include "cluster/table.h"
 #include "row/text/collation.h"
-#include "sql/catalog/built_in.h"
-#include "sql/catalog/catalog.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
+#include "sql/statement/replica/filter.h"
 
 /* A star stands for any one word. A function without a list of parameters is a loadable one. */
 static const char *const local_forms[] = {"ANALYZE",
@@ -73,11 +70,9 @@ static struct slice database_of(const struct session *session, const struct ast_
     return name->schema.size > 0 ? name->schema : session->frame->database;
 }
 
-bool adapt_is_system_table(const struct session *session, const struct ast_name *name) {
-    const struct slice database = database_of(session, name);
-    return (slice_equal(database, SYSTEM_DATABASE) || slice_equal(database, SYS_DATABASE) ||
-            catalog_is_virtual(database)) &&
-           schema_table(session->schema, database, name->object) == NULL;
+static bool is_system_table(struct session *session, const struct ast_name *name) {
+    const struct ast_name whole = {.schema = database_of(session, name), .object = name->object};
+    return filter_is_system_table(session, &whole, &whole);
 }
 
 /* ---- options ---- */
@@ -138,7 +133,7 @@ static enum status adapt_create(struct session *session, struct ast_create_table
 static enum status adapt_alter(struct session *session, struct ast_alter_table *alter) {
     enum status status = STATUS_OK;
     uint32_t kept = 0;
-    if (adapt_is_system_table(session, &alter->table)) return STATUS_END;
+    if (is_system_table(session, &alter->table)) return STATUS_END;
     /* A copy can give other rows than a change in place, for example where it replaces NULL. */
     if (!slice_is_word(alter->algorithm, "COPY")) alter->algorithm = SLICE_EMPTY;
     alter->lock = SLICE_EMPTY;
@@ -188,7 +183,7 @@ enum status adapt_statement(struct session *session, struct ast_statement *ast) 
     case AST_ALTER_USER: adapt_user(session, &ast->user->options); break;
     case AST_DROP_FUNCTION: ast->routine->if_exists = true; break; /* It may be a loadable one. */
     case AST_TRUNCATE:
-        return adapt_is_system_table(session, &ast->drop->names.items[0]) ? STATUS_END : STATUS_OK;
+        return is_system_table(session, &ast->drop->names.items[0]) ? STATUS_END : STATUS_OK;
     }
     return STATUS_OK;
 }

@@ -11,8 +11,6 @@ bool adapt_is_local(struct slice text, uint32_t parse_mode);
 /* Returns a copy in which Tessera's feature comments are mere comments, as they were for MySQL. Any
  * account of the source could otherwise run their content with the channel's privileges. */
 struct slice adapt_comments(struct session *session, struct slice text);
-/* Returns whether the table is one that MySQL keeps for itself. */
-bool adapt_is_system_table(const struct session *session, const struct ast_name *name);
 /* Changes the tree so that it has the effect on rows that it had on the source, or fails. Returns
  * END if it concerns a system table. */
 MUST_USE enum status adapt_statement(struct session *session, struct ast_statement *ast);

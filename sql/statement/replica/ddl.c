@@ -138,8 +138,7 @@ static enum status check_kind(const struct replicated *replicated) {
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(ast));
     bool copies = ast->kind == AST_CREATE_TABLE && ast->create_table->query != NULL;
     if (statement_is_ddl(ast) && !copies) return STATUS_OK;
-    if (filter_skips_change(&replicated->applier->options->filter, &replicated->source,
-                            session->frame->arena))
+    if (filter_skips_change(&replicated->applier->options->filter, session, &replicated->source))
         return STATUS_END;
     return diagnostics_unsupported(
         session->frame->diagnostics,

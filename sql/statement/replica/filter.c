@@ -12,6 +12,9 @@
 #include "sql/statement/replica/filter.h"
 
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "sql/catalog/built_in.h"
+#include "sql/catalog/catalog.h"
 #include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
 #include "sql/parse/grammar.h"
@@ -146,6 +149,15 @@ bool filter_table(const struct filter *filter, struct ast_name *name_io, struct 
     return passes;
 }
 
+bool filter_is_system_table(struct session *session, const struct ast_name *source,
+                            const struct ast_name *local) {
+    if (!slice_equal(source->schema, SYSTEM_DATABASE) &&
+        !slice_equal(source->schema, SYS_DATABASE) && !catalog_is_virtual(source->schema))
+        return false;
+    return schema_table(session->schema, local->schema, local->object) == NULL ||
+           built_in_table(session, local->schema, local->object) != NULL;
+}
+
 bool filter_passes_accounts(const struct filter *filter, struct slice database,
                             struct arena *arena) {
     const struct ast_name name = {.schema = SYSTEM_DATABASE, .object = SLICE_LITERAL("user")};
@@ -243,8 +255,9 @@ static void note_targets(struct changed_names *names, const struct ast_statement
         note_name(names, &from->name);
 }
 
-bool filter_skips_change(const struct filter *filter, const struct filtered_statement *statement,
-                         struct arena *arena) {
+bool filter_skips_change(const struct filter *filter, struct session *session,
+                         const struct filtered_statement *statement) {
+    struct arena *arena = session->frame->arena;
     const struct ast_statement *ast = statement->ast;
     struct changed_names names = {.arena = arena, .database = statement->database};
     struct ast_table_refs from = {0};
@@ -258,10 +271,12 @@ bool filter_skips_change(const struct filter *filter, const struct filtered_stat
     }
     for (uint32_t i = 0; i < from.count; i++) note_targets(&names, ast, from.items[i]);
     /* The same change in row format would be left out too. */
-    for (uint32_t i = 0; i < names.count; i++)
-        if (filter_table(filter, &names.items[i], arena) &&
-            !slice_equal(names.items[i].schema, SYSTEM_DATABASE))
+    for (uint32_t i = 0; i < names.count; i++) {
+        struct ast_name local = names.items[i];
+        if (filter_table(filter, &local, arena) &&
+            !filter_is_system_table(session, &names.items[i], &local))
             return false;
+    }
     return names.count > 0;
 }
 

@@ -37,6 +37,10 @@ void filter_print(const struct filter *filter, enum filter_rule rule, struct buf
 
 /* Replaces the source's name of a table by the local one. Returns whether its rows are applied. */
 bool filter_table(const struct filter *filter, struct ast_name *name_io, struct arena *arena);
+/* Returns whether a table of a MySQL source is one of that server's own, such as mysql.user. A
+ * table in a system schema is a user's if this cluster stores it under its `local` name. */
+bool filter_is_system_table(struct session *session, const struct ast_name *source,
+                            const struct ast_name *local);
 /* Returns the local name of a database of the source. */
 struct slice filter_database(const struct filter *filter, struct slice database);
 /* Returns whether the rules for databases let a statement with this default database pass. */
@@ -60,8 +64,8 @@ struct filtered_statement {
     struct slice text, database;     /* As the source has them. */
 };
 /* Returns whether a statement that changes rows changes only tables that are filtered out. */
-bool filter_skips_change(const struct filter *filter, const struct filtered_statement *statement,
-                         struct arena *arena);
+bool filter_skips_change(const struct filter *filter, struct session *session,
+                         const struct filtered_statement *statement);
 /* Returns the text to run in place of the statement, in the frame's arena. Returns END if the
  * statement is filtered out, and reports an error if it cannot be divided. */
 MUST_USE enum status filter_statement(const struct filter *filter, struct session *session,

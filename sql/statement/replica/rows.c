@@ -18,10 +18,10 @@
 #include "binlog/format/session_state.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/table/dictionary_table.h"
 #include "sql/common/quote.h"
 #include "sql/query/query.h"
 #include "sql/session/server.h"
-#include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
 
 #define PENDING_BYTES_MAX MIB
@@ -226,6 +226,14 @@ static void keep_event(struct applier *applier, const struct table_map *map,
     applier->batch.rows_event_count++;
 }
 
+/* Returns whether the table belongs to the source's server and not to a user. Tessera logs no such
+ * rows. MySQL does, but its accounts arrive as statements. */
+static bool is_table_of_server(const struct applier *applier, const struct ast_name *source,
+                               const struct ast_name *local) {
+    if (!table_name_is_published(local->schema, local->object)) return true;
+    return applier->is_from_mysql && filter_is_system_table(applier->session, source, local);
+}
+
 /* Reads only the names, because a table that is filtered out may have types that we lack. */
 static enum status take_map(struct applier *applier, const struct binlog_event *event) {
     struct pending_rows *rows = &applier->rows;
@@ -234,10 +242,9 @@ static enum status take_map(struct applier *applier, const struct binlog_event *
     map->body = arena_copy(&rows->map_arena, event->body);
     if (binlog_table_names(map->body, &map->table.schema, &map->table.object) != STATUS_OK)
         return report_corrupt(applier);
-    /* The tables of `mysql` are the source's own. Accounts arrive as statements. */
-    map->is_applied = !slice_equal(map->table.schema, SYSTEM_DATABASE) &&
-                      !adapt_is_system_table(applier->session, &map->table) &&
-                      filter_table(&applier->options->filter, &map->table, &rows->map_arena);
+    const struct ast_name source = map->table;
+    map->is_applied = filter_table(&applier->options->filter, &map->table, &rows->map_arena) &&
+                      !is_table_of_server(applier, &source, &map->table);
     map_put(&rows->maps, event->table_id + 1, map);
     return STATUS_OK;
 }
