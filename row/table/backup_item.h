@@ -66,6 +66,10 @@ MUST_USE bool backup_item_decode(struct reader *reader, struct backup_item *item
 #define RESTORE_TABLE_PREFIX "tessera_restore_"
 /* An import records its progress in this database, or in one whose name begins like this. */
 #define IMPORT_DATABASE "tessera_import"
+/* An import holds the named lock of its database. Its ALTER TABLE holds one with this suffix. */
+#define IMPORT_ALTER_LOCK_SUFFIX "_alter"
+/* A running backup holds a named lock whose name is this, followed by the backup's id. */
+#define BACKUP_LOCK_PREFIX "tessera backup "
 /* The active archiver of a backup schedule holds a named lock whose name begins like this. */
 #define ARCHIVER_LOCK_PREFIX "tessera_archiver_"
 

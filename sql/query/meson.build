@@ -19,6 +19,7 @@ sources = files(
     'table_lock_object.c',
     'table_lock_take.c',
     'time_limit.c',
+    'tool_lock.c',
     'track.c',
     'transaction.c',
     'value.c',

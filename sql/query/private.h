@@ -21,6 +21,11 @@ struct queued_read;
 /* Opens the first scan of a queued read in `txn`, with the memory of the current frame. */
 void query_start_early(struct session *session, struct queued_read *read, struct txn *txn);
 
+/* ---- tool_lock.c ---- */
+
+/* Checks that the principal may take the lock that this argument of GET_LOCK names. */
+MUST_USE enum status tool_lock_authorize(struct session *session, const struct value *given);
+
 /* ---- value.c ---- */
 
 /* Allocates the zeroed state of `count` RAND(n) calls, two numbers each. Never returns NULL. */

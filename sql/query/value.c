@@ -62,7 +62,10 @@ static enum status call_waiting(void *session, const struct waiting_call *call, 
         return ((struct session *)session)->server->wait_for_position(session, call, out);
     if (strstr(call->function->name, "PS_THREAD_ID") != NULL)
         return threads_find(session, call->args[0].u, out);
-    return named_lock_call(session, call, out);
+    const bool takes_lock = strcmp(call->function->name, "GET_LOCK") == 0;
+    const enum status status =
+        takes_lock ? tool_lock_authorize(session, &call->args[0]) : STATUS_OK;
+    return status == STATUS_OK ? named_lock_call(session, call, out) : status;
 }
 
 void query_context(struct session *session, struct arena *arena, struct eval_context *context) {

@@ -68,8 +68,8 @@ static enum status call_sleep(struct session *session, const struct waiting_call
  * and more than an error message shows. */
 #define LOCK_NAME_BYTES_SHOWN 1024
 
-static enum status lock_name(struct session *session, const struct value *arg,
-                             struct slice *name_out) {
+enum status named_lock_name(struct session *session, const struct value *arg,
+                            struct slice *name_out) {
     struct arena *arena = session->frame->arena;
     struct slice name = value_is_null(arg)
                             ? SLICE_EMPTY
@@ -175,7 +175,7 @@ enum status named_lock_call(void *context, const struct waiting_call *call, stru
     if (slice_equal(function, SLICE_LITERAL("SLEEP"))) return call_sleep(session, call, out);
     if (slice_equal(function, SLICE_LITERAL("RELEASE_ALL_LOCKS")))
         return call_release_all(session, out);
-    enum status status = lock_name(session, &call->args[0], &name);
+    enum status status = named_lock_name(session, &call->args[0], &name);
     if (status != STATUS_OK) return status;
     if (slice_equal(function, SLICE_LITERAL("GET_LOCK")))
         return call_get_lock(session, call, name, out);

@@ -11,6 +11,10 @@ void named_lock_open(struct session *session);
  * callback of struct eval_context. */
 MUST_USE enum status named_lock_call(void *session, const struct waiting_call *call,
                                      struct value *out);
+/* Returns the lock's name for a function's argument, in lower case and in the frame's arena. Fails
+ * with ER_USER_LOCK_WRONG_NAME (3057) if it is empty or too long. */
+MUST_USE enum status named_lock_name(struct session *session, const struct value *arg,
+                                     struct slice *name_out);
 /* Returns whether the session has a named lock for which a restart of its daemon should wait. */
 bool named_lock_delays_restart(const struct session *session);
 /* Releases all named locks of a session that ends or is reset. */

@@ -55,8 +55,8 @@ static enum status lock_work(struct job *job, void *context) {
     const char *id = ((const struct take *)context)->backup.id;
     const char *statement =
         arena_printf(&job->arena,
-                     "SELECT IF(IS_USED_LOCK('tessera backup %s') <=> CONNECTION_ID(), 1, "
-                     "GET_LOCK('tessera backup %s', 1))",
+                     "SELECT IF(IS_USED_LOCK('" BACKUP_LOCK_PREFIX "%s') <=> CONNECTION_ID(), 1, "
+                     "GET_LOCK('" BACKUP_LOCK_PREFIX "%s', 1))",
                      id, id);
     uint64_t is_held;
     enum status status = job_query_number(job, slice_of_text(statement), &is_held);
