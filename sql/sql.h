@@ -298,6 +298,10 @@ struct result_sink {
 
 /* ---- sessions ---- */
 
+/* The stored code that a statement may run, in the order of the words of tessera_stored_code. A
+ * view or a function may have the rights of its caller, but a trigger has those of its definer. */
+enum stored_code { STORED_CODE_NONE, STORED_CODE_TRIGGERS, STORED_CODE_ALL };
+
 struct session_options {
     struct waiter *waiter;
     /* Accounts for the connection's memory (base/meter.h). The session allocates through this meter
@@ -322,6 +326,9 @@ struct session_options {
     /* The connection attributes, as the length-encoded name and value pairs that the client sent.
      */
     struct slice attributes;
+    /* The first value of tessera_stored_code. Only a session whose statements a user writes should
+     * get STORED_CODE_ALL (PRINCIPAL-3). */
+    enum stored_code stored_code;
 };
 struct session *session_open(struct sql_server *server, const struct session_options *options);
 /* (fiber) Counts a client's new session as a connection of its account. `connection_count` is the

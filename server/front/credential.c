@@ -16,6 +16,7 @@
 #include "io/entropy.h"
 #include "io/log.h"
 #include "io/rsa.h"
+#include "protocol/mysql/lenenc.h"
 #include "server/front/login.h"
 #include "server/front/password.h"
 
@@ -132,12 +133,26 @@ void credential_give_up(struct connection *connection) {
     outcome_log(connection, SLICE_EMPTY, &refusal);
 }
 
+/* The `tessera` command turns stored code off with a connection attribute. Unlike SET, that costs
+ * no round trip, and MySQL and earlier releases ignore it. */
+static enum stored_code stored_code_of(struct slice attributes) {
+    struct reader reader = reader_of(attributes);
+    while (reader_left(&reader) > 0 && !reader.failed) {
+        const struct slice name = reader_lenenc_slice(&reader),
+                           value = reader_lenenc_slice(&reader);
+        if (slice_is_word(name, "tessera_stored_code") && !slice_is_word(value, "all"))
+            return slice_is_word(value, "triggers") ? STORED_CODE_TRIGGERS : STORED_CODE_NONE;
+    }
+    return STORED_CODE_ALL;
+}
+
 void credential_log_in(struct connection *connection, const struct login *login) {
     struct protocol *protocol = connection->protocol;
     const struct login_request request = {.user = login->user,
                                           .capabilities = protocol_capabilities(protocol),
                                           .collation_id = login->collation_id,
-                                          .attributes = login->attributes};
+                                          .attributes = login->attributes,
+                                          .stored_code = stored_code_of(login->attributes)};
     struct sql_refusal refusal;
     if (!login_open_session(connection, &connection->account, &request, &refusal)) {
         outcome_log(connection, login->database, &refusal);

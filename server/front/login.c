@@ -136,6 +136,7 @@ static struct session *session_of(struct connection *connection,
                      : is_socket ? "Socket"
                                  : "TCP/IP",
         .attributes = request->attributes,
+        .stored_code = request->stored_code,
         .must_change_password = connection->account.password_expired,
     };
     return session_open(connection->front->server, &options);
@@ -244,7 +245,9 @@ bool login_by_password(struct connection *connection, const struct password_logi
         return false;
     }
     const struct arena_mark mark = arena_mark(login->arena);
+    /* The server makes up the statements of Redis and REST clients. Their writes obey triggers. */
     const struct login_request request = {.user = login->user,
+                                          .stored_code = STORED_CODE_TRIGGERS,
                                           .collation_id = PASSWORD_LOGIN_COLLATION};
     struct sql_account account;
     bool is_known = login_find_account(connection, login->user, &account) == STATUS_OK;

@@ -42,6 +42,7 @@ struct login_request {
     uint32_t capabilities; /* Bits of enum capability. */
     uint16_t collation_id;
     struct slice attributes;
+    enum stored_code stored_code;
 };
 
 /* Returns whether the client is on another host while no account has a password (FRONT-2). */

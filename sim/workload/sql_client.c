@@ -274,6 +274,7 @@ static bool has_session(struct sql_client *sql_client) {
     sql_client->account_id = account.id;
     sql_client->account_id = account.id;
     struct session_options session = {.waiter = &sql_client->waiter,
+                                      .stored_code = STORED_CODE_ALL,
                                       .connection_id = options->connection_id,
                                       .capabilities = options->capabilities,
                                       .user = user,

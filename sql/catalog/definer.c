@@ -30,6 +30,32 @@ void definer_push_view(struct session *session, const struct bound_security *vie
     if (may_switch && bound_has_definer(view)) frame->principal = storage;
 }
 
+enum status definer_refuse_code(struct diagnostics *diagnostics, const char *noun,
+                                struct slice database, struct slice name) {
+    return diagnostics_error_text(
+        diagnostics, ER_NOT_SUPPORTED_YET,
+        "The %s '%.*s.%.*s' is stored code, which DDL, an internal statement or a session with "
+        "this tessera_stored_code does not run. Check who has created it",
+        noun, (int)database.size, (const char *)database.data, (int)name.size,
+        (const char *)name.data);
+}
+
+/* The built-in views of `sys` are not stored, and only SUPER can hide what they read. */
+enum status definer_admit_views(struct session *session, const struct bound_statement *bound) {
+    if (session->frame->stored_code == STORED_CODE_ALL) return STATUS_OK;
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        struct slice bytes;
+        if (access->base != NULL || !catalog_view(session, access->schema, access->table, &bytes))
+            continue;
+        const struct bound_security *outer = access->security;
+        return definer_refuse_code(session->frame->diagnostics, "view",
+                                   outer != NULL ? outer->schema : access->schema,
+                                   outer != NULL ? outer->view : access->table);
+    }
+    return STATUS_OK;
+}
+
 enum status definer_hide_error(struct session *session, const struct bound_security *view,
                                enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;

@@ -35,6 +35,13 @@ MUST_USE enum status definer_check_functions(struct session *session,
  * would make the call. */
 MUST_USE enum status definer_check_statement(struct session *session,
                                              const struct bound_statement *bound);
+/* Fails with ER_NOT_SUPPORTED_YET (1235), because the running statement may not run this stored
+ * code (PRINCIPAL-3). `noun` is a word such as "view". */
+MUST_USE enum status definer_refuse_code(struct diagnostics *diagnostics, const char *noun,
+                                         struct slice database, struct slice name);
+/* Checks that the statement uses no stored view, unless its frame allows all stored code. */
+MUST_USE enum status definer_admit_views(struct session *session,
+                                         const struct bound_statement *bound);
 /* Returns "a view", "a trigger" or the like if the account is the definer of one, or NULL. */
 const char *definer_find_object(struct session *session, const struct account_name *definer);
 

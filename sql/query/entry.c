@@ -444,7 +444,8 @@ bool entry_plan_ahead(struct session *session, const struct query *query,
     struct plan_entry *entry;
     if (entry_acquire(session, query, &entry) != STATUS_OK) return false;
     *entry_out = entry;
-    return check_privileges(session, entry->bound, QUERY_TO_RUN) == STATUS_OK;
+    return check_privileges(session, entry->bound, QUERY_TO_RUN) == STATUS_OK &&
+           definer_admit_views(session, entry->bound) == STATUS_OK;
 }
 
 /* Takes the plan that was found when the statement was queued, if it is still valid. */
@@ -472,6 +473,7 @@ static enum status entry_check(struct session *session, const struct query *quer
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
         status = privilege_check_explain(session, bound);
     if (status != STATUS_OK || query->is_explained) return status;
+    if ((status = definer_admit_views(session, bound)) != STATUS_OK) return status;
     if (bound->temporary_count > 0 && session->transaction->branch_phase != BRANCH_IS_NONE)
         return diagnostics_error(session->frame->diagnostics, ER_XA_TEMP_TABLE);
     return table_lock_pass_accesses(session, bound);

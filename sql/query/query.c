@@ -534,10 +534,13 @@ static enum status query_attempts(struct session *session, const struct query *q
 
 enum status query_run(struct session *session, const struct query *query) {
     struct slice hints = hints_of_statement(query->text);
-    if (hints.size == 0) return query_attempts(session, query);
-    struct variable_before *before = set_var_begin(session, hints);
+    struct frame *frame = session->frame;
+    const enum stored_code allowed = frame->stored_code;
+    if (query->is_own && !query->is_translated) frame->stored_code = STORED_CODE_NONE;
+    struct variable_before *before = hints.size > 0 ? set_var_begin(session, hints) : NULL;
     enum status status = query_attempts(session, query);
-    set_var_end(session, before);
+    if (hints.size > 0) set_var_end(session, before);
+    frame->stored_code = allowed;
     return status;
 }
 

@@ -43,9 +43,12 @@ struct query {
     uint8_t is_explained; /* EXPLAIN: the plan is printed and not executed. */
     /* EXPLAIN ANALYZE: the plan is executed, and printed instead of its rows. */
     uint8_t is_analyzed;
-    /* The server built the statement itself, so it does not count in SHOW STATUS and ignores
-     * sql_select_limit. */
+    /* The server built the statement itself, so it does not count in SHOW STATUS, ignores
+     * sql_select_limit, and runs no stored code (PRINCIPAL-3). */
     uint8_t is_own;
+    /* The names and expressions of such a statement are the client's, as in LOAD DATA, so it may
+     * run the same stored code as the client's statement. */
+    uint8_t is_translated;
     /* The query computes a value for SET, DO, CALL or a statement of a stored program. */
     uint8_t is_expression;
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */

@@ -41,7 +41,7 @@ static struct query query_of_update(struct session *session, const struct ast_up
     select->order = update->order;
     select->limit = update->limit;
     struct query query = query_of_tree(session, ast_make_query(arena, select));
-    query.is_own = 1;
+    query.is_own = query.is_translated = 1;
     return query;
 }
 

@@ -49,7 +49,8 @@ static bool session_begin(const struct redis_sweeper *sweeper) {
                                             .connection_id = sweeper_connection_id(server),
                                             .user = SLICE_LITERAL("system user"),
                                             .account_user = SLICE_LITERAL("system user"),
-                                            .collation_id = COLLATION_DEFAULT};
+                                            .collation_id = COLLATION_DEFAULT,
+                                            .stored_code = STORED_CODE_TRIGGERS};
     const struct {
         enum variable variable;
         int64_t value;

@@ -21,28 +21,26 @@ static enum status check_trigger(struct routine_run *run) {
     return privilege_check_table(run->session, PRIVILEGE(TRIGGER), database, table);
 }
 
-/* Returns whether the statement in `caller` may start a stored program (PRINCIPAL-3). A replay, a
- * restore and an import run other accounts' definitions with an administrator's privileges. No
- * definition may therefore run a program, whichever session sends it. The query of CREATE TABLE ..
- * SELECT is no part of the definition, and is never replayed. */
-static bool may_run_programs(const struct session *session, const struct frame *caller) {
-    const struct ast_statement *statement = caller->statement;
-    if (session->is_applier || caller->loads_backup || principal_is_system(caller->principal))
-        return false;
-    if (statement == NULL) return true;
-    if (statement->kind == AST_CREATE_TABLE) return statement->create_table->query != NULL;
-    const bool defines = statement->kind > AST_CREATE_TABLE && statement->kind <= AST_REVOKE;
-    return !defines && statement->kind != AST_BINLOG;
+/* Checks that the calling statement may start the program (PRINCIPAL-3). */
+static enum status check_admission(struct routine_run *run) {
+    const struct stored_routine *stored = &run->routine->stored;
+    const bool is_trigger = stored->kind == AST_TRIGGER;
+    /* A SIGNAL or GET DIAGNOSTICS of the client runs as a program without a name. */
+    if (stored->name.size == 0) return STATUS_OK;
+    if (run->frame->stored_code < (is_trigger ? STORED_CODE_TRIGGERS : STORED_CODE_ALL))
+        return definer_refuse_code(&run->diagnostics, is_trigger ? "trigger" : "routine",
+                                   run->routine->database, stored->name);
+    /* Code that a trigger calls can only get the rights of the trigger's definer. */
+    run->frame->stored_code = STORED_CODE_ALL;
+    return STATUS_OK;
 }
 
 enum status routine_check_rights(struct routine_run *run) {
     struct session *session = run->session;
     const struct stored_routine *stored = &run->routine->stored;
-    if (!may_run_programs(session, run->frame->below))
-        return diagnostics_unsupported(
-            &run->diagnostics, "a stored program in DDL, a replay or an internal statement");
-    if (stored->is_invoker) return STATUS_OK;
-    enum status status = definer_check_exists(session, &stored->definer);
+    enum status status = check_admission(run);
+    if (status != STATUS_OK || stored->is_invoker) return status;
+    status = definer_check_exists(session, &stored->definer);
     if (status != STATUS_OK) return status;
     switch ((enum ast_routine_kind)stored->kind) {
     case AST_PROCEDURE:

@@ -33,6 +33,7 @@ struct frame *frame_push_system(struct session *session) {
                                  .account = session_principal(session)->account};
     struct frame *frame = frame_push(session);
     frame->principal = system;
+    frame->stored_code = STORED_CODE_NONE;
     return frame;
 }
 

@@ -26,6 +26,7 @@
 
 #include "sql/common/error.h"
 #include "sql/session/principal.h"
+#include "sql/sql.h"
 
 struct ast_name;
 struct ast_statement;
@@ -91,7 +92,8 @@ struct frame {
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */
     struct principal *principal;
-    bool loads_backup; /* The statement installs a part of a backup (PRINCIPAL-3). */
+    enum stored_code stored_code; /* What the statement may run (PRINCIPAL-3). */
+    bool loads_backup;            /* The statement installs a part of a backup. */
     /* The latest query or DML statement treats failed conversions as errors. The conditions of its
      * stored functions and triggers then do so too. */
     uint8_t is_strict;

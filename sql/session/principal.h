@@ -8,9 +8,10 @@
  *   (PRINCIPAL-2) The system principal runs only statements that the server has built itself, on
  *       behalf of a statement whose privileges were already checked. Their tables are not checked
  *       again. It holds no privileges, so any other check fails for it.
- *   (PRINCIPAL-3) The system principal never runs a stored program or reads a view. Its catalog
- *       resolves no name, only table ids, and routine_steps refuses to start under it. It also
- *       refuses in DDL, in the replay of a binlog and in a restore (sql/routine/rights.c).
+ *   (PRINCIPAL-3) A statement reads a stored view or starts a stored program only if its frame's
+ *       `stored_code` allows that. The default allows nothing, because another account may have
+ *       put its code under a name that the server or the tool uses. The system principal cannot
+ *       even name a view or a function, because its catalog resolves only table ids.
  *   (PRINCIPAL-4) A session belongs to the account that logged in, not to its name. After DROP USER
  *       or RENAME USER it holds nothing, even if another account takes the name.
  */

@@ -51,6 +51,7 @@ struct identity {
     const char *transport;                /* As in struct session_options. */
     uint32_t capabilities;
     uint16_t collation_id;
+    enum stored_code stored_code; /* As in struct session_options. */
 };
 
 enum command_kind {

@@ -197,6 +197,7 @@ static void settings_load(struct session *session) {
     load_sharding(session);
     load_origin(session);
     load_logging(session);
+    settings->stored_code = (uint8_t)word_of(session, VARIABLE_tessera_stored_code);
     settings->keep_bytes = number_of(session, VARIABLE_tmp_table_size);
     session->memory.bytes_max = number_of(session, VARIABLE_connection_memory_limit);
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;
@@ -713,6 +714,9 @@ void settings_open(struct session *session, uint16_t collation_id) {
         put_client_charsets(session, collation_charset(collation->id));
         put_text(session, VARIABLE_collation_connection, collation->name);
     }
+    if (session->identity->stored_code != STORED_CODE_ALL)
+        put_text(session, VARIABLE_tessera_stored_code,
+                 session->identity->stored_code == STORED_CODE_TRIGGERS ? "triggers" : "none");
     settings_load(session);
 }
 

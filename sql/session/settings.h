@@ -36,6 +36,7 @@ struct settings {
     uint8_t reads_nearest;      /* tessera_read */
     uint8_t explains_shards;    /* tessera_explain_shards */
     uint8_t shows_expired;      /* tessera_show_expired_rows */
+    uint8_t stored_code;        /* tessera_stored_code, as enum stored_code */
     uint32_t shard_run_length;  /* tessera_shard_run_length */
     uint32_t table_lock_wait_s; /* lock_wait_timeout */
     /* The disabled planner rules, as bits of enum plan_rule, from optimizer_switch and

@@ -286,5 +286,7 @@ enum status backup_run_call(struct session *session, const struct ast_statement 
     if (procedure == NULL) return routine_call_run(session, statement);
     struct argument arguments[ARGUMENTS_MAX] = {0};
     enum status status = arguments_read(session, procedure, &statement->call->args, arguments);
+    /* The procedures install other accounts' definitions and rows (PRINCIPAL-3). */
+    session->frame->stored_code = STORED_CODE_NONE;
     return status == STATUS_OK ? procedure->run(session, arguments) : status;
 }

@@ -533,7 +533,8 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
                                                 .account_host = stored.definer.host,
                                                 .database = event->database,
                                                 .capabilities = CLIENT_MULTI_RESULTS,
-                                                .collation_id = COLLATION_DEFAULT};
+                                                .collation_id = COLLATION_DEFAULT,
+                                                .stored_code = STORED_CODE_ALL};
         event->session = session_open(event->scheduler->server, &options);
         enum status status = run_body(event, &stored, bytes);
         /* A KILL of the event's body must not cancel the cleanup that follows. */

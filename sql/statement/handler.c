@@ -288,7 +288,8 @@ static enum status run_select(struct handler_read *read) {
                                 .parameters = read->parameters,
                                 .parameter_types = read->types,
                                 .parameter_count = read->parameter_count,
-                                .is_own = 1};
+                                .is_own = 1,
+                                .is_translated = 1};
     struct frame *frame = frame_push(session);
     frame->sink = &recorder.sink;
     frame->answer = &answer;

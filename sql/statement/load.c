@@ -382,7 +382,8 @@ static enum status run_chunks(struct load *load) {
                                 /* is_lenient turns errors about bad values into warnings for
                                  * REPLACE too, as LOCAL requires (LOAD-1). */
                                 .is_lenient = 1,
-                                .is_own = 1};
+                                .is_own = 1,
+                                .is_translated = 1};
     frame_push(session)->table = &load->base;
     frame_take_arena(session);
     enum status status = STATUS_OK;

@@ -81,7 +81,8 @@ static const struct identity *identity_of(struct session *session,
         .tls_cipher = options->tls_cipher,
         .transport = options->transport,
         .capabilities = options->capabilities,
-        .collation_id = options->collation_id};
+        .collation_id = options->collation_id,
+        .stored_code = options->stored_code};
     return identity;
 }
 

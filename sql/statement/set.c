@@ -111,6 +111,10 @@ static enum status compute_system(struct session *session, const struct ast_sett
     if (out->variable == VARIABLE_sql_log_bin && session->transaction->txn != NULL)
         return diagnostics_error(session->frame->diagnostics,
                                  ER_INSIDE_TRANSACTION_PREVENTS_SWITCH_SQL_LOG_BIN);
+    /* A trigger must not admit other code to the later statements of its caller. */
+    if (out->variable == VARIABLE_tessera_stored_code && routine_is_inner(session))
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_VARIABLE_NOT_SETTABLE_IN_SF_OR_TRIGGER, "tessera_stored_code");
     if (setting->value != NULL)
         status = query_eval(session, setting->value, &out->value);
     else if (scope_is_global(setting->scope) && out->variable != VARIABLE_default_table_encryption)

@@ -305,6 +305,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
     diagnostics_renew(session);
     frame_open(session);
     session->frame->sink = charset_sink_for(session, client);
+    session->frame->stored_code = session->settings->stored_code;
     statement_record_begin(session);
 }
 
@@ -449,6 +450,31 @@ static bool needs_backup_lock(const struct session *session,
     return true;
 }
 
+/* A replay, a restore and an import run other accounts' definitions with an administrator's
+ * privileges. No definition may therefore run stored code, whichever session sends it. The query of
+ * CREATE TABLE .. SELECT is no part of the definition, and is never replayed. */
+static bool forbids_stored_code(const struct ast_statement *statement) {
+    if (statement->kind == AST_CREATE_TABLE) return statement->create_table->query == NULL;
+    return (statement->kind > AST_CREATE_TABLE && statement->kind <= AST_REVOKE) ||
+           statement->kind == AST_BINLOG;
+}
+
+static enum status run_handler(struct session *session, statement_handler *handler,
+                               const struct ast_statement *statement) {
+    struct frame *frame = session->frame;
+    const enum stored_code allowed = frame->stored_code;
+    if (forbids_stored_code(statement)) frame->stored_code = STORED_CODE_NONE; /* PRINCIPAL-3 */
+    frame->source = statement->source;
+    frame->statement = statement;
+    frame->log_change = logged_attach;
+    const enum status status = handler(session, statement);
+    logged_warn(session, status);
+    frame->source = SLICE_EMPTY;
+    frame->statement = NULL;
+    frame->stored_code = allowed;
+    return status;
+}
+
 static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -490,13 +516,7 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
-    session->frame->source = statement->source;
-    session->frame->statement = statement;
-    session->frame->log_change = logged_attach;
-    status = rule->run(session, statement);
-    logged_warn(session, status);
-    session->frame->source = SLICE_EMPTY;
-    session->frame->statement = NULL;
+    status = run_handler(session, rule->run, statement);
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);

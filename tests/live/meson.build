@@ -152,6 +152,7 @@ live_tests = {
     'security/removed_hosts': ['full'],
     'security/rotate_secret': ['extended'],
     'security/statement_privileges': [],
+    'security/stored_code': [],
     'sql/access': [],
     'sql/backup_locks': [],
     'sql/conversions': [],

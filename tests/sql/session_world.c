@@ -144,6 +144,7 @@ static void run_close(void *argument) { session_close(((struct session_world *)a
 
 static void open_session(struct session_world *world, uint32_t session) {
     const struct session_options client = {.waiter = sql_pool_waiter(world->pool),
+                                           .stored_code = STORED_CODE_ALL,
                                            .connection_id = ++world->connection_count,
                                            .user = SLICE_LITERAL("root"),
                                            .host = SLICE_LITERAL("localhost"),

@@ -201,6 +201,7 @@ static const char *request_read(struct sql_job *job, const struct json *body) {
     const struct json *one = json_get(body, "sql"), *batch = json_get(body, "statements");
     const struct json *database = json_get(body, "database");
     const struct json *stops = json_get(body, "stops_at_error");
+    const struct json *runs_code = json_get(body, "runs_stored_code");
     uint64_t timeout_s = TIMEOUT_S_DEFAULT;
     *request = (struct sql_request){.statement_count = one != NULL ? 1 : json_array_length(batch),
                                     .is_batch = one == NULL,
@@ -221,6 +222,7 @@ static const char *request_read(struct sql_job *job, const struct json *body) {
     if (!bound_read(json_get(body, "timeout_s"), TIMEOUT_S_MAX, &timeout_s))
         return "`timeout_s` must be a number from 1 to 300.";
     job->timeout_s = (uint32_t)timeout_s;
+    job->runs_stored_code = runs_code != NULL && runs_code->kind == JSON_TRUE;
     return NULL;
 }
 

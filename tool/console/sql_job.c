@@ -63,6 +63,7 @@ static void job_run(struct worker_job *worker_job) {
     struct sql_servers *servers = arena_new(&job->arena, struct sql_servers);
     servers->user = job->credentials.user;
     servers->client = &job->credentials.peer;
+    servers->runs_stored_code = job->runs_stored_code;
     strcpy(servers->password, job->credentials.password);
     job->outcome = job_connect(job, servers);
     explicit_bzero(servers->password, sizeof servers->password);

@@ -24,7 +24,8 @@ struct sql_job {
     struct login_credentials credentials;
     uint64_t login_id; /* 0 for a job that logs a browser in. */
     uint32_t timeout_s;
-    void *work; /* The arguments and results of `run`, in `arena`. */
+    bool runs_stored_code; /* As in struct sql_servers. */
+    void *work;            /* The arguments and results of `run`, in `arena`. */
     /* Runs on the thread, with an open link, and may use only the job. */
     void (*run)(struct sql_job *job);
     /* Runs on the event loop afterwards, and replies to `exchange` unless that is NULL. */

@@ -113,7 +113,8 @@ static bool assignment_note(struct dump *dump, struct slice assignment) {
         code_skip(&code, ".");
     const struct slice name = code_take(&code);
     const bool is_special = slice_is_word(name, "insert_id") || slice_is_word(name, "gtid_next") ||
-                            slice_is_word(name, "password");
+                            slice_is_word(name, "password") ||
+                            slice_is_word(name, "tessera_stored_code");
     if (!(code_skip(&code, "=") || code_skip(&code, ":=")) || (is_system && is_special) ||
         code_contains(code, "SELECT") || code_contains(code, ":=") || depends_on_connection(code))
         return dump_refuse(dump, assignment);
@@ -174,7 +175,9 @@ static enum status session_capture(struct dump *dump, struct job *job) {
 static enum status setting_work(struct job *job, void *context) {
     struct dump *dump = context;
     enum status status = load_link_adopt(&dump->load->link, &dump->load->session);
+    if (status == STATUS_OK) status = sql_link_allow_code(&job->link, "all"); /* LOAD-STEP-4 */
     if (status == STATUS_OK) status = sql_link_run(&job->link, buffer_slice(&dump->splitter.text));
+    if (status == STATUS_OK) status = sql_link_allow_code(&job->link, "none");
     if (status == STATUS_OK) status = session_capture(dump, job);
     if (status != STATUS_OK) load_link_reset(&dump->load->link);
     return status;

@@ -7,6 +7,8 @@
  *       ALTER TABLE may succeed twice, so its intent has a hash of the table's definition, and it
  *       is repeated only if that is unchanged.
  *   (LOAD-STEP-3) A warning fails a transaction, because a dump turns the strict mode off.
+ *   (LOAD-STEP-4) Only the file's own statements may run stored code. Those for the record must
+ *       not, because an earlier dump may have put a view or a trigger under its name.
  *
  * The record is in the binlog, because it shares transactions with rows that are.
  */
@@ -203,6 +205,25 @@ static enum status rows_run_singly(struct load_link *link) {
     return status;
 }
 
+/* Runs the file's part of a step (LOAD-STEP-4). The command makes up the INSERT of a CSV file, so
+ * that only fires triggers. */
+static enum status file_text_run(struct load_link *link) {
+    const struct load_step *step = link->step;
+    struct sql_link *sql = &link->job.link;
+    enum status status =
+        sql_link_allow_code(sql, link->load->options.format == LOAD_SQL ? "all" : "triggers");
+    if (status != STATUS_OK) return status;
+    status = link->goes_by_row && step->kind == STEP_ROWS
+                 ? rows_run_singly(link)
+                 : statement_run(link, buffer_slice(&step->text));
+    if (!sql_link_is_open(sql)) return status;
+    /* A warning that fails the step leaves the rest of SHOW WARNINGS unread. */
+    if (sql_link_finish(sql) == STATUS_OK && sql_link_allow_code(sql, "none") == STATUS_OK)
+        return status;
+    load_link_reset(link);
+    return STATUS_UNAVAILABLE;
+}
+
 enum status load_step_begin(struct load_link *link) {
     const struct load_step *step = link->step;
     bool is_done = false;
@@ -211,9 +232,7 @@ enum status load_step_begin(struct load_link *link) {
     if (status == STATUS_OK) status = record_insert(link, RECORD_DONE, 0, &is_done);
     if (status != STATUS_OK || is_done) return status; /* LOAD-STEP-1 */
     link->duplicate_count = 0;
-    return link->goes_by_row && step->kind == STEP_ROWS
-               ? rows_run_singly(link)
-               : statement_run(link, buffer_slice(&step->text));
+    return file_text_run(link);
 }
 
 static bool error_is_of_repetition(uint32_t number) {
@@ -244,7 +263,8 @@ static bool error_is_of_repetition(uint32_t number) {
 static enum status alter_lock(struct load_link *link) {
     uint64_t is_locked;
     const char *query =
-        arena_printf(&link->job.arena, "SELECT GET_LOCK('%s_alter', 60)", link->load->record);
+        arena_printf(&link->job.arena, "SELECT GET_LOCK('%s" IMPORT_ALTER_LOCK_SUFFIX "', 60)",
+                     link->load->record);
     const enum status status = job_query_number(&link->job, slice_of_text(query), &is_locked);
     if (status != STATUS_OK || is_locked) return status;
     return link_refuse(link, "an earlier attempt of this statement is still running");
@@ -300,7 +320,7 @@ static enum status definition_run(struct load_link *link) {
                ": the table has changed, so the interrupted ALTER is not repeated\n",
                link->load->input.name, link->line);
     else
-        status = statement_run(link, buffer_slice(&link->step->text));
+        status = file_text_run(link);
     if (job_failure_may_pass(sql, status)) return status;
     if (status == STATUS_OK || (is_repeated && error_is_of_repetition(sql->error_number)))
         return record_insert(link, RECORD_DONE, 0, &is_repeated);

@@ -17,6 +17,7 @@
 #include "io/socket.h"
 
 enum { CONNECT_TIMEOUT_S = 10, PROXY_HEADER_BYTES_MAX = 160, COLLATION_BINARY_ID = 63 };
+enum { ERROR_UNKNOWN_VARIABLE = 1193 }; /* ER_UNKNOWN_SYSTEM_VARIABLE */
 
 /* ---- files that the server asks for ---- */
 
@@ -122,6 +123,9 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
     mysql_options(connection, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet_bytes_max);
     mysql_options(connection, MYSQL_OPT_LOCAL_INFILE, &sends_files);
     mysql_options(connection, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    if (!servers->runs_stored_code &&
+        mysql_options4(connection, MYSQL_OPT_CONNECT_ATTR_ADD, "tessera_stored_code", "none") != 0)
+        die_no_memory("a connection");
     mysql_set_local_infile_handler(connection, upload_open, upload_read, upload_close,
                                    upload_describe, link);
     /* From version 3.4 on, the library demands TLS with a verified certificate by default. */
@@ -188,6 +192,16 @@ uint64_t sql_link_affected_rows(const struct sql_link *link) {
 
 uint32_t sql_link_warning_count(const struct sql_link *link) {
     return mysql_warning_count(link->connection);
+}
+
+enum status sql_link_allow_code(struct sql_link *link, const char *level) {
+    char statement[64];
+    CHECK(link->result == NULL);
+    if (!sql_link_is_open(link)) return STATUS_UNAVAILABLE;
+    snprintf(statement, sizeof statement, "SET tessera_stored_code = '%s'", level);
+    const bool is_done = mysql_query(link->connection, statement) == 0 ||
+                         mysql_errno(link->connection) == ERROR_UNKNOWN_VARIABLE;
+    return is_done ? STATUS_OK : link_fail(link);
 }
 
 enum status sql_link_use(struct sql_link *link, const char *database) {

@@ -7,6 +7,9 @@
  *     UNAVAILABLE  the connection has failed or timed out, and the link is closed now
  *
  * and after a failure, the link's `error_number` and `error` describe it.
+ *
+ * A SQL daemon runs no view, stored routine or trigger for a link, because another account may have
+ * put one under a name that the command uses (PRINCIPAL-3). A command must ask for an exception.
  */
 #ifndef TOOL_LINK_SQL_LINK_H
 #define TOOL_LINK_SQL_LINK_H
@@ -44,7 +47,8 @@ struct sql_servers {
      * client's address (MYSQL-1). Such a link cannot run LOAD DATA LOCAL, and fails at a row of
      * more than SQL_RELAYED_ROW_BYTES_MAX. The addresses must be Unix sockets. */
     const struct socket_peer *client;
-    char master_key[256]; /* The source of the master key that --data names, or empty. */
+    bool runs_stored_code; /* A user has written all statements of the links. */
+    char master_key[256];  /* The source of the master key that --data names, or empty. */
 };
 #define SQL_RELAYED_ROW_BYTES_MAX ((size_t)16 << 20)
 
@@ -95,6 +99,9 @@ MUST_USE enum status sql_link_query(struct sql_link *link, struct slice statemen
 MUST_USE enum status sql_link_next(struct sql_link *link, struct slice *fields_out, uint32_t count);
 uint64_t sql_link_affected_rows(const struct sql_link *link);
 uint32_t sql_link_warning_count(const struct sql_link *link);
+/* Sets tessera_stored_code to "none", "triggers" or "all", unless the server lacks that variable.
+ * Success leaves the link's last error as it is. */
+MUST_USE enum status sql_link_allow_code(struct sql_link *link, const char *level);
 /* Selects the default database. */
 MUST_USE enum status sql_link_use(struct sql_link *link, const char *database);
 /* Returns whether the statement has further results, as a CALL may have. */

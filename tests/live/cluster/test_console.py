@@ -74,7 +74,7 @@ def test_a_batch_shares_a_connection_that_no_later_request_sees(console):
 
 def test_a_procedure_runs_to_its_end_although_its_result_is_cut(console):
     console.rows("CREATE PROCEDURE d.p() BEGIN SELECT * FROM d.t; SELECT 2; DO SLEEP(0.1); CREATE TABLE d.done (a INT); END")
-    assert console.sql("CALL d.p()", rows_max=1)["is_truncated"]
+    assert console.sql("CALL d.p()", rows_max=1, runs_stored_code=True)["is_truncated"]
     assert console.rows("SELECT * FROM d.done") == []
 
 

@@ -57,8 +57,8 @@ async function run(wrap) {
     const database = box.database || undefined;
     redraw();
     try {
-        box.results = await runStatements(statements,
-            { signal, database, timeoutS: TIMEOUT_S, rows_max: ROWS_MAX, stops_at_error: true });
+        box.results = await runStatements(statements, { signal, database, timeoutS: TIMEOUT_S,
+            rows_max: ROWS_MAX, stops_at_error: true, runs_stored_code: true });
     } catch (error) {
         box.results = [{ error: failureOf(error, signal) }];
     }
