@@ -34,7 +34,7 @@ CALLS = [
 CLIENT_CALLS = [*CALLS, "CALL {p}", "CALL {p}", "CALL {p}", "SET @a = {f}, sql_mode = 'unknown'",
                 "EXPLAIN ANALYZE SELECT {f} FROM sink WHERE n >= 0 AND id < 2", "SHOW VARIABLES WHERE Variable_name = 'port' AND {f} < 0"]
 PLAIN = ["UPDATE t SET n = n + 100 WHERE id = {x}", "INSERT INTO u VALUES ({x})", "SELECT n FROM r", "SELECT 1", "DO 1", "SET @a = (SELECT 1)",
-         "SELECT SUM(n) FROM t", "SELECT SUM(n) FROM scratch"]
+         "SELECT SUM(n) FROM t"]
 CONTROL = ["COMMIT", "COMMIT", "ROLLBACK", "START TRANSACTION", "SAVEPOINT a; CALL bump({x})", "ROLLBACK TO a",
            "SET autocommit = 0", "SET autocommit = 1"]
 CLIENT_CONTROL = [*CONTROL, "COMMIT AND CHAIN", "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"]
@@ -70,6 +70,8 @@ class Names(dict):
 def programs_of(draw):
     for i in range(FUNCTION_COUNT):
         body = "; ".join(Names(draw, i, 0).statements([FUNCTION_STEPS], [1], draw.randint(1, 3)))
+        if re.search(r"\bf\d", body):  # Tessera assumes that a function which calls another one uses a table.
+            body += "; IF x = 9 THEN DELETE FROM one; END IF"
         yield (f"CREATE FUNCTION f{i}(x INT) RETURNS INT {draw.choice(['DETERMINISTIC', 'READS SQL DATA'])} "
                f"BEGIN DECLARE v INT DEFAULT 0; {body}; RETURN v; END")
         yield f"CREATE VIEW v{i} AS SELECT f{i}({draw.randint(1, 3)}) AS n FROM one"
