@@ -20,12 +20,20 @@ static uint64_t splitmix_next(uint64_t *state) {
     return mixed ^ mixed >> 31;
 }
 
-void random_open(struct random *random, uint64_t seed) {
+void random_open_secure(struct random *random, uint64_t (*source)(void), uint64_t seed) {
+    random->source = source;
     for (unsigned i = 0; i < ARRAY_COUNT(random->state); i++)
         random->state[i] = splitmix_next(&seed);
 }
 
+void random_open(struct random *random, uint64_t seed) { random_open_secure(random, NULL, seed); }
+
+void random_open_child(struct random *random, struct random *parent) {
+    random_open_secure(random, parent->source, random_u64(parent));
+}
+
 uint64_t random_u64(struct random *random) {
+    if (random->source != NULL) return random->source();
     uint64_t *s = random->state;
     CHECK((s[0] | s[1] | s[2] | s[3]) != 0);
     uint64_t result = rotate_left(s[1] * 5, 7) * 9;

@@ -1,7 +1,10 @@
-/* base/random.h: a seeded pseudorandom generator (xoshiro256**).
+/* base/random.h: random numbers from a seed (xoshiro256**) or from a secure source.
  *
- * The same seed and the same calls give the same numbers on every machine. The generator is not
- * cryptographic, so nonces and keys come from io/ instead.
+ * With a seed, the same calls give the same numbers on every machine, but a few numbers reveal the
+ * seed and all other numbers.
+ *
+ *   (RANDOM-1) In a daemon, every generator whose numbers can reach a client has a secure source.
+ *       No number then tells anything about another one, whatever the caller uses it for.
  */
 #ifndef BASE_RANDOM_H
 #define BASE_RANDOM_H
@@ -9,10 +12,16 @@
 #include "base/check.h"
 
 struct random {
-    uint64_t state[4]; /* The state is never all zero. */
+    uint64_t state[4];        /* The state is never all zero. */
+    uint64_t (*source)(void); /* Unless it is NULL, it supplies all numbers instead of `state`. */
 };
 
 void random_open(struct random *random, uint64_t seed);
+/* Opens a generator that draws from a secure source. The simulator and the tests pass NULL, and
+ * get the numbers of the seed instead. */
+void random_open_secure(struct random *random, uint64_t (*source)(void), uint64_t seed);
+/* Opens a generator that is as secure, or as repeatable, as its parent. */
+void random_open_child(struct random *random, struct random *parent);
 
 uint64_t random_u64(struct random *random);
 /* Returns a uniform number from 0 to bound - 1. The bound must be positive. */

@@ -46,7 +46,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->now_us = now_us;
     cluster->nonce = options->registration_nonce;
     cluster->retry_at_us = UINT64_MAX;
-    random_open(&cluster->random, options->seed);
+    random_open_secure(&cluster->random, options->entropy, options->seed);
     leader_open(&cluster->leader, options->timeout_scale);
     route_open(&cluster->route, options->source);
     reach_open(&cluster->reach, options->node);

@@ -37,7 +37,9 @@ struct cluster_options {
     struct slice node_name, node_address, node_host;
     uint64_t registration_nonce;
     struct chunk_source *source;
-    uint64_t seed;
+    uint64_t seed; /* It seeds hash tables, so no client may learn it. */
+    /* Returns secure random numbers (RANDOM-1). If it is NULL, all numbers derive from `seed`. */
+    uint64_t (*entropy)(void);
     /* Tests set these two to small values. A row that is longer than row_bytes_max is stored as a
      * stub, which is the row without its long values. Those values are stored separately, in parts
      * of part_bytes each. 0 selects the defaults of row/format/stub.h. */

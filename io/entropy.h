@@ -1,4 +1,4 @@
-/* io/entropy.h: cryptographically secure random bytes from the kernel. */
+/* io/entropy.h: cryptographically secure random bytes from OpenSSL. */
 #ifndef IO_ENTROPY_H
 #define IO_ENTROPY_H
 

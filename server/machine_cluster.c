@@ -29,6 +29,7 @@ struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_na
         .source = &daemon->heap.source,
         .batch_rows = (uint32_t)daemon->options.batch_rows,
         .seed = entropy_u64(),
+        .entropy = entropy_u64,
     };
     struct cluster *cluster =
         cluster_open(&cluster_options, clock_monotonic_us(), driven_effects(driven));

@@ -8,8 +8,8 @@
  * result sink as it produces them. A sink that is full suspends the fiber with
  * waiter_wait(WAIT_CLIENT) until the client has read more.
  *
- * NOW, RAND and UUID take the time from sql_server_set_clock and their randomness from a seeded
- * generator, so the simulator can repeat a run exactly.
+ * NOW, RAND and UUID take the time from sql_server_set_clock and their randomness from the server's
+ * options, so the simulator can repeat a run exactly.
  */
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
@@ -35,7 +35,9 @@ struct sql_server_options {
     struct chunk_source *source;
     uint16_t node;
     struct slice version_comment;
-    uint64_t seed;
+    uint64_t seed; /* It seeds hash tables, so no client may learn it. */
+    /* Returns secure random numbers (RANDOM-1). If it is NULL, all numbers derive from `seed`. */
+    uint64_t (*entropy)(void);
     uint64_t statement_bytes_max; /* The memory budget of one statement, or 0 for the default. */
     /* The memory for all statements together. No statement's budget is raised above it. 0 means
      * unlimited. */
@@ -60,8 +62,6 @@ struct sql_server_options {
     enum status (*password_check)(void *context, struct slice plugin, struct slice password,
                                   struct slice stored);
     void *password_context;
-    /* Fills memory with secret random bytes. If it is NULL, RANDOM PASSWORD is not supported. */
-    void (*entropy_fill)(void *memory, size_t size);
     /* Loads the certificate for clients again. Returns NULL, or the cause of a failure. If this
      * pointer is NULL, ALTER INSTANCE RELOAD TLS is not supported. */
     const char *(*tls_reload)(void *context, struct waiter *waiter);

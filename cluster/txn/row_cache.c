@@ -59,7 +59,7 @@ static struct cached_table *table_open(struct txn *txn, const struct table *tabl
         cached->table_id = table->definition->id;
         cached->next = cache->tables;
         cache->tables = cached;
-        slice_map_open(&cached->rows, txn->cluster->options.source, txn->cluster->nonce);
+        slice_map_open(&cached->rows, txn->cluster->options.source, txn->cluster->options.seed);
     }
     if (cached->schema_version != table->definition->schema_version) slice_map_close(&cached->rows);
     cached->schema_version = table->definition->schema_version;

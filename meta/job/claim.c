@@ -23,6 +23,7 @@
  *       that check, the request is refused with OLD_SCHEMA and the daemon checks again.
  *   (CLAIM-3) A claim is a hash of the name. A collision only causes a needless wait or check. The
  *       hash has a random seed, so that no account can choose a name that blocks another's table.
+ *       The registration nonce would not do, because the binlog's UUID reveals it.
  *   (CLAIM-4) The versions of names share the slots of a small table, which one statement with many
  *       constraints can fill. So a name counts as changed only if its database has changed too.
  *       Otherwise one account could make the DDL of all others check again without end.
@@ -52,7 +53,7 @@ struct claimant {
 
 static struct claimant claimant_of(const struct controller *controller, struct arena *arena) {
     return (struct claimant){.dictionary = &controller->state.dictionary,
-                             .seed = controller->options.registration_nonce,
+                             .seed = controller->options.seed,
                              .arena = arena};
 }
 

@@ -149,13 +149,10 @@ enum status password_generate(struct user_changes *changes, const struct account
     struct session *session = changes->session;
     struct arena *arena = session->frame->arena;
     if (spec_io->password_kind != AST_PASSWORD_RANDOM) return STATUS_OK;
-    if (session->server->options.entropy_fill == NULL)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "RANDOM PASSWORD on a server without a source of entropy");
     const size_t size =
         settings_read(session, AST_SCOPE_SESSION, VARIABLE_generated_random_password_length).u;
     uint8_t *text = arena_alloc(arena, size);
-    session->server->options.entropy_fill(text, size);
+    random_bytes(&session->random, text, size);
     for (size_t i = 0; i < size; i++) text[i] = (uint8_t)letters[text[i] % (sizeof letters - 1)];
     spec_io->password_kind = AST_PASSWORD_TEXT;
     spec_io->password = slice_of(text, size);

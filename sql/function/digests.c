@@ -1,8 +1,8 @@
 /* digests.c: hashes, checksums, AES encryption, random bytes and UUIDs.
  *
  * A hash covers the bytes that the argument has in its own character set. The AES functions use the
- * mode and key size that block_encryption_mode selects. Randomness comes from the session's seeded
- * generator (context->random), so a simulated session is repeatable.
+ * mode and key size that block_encryption_mode selects. Randomness comes from the session's
+ * generator (context->random), which is cryptographically secure in a daemon (RANDOM-1).
  *
  *   (FUNCTION-DIGESTS-1) UUID returns a version 1 (time-based) UUID as defined in RFC 4122. The
  *       clock sequence and the node are random, and the node's multicast bit is set to show that it

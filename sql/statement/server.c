@@ -83,7 +83,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->statement_bytes_max =
         options->statement_bytes_max != 0 ? options->statement_bytes_max : STATEMENT_BYTES_DEFAULT;
     server->memory_bytes = options->memory_bytes != 0 ? options->memory_bytes : UINT64_MAX;
-    random_open(&server->random, options->seed);
+    random_open_secure(&server->random, options->entropy, options->seed);
     server->uuid_short_last = (uint64_t)(options->node - NODE_SQL_FIRST + 1)
                               << UUID_SHORT_COUNTER_BITS;
     list_open(&server->sessions);

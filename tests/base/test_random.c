@@ -5,7 +5,7 @@
 
 /* The expected values are the published output of xoshiro256** for the state 1, 2, 3, 4. */
 Test(random, it_is_xoshiro256_starstar) {
-    struct random random = {{1, 2, 3, 4}};
+    struct random random = {.state = {1, 2, 3, 4}};
     cr_assert_eq(random_u64(&random), 11520);
     cr_assert_eq(random_u64(&random), 0);
     cr_assert_eq(random_u64(&random), 1509978240);
@@ -48,4 +48,21 @@ Test(random, bytes_fill_exactly_their_memory) {
     random_bytes(&random, memory, 13);
     for (int i = 13; i < 32; i++) cr_assert_eq(memory[i], 0);
     random_bytes(&random, memory, 0);
+}
+
+static uint64_t count_up(void) {
+    static uint64_t count;
+    return ++count;
+}
+
+Test(random, a_secure_generator_and_its_children_draw_only_from_the_source) {
+    struct random parent, child;
+    random_open_secure(&parent, count_up, 7);
+    random_open_child(&child, &parent);
+    const uint64_t first = random_u64(&parent);
+    uint64_t words[2];
+    random_bytes(&child, words, sizeof words);
+    cr_assert(words[0] == first + 1 && words[1] == first + 2);
+    random_open(&child, 7); /* As after math.randomseed, the numbers are repeatable. */
+    cr_assert_neq(random_u64(&child), first + 3);
 }

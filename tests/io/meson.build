@@ -7,6 +7,7 @@ io_tests = [
     'data_file',
     'disk',
     'distrust',
+    'entropy',
     'file',
     'log',
     'loop',

@@ -318,7 +318,7 @@ struct script_run *script_open(struct redis_group *group) {
                                .until_us = group->waiter->now_us + limit_ms * 1000};
     arena_open(&run->small_blocks, source, 0);
     list_open(&run->large_blocks);
-    random_open(&run->random, random_u64(&group->session->random));
+    random_open_child(&run->random, &group->session->random);
     script_cache_list_running(group->session, &run->running);
     return run;
 }
