@@ -81,9 +81,6 @@ struct bind_input {
     uint32_t sql_mode;     /* enum sql_mode of sql/common/sql_mode.h */
     uint64_t inserted_id;  /* the id that `id IS NULL` finds under sql_auto_is_null, or 0 */
     uint16_t connection_collation;
-    /* The client's character set, used to recover the original bytes of a literal such as _gbk'..'.
-     * With CHARSET_BINARY the bytes are taken unchanged. */
-    uint8_t client_charset;
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
     /* The values of the parameters in this execution: ? placeholders, and literals that the plan
      * cache replaced by parameters. Their types are part of the plan cache's key. */

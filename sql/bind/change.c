@@ -318,9 +318,15 @@ enum status bind_stored_text(struct binder *binder, struct slice text, struct ex
     if (status != STATUS_OK) {
         return diagnostics_error_text(binder->diagnostics, ER_PARSE_ERROR, "%s", result.error.text);
     }
+    /* The strings must not depend on the character set of the session that uses the table. */
+    const struct bind_input *outer = binder->input;
+    struct bind_input own = *outer;
+    own.connection_collation = COLLATION_DEFAULT;
+    binder->input = &own;
     binder->is_stored_text = 1;
     status = bind_value(binder, result.expr, out);
     binder->is_stored_text = 0;
+    binder->input = outer;
     return status;
 }
 

@@ -35,9 +35,6 @@ void row_scope_open(struct binder *binder, struct row_scope *own, struct bound_t
     own->row = (struct bound_insert){.table = table, .named = table, .new_row_slot = UINT32_MAX};
     own->outer = binder->input;
     own->input = *binder->input;
-    /* The constraint's text comes from the dictionary, so this client's character set does not
-     * apply. */
-    own->input.client_charset = CHARSET_BINARY;
     own->input.connection_collation = COLLATION_DEFAULT;
     binder->input = &own->input;
     scope_open(binder, &own->scope, NULL);

@@ -269,25 +269,12 @@ static enum status literal_collation(struct binder *binder, const struct ast_exp
     return STATUS_OK;
 }
 
-/* Recovers the bytes that the client sent for a string literal, by undoing the conversion of the
- * SQL text to utf8mb4 (statement_in_utf8). */
-static struct slice client_bytes(uint8_t client, struct slice text, struct arena *arena) {
-    uint8_t from = charset_is_recoded(client) ? client : (uint8_t)CHARSET_UTF8MB4;
-    uint8_t to = charset_is_recoded(client) ? (uint8_t)CHARSET_BINARY : client;
-    if (charset_is_part_of_utf8mb4(client)) return text;
-    enum status status = charset_convert(from, to, text, arena, &text);
-    (void)status; /* The text came from that character set, so no character is lost. */
-    return text;
-}
-
 /* Makes the value of a literal with an introducer, such as _gbk'..' or _gbk X'..'. The bytes that
  * the client sent are interpreted in that character set, and must be valid in it. */
 static enum status introduced_value(struct binder *binder, const struct ast_expr *ast,
                                     uint16_t collation, struct value *out) {
     const struct charset *charset = collation_charset(collation);
     struct slice bytes = ast->literal.text, text = SLICE_EMPTY;
-    if (ast->literal.kind == AST_LITERAL_STRING)
-        bytes = client_bytes(binder->input->client_charset, bytes, binder->arena);
     if (charset_is_recoded(charset->id)) {
         enum status status =
             charset_convert(CHARSET_BINARY, charset->id, bytes, binder->arena, &text);

@@ -268,8 +268,6 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     struct merged_view *view = arena_new(binder->arena, struct merged_view);
     struct bind_input *input = arena_new(binder->arena, struct bind_input);
     *input = *binder->input;
-    /* The view's text comes from the dictionary, so this client's character set does not apply. */
-    input->client_charset = CHARSET_BINARY;
     input->database = found->database;
     if (found->collation != 0) input->connection_collation = found->collation;
     view->input = input;

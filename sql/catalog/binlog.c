@@ -21,6 +21,7 @@
 #include "cluster/txn_options.h"
 #include "row/table/dictionary_table.h"
 #include "sql/catalog/replica_state.h"
+#include "sql/parse/parse.h"
 
 #define POLL_US_MIN         1000
 #define POLL_US_MAX         50000
@@ -276,7 +277,9 @@ enum status binlog_check_parse_mode(struct session *session, enum ast_kind kind,
                                     uint32_t parse_mode) {
     const bool is_ddl =
         (kind >= AST_CREATE_TABLE && kind <= AST_REVOKE) || kind == AST_SET_DEFAULT_ROLE;
-    if (!is_ddl || parse_mode == session->settings->parse_mode || session->is_unlogged ||
+    /* The event names the character set in which the statement was parsed. */
+    const bool is_same = ((parse_mode ^ session->settings->parse_mode) & ~PARSE_CHARSET_MASK) == 0;
+    if (!is_ddl || is_same || session->is_unlogged ||
         cluster_binlog(session_cluster(session)) == NULL)
         return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,

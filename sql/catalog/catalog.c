@@ -233,7 +233,6 @@ struct bind_input catalog_bind_input(const struct catalog *catalog, struct arena
         .sql_mode = (uint32_t)session->settings->sql_mode,
         .inserted_id = session_auto_is_null_id(session),
         .connection_collation = session->settings->connection_collation,
-        .client_charset = session->settings->client_charset,
         .quotient_places_more = (int8_t)(session->settings->division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = session->waiter};
 }

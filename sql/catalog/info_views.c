@@ -67,7 +67,6 @@ static const struct bound_statement *uses_of(struct info_row *row,
     catalog.base.find_temporary = NULL; /* A temporary table of the same name must not stand in. */
     struct bind_input input = catalog_bind_input(&catalog, row->arena);
     input.database = view.database;
-    input.client_charset = CHARSET_BINARY;
     input.connection_collation = view.collation;
     (void)!bind_statement(&input, parsed.statement, &bound);
     frame_pop(session);

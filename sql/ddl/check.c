@@ -16,7 +16,6 @@
 #include "base/grow.h"
 #include "cluster/dictionary.h"
 #include "sql/ddl/ddl.h"
-#include "sql/parse/ast_print.h"
 
 /* ---- names ---- */
 
@@ -134,11 +133,12 @@ static enum status check_names(const struct condition_check *check, const struct
 
 /* Adds the introducer _utf8mb4 to plain string literals, as MySQL does. The stored text then means
  * the same in a session with another character set. */
-static void name_charsets(struct ast_expr *expr) {
+static void name_charsets(const struct ddl_table *table, struct ast_expr *expr) {
     bool is_plain = expr->kind == AST_EXPR_LITERAL && expr->literal.kind == AST_LITERAL_STRING &&
                     expr->literal.charset.size == 0;
-    if (is_plain) expr->literal.charset = SLICE_LITERAL("utf8mb4");
-    for (uint32_t i = 0; i < expr->arg_count; i++) name_charsets(expr->args[i]);
+    if (is_plain && !ddl_string_is_recoded(table, expr))
+        expr->literal.charset = SLICE_LITERAL("utf8mb4");
+    for (uint32_t i = 0; i < expr->arg_count; i++) name_charsets(table, expr->args[i]);
 }
 
 static enum status report_too_many(struct ddl_table *table) {
@@ -156,10 +156,8 @@ enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,
     if (ast->expr->kind == AST_EXPR_ROW) return refuse(&check, ER_CHECK_CONSTRAINT_ROW_VALUE);
     status = check_names(&check, ast->expr);
     if (status != STATUS_OK) return status;
-    struct buffer text = buffer_of(table->arena);
-    name_charsets(ast->expr);
-    ast_print_expr(&text, ast->expr);
-    made.text = buffer_slice(&text);
+    name_charsets(table, ast->expr);
+    made.text = ddl_expression_text(table, ast->expr);
     table->checks = array_grow(table->arena, table->checks, table->check_count,
                                &table->check_capacity, sizeof *table->checks);
     table->checks[table->check_count++] = made;

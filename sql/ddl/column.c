@@ -10,7 +10,6 @@
 #include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
 #include "sql/ddl/ndb_comment.h"
-#include "sql/parse/ast_print.h"
 
 static enum status refuse_default(struct ddl_table *table, const struct column_definition *column) {
     return diagnostics_error(table->diagnostics, ER_INVALID_DEFAULT, ddl_text(table, column->name));
@@ -111,10 +110,8 @@ enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *a
         return takes_now(column, ast) ? STATUS_OK : refuse_default(table, column);
     }
     if (!is_literal(ast)) {
-        struct buffer text = buffer_of(table->arena);
-        ast_print_expr(&text, ast);
         column->default_kind = DEFAULT_EXPRESSION;
-        column->default_text = buffer_slice(&text);
+        column->default_text = ddl_expression_text(table, ast);
         return STATUS_OK;
     }
     struct value value;
@@ -146,10 +143,8 @@ static enum status set_generated(struct ddl_table *table, const struct ast_colum
                                                    : NULL;
     if (other != NULL)
         return diagnostics_error(table->diagnostics, ER_WRONG_USAGE, other, "generated column");
-    struct buffer text = buffer_of(table->arena);
-    ast_print_expr(&text, ast->generated_expr);
     out->default_kind = DEFAULT_NONE;
-    out->default_text = buffer_slice(&text);
+    out->default_text = ddl_expression_text(table, ast->generated_expr);
     out->options |=
         ast->generated == AST_GENERATED_STORED ? COLUMN_GENERATED_STORED : COLUMN_GENERATED_VIRTUAL;
     return STATUS_OK;

@@ -252,6 +252,12 @@ const struct function *ddl_call_builtin(const struct ast_expr *call);
 /* Refuses a partition's value unless every copy of the table would compute the same. */
 MUST_USE enum status ddl_partition_check_value(const struct ddl_table *table,
                                                const struct ast_expr *value);
+/* Returns whether an expression is a string without an introducer whose bytes in the character set
+ * of the session's connection may differ from those in utf8mb4. */
+bool ddl_string_is_recoded(const struct ddl_table *table, const struct ast_expr *expr);
+/* Returns the text in which an expression of a table is stored. Its strings keep the bytes that
+ * they have in the character set of the session's connection. */
+struct slice ddl_expression_text(struct ddl_table *table, const struct ast_expr *ast);
 /* Returns the function's name as errors about a definition print it. */
 const char *ddl_call_name(const struct ast_expr *call, struct arena *arena);
 /* Returns the column of a key part, which may be the hidden column of an expression. */

@@ -283,17 +283,54 @@ void ddl_expression_push(struct ddl_table *table, const struct column_definition
     table->expressions[table->expression_count++] = *column;
 }
 
+static const struct charset *connection_charset(const struct ddl_table *table) {
+    return collation_charset(table->session->settings->connection_collation);
+}
+
+bool ddl_string_is_recoded(const struct ddl_table *table, const struct ast_expr *expr) {
+    return expr->kind == AST_EXPR_LITERAL && expr->literal.kind == AST_LITERAL_STRING &&
+           expr->literal.charset.size == 0 &&
+           !charset_is_part_of_utf8mb4(connection_charset(table)->id) &&
+           charset_check(CHARSET_ASCII, expr->literal.text) < expr->literal.text.size;
+}
+
+/* A stored text is read as utf8mb4. A string that has other bytes in the connection's character
+ * set therefore gets an introducer and those bytes, as in MySQL. */
+static void pin_strings(struct ddl_table *table, struct ast_expr *expr) {
+    const struct charset *charset = connection_charset(table);
+    for (uint32_t i = 0; i < expr->arg_count; i++) pin_strings(table, expr->args[i]);
+    if (!ddl_string_is_recoded(table, expr)) return;
+    struct slice *text = &expr->literal.text;
+    /* A character that the set lacks becomes '?', as it does in a query. */
+    (void)!charset_convert(CHARSET_UTF8MB4, charset->id, *text, table->arena, text);
+    (void)!charset_convert(charset->id, CHARSET_BINARY, *text, table->arena, text);
+    expr->literal.kind = AST_LITERAL_HEX;
+    expr->literal.charset = slice_of_text(charset->name);
+}
+
+struct slice ddl_expression_text(struct ddl_table *table, const struct ast_expr *ast) {
+    struct buffer text = buffer_of(table->arena);
+    ast_print_expr(&text, ast);
+    if (charset_is_part_of_utf8mb4(connection_charset(table)->id)) return buffer_slice(&text);
+    /* The tree may belong to a stored program or a prepared statement, so a copy is changed. */
+    const struct parse_input input = {.text = buffer_slice(&text)};
+    struct parse_result copy;
+    if (parse_expression(table->arena, &input, &copy) != STATUS_OK) return input.text;
+    pin_strings(table, copy.expr);
+    text = buffer_of(table->arena);
+    ast_print_expr(&text, copy.expr);
+    return buffer_slice(&text);
+}
+
 enum status ddl_expression_add(struct ddl_table *table, const struct ast_expr *ast,
                                struct slice key, uint16_t *place_out) {
     if (ast->kind == AST_EXPR_COLUMN)
         return diagnostics_error(table->diagnostics, ER_FUNCTIONAL_INDEX_ON_FIELD);
-    struct buffer text = buffer_of(table->arena);
-    ast_print_expr(&text, ast);
     struct column_definition made = {
         .name = slice_of_text(
             arena_printf(table->arena, "$expression_%u", (unsigned)table->expression_count + 1)),
         .options = COLUMN_GENERATED_VIRTUAL | COLUMN_HIDDEN,
-        .default_text = buffer_slice(&text),
+        .default_text = ddl_expression_text(table, ast),
         .default_value = value_null(),
         .absent_value = value_null()};
     enum status status = check_part(table, NULL, key, &made);

@@ -5,6 +5,7 @@
  * argument. A chain of AND, OR, XOR, '+', '*' or '||' grows in place, so a thousand terms form one
  * node (AST-1).
  */
+#include "row/text/collation.h"
 #include "sql/parse/ast_build.h"
 #include "sql/parse/grammar.h"
 
@@ -380,10 +381,27 @@ struct ast_expr *build_word_literal(struct parser *p, const struct token *token)
     return string_literal(p, token->data, token_text(p->arena, token, &p->lexer));
 }
 
+/* Gives a string the bytes that the client sent, by undoing the conversion of the text to utf8mb4.
+ * It becomes a hexadecimal literal, so that a view, a default or a constraint that is printed from
+ * the tree means the same in every character set. */
+static void restore_client_bytes(struct parser *p, struct ast_expr *expr) {
+    const uint8_t client = parse_mode_charset(p->lexer.mode);
+    const uint8_t from = charset_is_recoded(client) ? client : (uint8_t)CHARSET_UTF8MB4;
+    const uint8_t to = charset_is_recoded(client) ? (uint8_t)CHARSET_BINARY : client;
+    struct slice bytes;
+    if (charset_is_part_of_utf8mb4(client) || expr->literal.kind != AST_LITERAL_STRING) return;
+    /* The text came from that character set, so no character is lost. */
+    (void)!charset_convert(from, to, expr->literal.text, p->arena, &bytes);
+    if (slice_equal(bytes, expr->literal.text)) return;
+    expr->literal.kind = AST_LITERAL_HEX;
+    expr->literal.text = bytes;
+}
+
 struct ast_expr *build_introduced(struct parser *p, const struct token *charset,
                                   const struct token *token) {
     struct ast_expr *expr = build_literal(p, token);
     expr->literal.charset = slice_of(charset->data + 1, charset->size - 1);
+    restore_client_bytes(p, expr);
     build_start_at(p, expr, charset->data);
     return expr;
 }

@@ -27,7 +27,15 @@ enum parse_mode {
     PARSE_LIFT_LITERALS = 1 << 5,
     PARSE_NO_PARAMETERS = 1 << 6, /* A ? placeholder is a syntax error. */
     PARSE_REAL_AS_FLOAT = 1 << 7, /* The type REAL means FLOAT instead of DOUBLE. */
+    /* These bits hold the character set from which the text was converted to utf8mb4, as an enum
+     * charset_id. A string after an introducer such as _binary stands for the original bytes. */
+    PARSE_CHARSET_SHIFT = 8,
+    PARSE_CHARSET_MASK = 0xff << PARSE_CHARSET_SHIFT,
 };
+
+static inline uint8_t parse_mode_charset(uint32_t mode) {
+    return (uint8_t)(mode >> PARSE_CHARSET_SHIFT);
+}
 
 #define PARSE_ERROR_TEXT_MAX 512
 

@@ -126,9 +126,8 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_bytes(&writer, database);
     writer_u8(&writer, 0);
     writer_u64(&writer, session->settings->sql_mode);
-    writer_u8(&writer, (uint8_t)query->parse_mode);
+    writer_u16(&writer, (uint16_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
-    writer_u8(&writer, session->settings->client_charset);
     writer_u8(&writer, session->settings->division_scale);
     writer_u64(&writer, rules_off_of(session));
     writer_u8(&writer, transaction_is_serializable(session));

@@ -1,8 +1,8 @@
 /* enter.c: sets up the environment in which a stored program runs, and restores it afterwards.
  *
- * While a program runs, the session has the sql_mode and connection collation under which the
- * program was created. The program's frame holds its account, default database, diagnostics and
- * memory.
+ * While a program runs, the session has the sql_mode, client character set and connection
+ * collation under which the program was created. The program's frame holds its account, default
+ * database, diagnostics and memory.
  *
  *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) some way before the
  *       fiber's stack reaches the limit at which all recursion stops (STACK-1), so that the
@@ -36,15 +36,21 @@ static struct slice text_now(struct session *session, enum variable variable, st
 enum status routine_settings_enter(struct session *session, const struct stored_routine *stored,
                                    struct routine_settings *before) {
     before->sql_mode = text_now(session, VARIABLE_sql_mode, stored->sql_mode);
+    before->client_charset =
+        text_now(session, VARIABLE_character_set_client, stored->client_charset);
     before->collation =
         text_now(session, VARIABLE_collation_connection, stored->connection_collation);
     enum status status = put_text(session, VARIABLE_sql_mode, stored->sql_mode);
+    if (status == STATUS_OK)
+        status = put_text(session, VARIABLE_character_set_client, stored->client_charset);
     if (status != STATUS_OK) return status;
     return put_text(session, VARIABLE_collation_connection, stored->connection_collation);
 }
 
 void routine_settings_leave(struct session *session, const struct routine_settings *before) {
     enum status status = put_text(session, VARIABLE_sql_mode, before->sql_mode);
+    if (status == STATUS_OK)
+        status = put_text(session, VARIABLE_character_set_client, before->client_charset);
     if (status == STATUS_OK)
         status = put_text(session, VARIABLE_collation_connection, before->collation);
     CHECK(status == STATUS_OK); /* The session had these values before, so they are valid. */

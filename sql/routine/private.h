@@ -84,10 +84,10 @@ MUST_USE enum status event_show(struct session *session, const struct ast_show *
 
 /* The session settings that are saved while a program runs with its own. */
 struct routine_settings {
-    struct slice sql_mode, collation;
+    struct slice sql_mode, client_charset, collation;
 };
-/* Saves the session's sql_mode and connection collation in *before, and sets those of the program.
- * Call routine_settings_leave afterwards, even if this fails. */
+/* Saves the session's sql_mode, client character set and connection collation in *before, and sets
+ * those of the program. Call routine_settings_leave afterwards, even if this fails. */
 MUST_USE enum status routine_settings_enter(struct session *session,
                                             const struct stored_routine *stored,
                                             struct routine_settings *before);

@@ -144,6 +144,8 @@ static void load_charsets(struct session *session) {
     const struct charset *charset = charset_find_name(value_slice(&client));
     CHECK(charset != NULL);
     settings->client_charset = charset->id;
+    if (!charset_is_part_of_utf8mb4(charset->id)) /* load_modes has cleared these bits. */
+        settings->parse_mode |= (uint32_t)charset->id << PARSE_CHARSET_SHIFT;
     struct value results = setting(session, VARIABLE_character_set_results);
     charset = value_is_null(&results) ? NULL : charset_find_name(value_slice(&results));
     settings->results_charset = charset == NULL ? CHARSET_BINARY : charset->id;

@@ -103,14 +103,10 @@ static struct binlog_query query_of(struct session *session, const struct ddl_ch
 
 /* ---- texts ---- */
 
-/* Reverses statement_in_utf8, because a literal with an introducer stands for the client's
- * bytes. */
-static void put_copied(struct session *session, const struct ddl_change *change,
-                       struct binlog_query *query) {
-    uint8_t client = session->settings->client_charset;
-    uint8_t connection = collation_charset(session->settings->connection_collation)->id;
+void logged_encode(struct session *session, uint8_t client, struct binlog_query *query) {
+    const uint8_t connection = collation_charset(query->connection_collation)->id;
     struct arena *arena = session->frame->arena;
-    struct slice text = query->text = logged_text_copy(session, session->frame->statement, change);
+    struct slice text = query->text;
     if (charset_is_part_of_utf8mb4(client)) return;
     enum status status = STATUS_OK;
     if (!charset_is_recoded(client) || client != connection)
@@ -119,9 +115,16 @@ static void put_copied(struct session *session, const struct ddl_change *change,
         status = charset_convert(client, CHARSET_BINARY, text, arena, &text);
     if (status != STATUS_OK) return; /* The name of a definer needs utf8mb4. */
     /* A prepared statement may have a character that becomes another one, even a backslash. */
-    if (!slice_equal(statement_in_utf8(session, text), query->text)) return;
+    if (!slice_equal(statement_decode(session, client, connection, text), query->text)) return;
     query->text = text;
     query->client_collation = charset_find(client)->collation_default;
+}
+
+static void put_copied(struct session *session, const struct ddl_change *change,
+                       struct binlog_query *query) {
+    const struct ast_statement *statement = session->frame->statement;
+    query->text = logged_text_copy(session, statement, change);
+    logged_encode(session, parse_mode_charset(statement->parse_mode), query);
 }
 
 static void put_generated(struct binlog_query *query, struct slice text) {

@@ -71,5 +71,8 @@ struct slice logged_account_print(struct session *session, const struct ast_stat
 /* This statement stands for the commit of a CREATE TABLE .. SELECT. It has no effect on MySQL. */
 #define LOGGED_FINISH                                                                              \
     SLICE_LITERAL("FLUSH OPTIMIZER_COSTS /* CREATE TABLE .. SELECT has finished */")
+/* Converts the event's text from utf8mb4 back to the character set of the client that wrote it,
+ * because a string after an introducer stands for that client's bytes. */
+void logged_encode(struct session *session, uint8_t client, struct binlog_query *query);
 
 #endif

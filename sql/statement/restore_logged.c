@@ -189,6 +189,8 @@ struct binlog_query restore_logged_program(struct session *session, struct slice
     }
     query.text =
         logged_text_with_charsets(session, query.text, settings_parse_mode_of(program->sql_mode));
+    const struct charset *client = charset_find_name(program->client_charset);
+    if (client != NULL) logged_encode(session, client->id, &query);
     return query;
 }
 

@@ -41,7 +41,7 @@ static struct slice at_host(struct session *session, struct slice user, struct s
 
 /* Opens the parts of the session that session_reset opens again. */
 static void state_open(struct session *session) {
-    random_open(&session->random, random_u64(&session->server->random));
+    random_open_child(&session->random, &session->server->random);
     session->capabilities = session->identity->capabilities;
     session->consumer = NULL;
     user_variables_open(session);
@@ -194,12 +194,10 @@ void session_reset(struct session *session) {
 
 /* ---- SQL text ---- */
 
-struct slice statement_in_utf8(struct session *session, struct slice text) {
-    uint8_t charset = session->settings->client_charset;
+struct slice statement_decode(struct session *session, uint8_t charset, uint8_t connection,
+                              struct slice text) {
     struct slice converted;
     const struct charset_work work = {session->frame->arena, session->waiter};
-    if (charset_is_part_of_utf8mb4(charset)) return text;
-    uint8_t connection = collation_charset(session->settings->connection_collation)->id;
     if (charset_is_recoded(charset)) {
         enum status status = charset_convert_yielding(CHARSET_BINARY, charset, text, work, &text);
         CHECK(status == STATUS_OK);
@@ -210,6 +208,13 @@ struct slice statement_in_utf8(struct session *session, struct slice text) {
     enum status status = charset_convert_yielding(charset, CHARSET_UTF8MB4, text, work, &converted);
     (void)status; /* Invalid bytes become '?'. */
     return converted;
+}
+
+struct slice statement_in_utf8(struct session *session, struct slice text) {
+    const struct settings *settings = session->settings;
+    if (charset_is_part_of_utf8mb4(settings->client_charset)) return text;
+    return statement_decode(session, settings->client_charset,
+                            collation_charset(settings->connection_collation)->id, text);
 }
 
 bool statement_is_blank(struct slice text, size_t from) {

@@ -82,6 +82,9 @@ struct prepared_list {
 /* Converts SQL text from the client's character set to utf8mb4. Returns `text` itself if it needs
  * no conversion. */
 struct slice statement_in_utf8(struct session *session, struct slice text);
+/* Converts text of a client whose character set is not a part of utf8mb4. */
+struct slice statement_decode(struct session *session, uint8_t charset, uint8_t connection,
+                              struct slice text);
 /* Begins the statement of a COM_STMT_EXECUTE, as statement_begin does. */
 void prepared_begin_execution(struct session *session, struct prepared_statement *prepared,
                               struct result_sink *sink);

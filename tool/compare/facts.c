@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "base/codec/hex.h"
 #include "base/grow.h"
 #include "base/hash.h"
 #include "io/log.h"
@@ -121,6 +122,22 @@ static const char *numbers_respell(struct arena *arena, const char *text) {
     return arena_text(arena, buffer_slice(&out));
 }
 
+/* Spells a literal such as _latin1 x'e961' as the string that MySQL prints for it. */
+static const char *bytes_respell(struct arena *arena, const char *text) {
+    struct buffer out = buffer_of(arena);
+    for (const char *at = text, *end; *at != '\0'; at = end) {
+        end = at + token_size(at);
+        buffer_append(&out, slice_of(at, (size_t)(end - at)));
+        if (*at != '_' || strncmp(end, " x'", strlen(" x'")) != 0) continue;
+        buffer_append_byte(&out, '\'');
+        end += strlen(" x'");
+        for (uint8_t byte; hex_decode(slice_of(end, strnlen(end, 2)), 1, &byte); end += 2)
+            if (byte != 0) buffer_append_byte(&out, byte);
+        if (*end == '\'') buffer_append_byte(&out, (uint8_t)*end++);
+    }
+    return arena_text(arena, buffer_slice(&out));
+}
+
 static const char *utf8mb3_text(struct arena *arena, const char *text) {
     struct slice narrow;
     (void)!charset_convert(CHARSET_UTF8MB4, CHARSET_UTF8MB3, slice_of_text(text), arena, &narrow);
@@ -142,7 +159,7 @@ static enum likeness likeness_to_mysql(struct arena *arena, const struct fact *h
     if (strstr(here->value, "\\0") != NULL && strncmp(a, b, strlen(b)) == 0) return LIKE_UNDECIDED;
     if (here->form == FACT_BODY) return LIKE_DIFFERENT;
     struct fact respelled = *here;
-    respelled.value = numbers_respell(arena, here->value);
+    respelled.value = bytes_respell(arena, numbers_respell(arena, here->value));
     a = sql_outline(arena, &respelled);
     if (strcmp(a, b) == 0) return LIKE_SAME;
     for (; *a != '\0' && *b != '\0'; a++, b++)
