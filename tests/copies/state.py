@@ -31,7 +31,9 @@ CONTEXT = "definer, sql_mode, character_set_client, collation_connection"
 CATALOGS = {
     "database": Catalog("schemata", "schema_name, '', default_collation_name"),
     "table": Catalog("tables", "table_schema, table_name, table_type, table_collation, IF(table_type = 'VIEW', '', table_comment)"),
-    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, data_type, extra, column_default IS NULL, is_nullable, "
+    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, data_type, "
+                       "TRIM(REPLACE(REPLACE(extra, 'NOT SECONDARY', ''), '  ', ' ')), "  # Only MySQL has secondary engines.
+                       "column_default IS NULL, is_nullable, "
                        "NULLIF(collation_name, 'binary'), column_comment, srs_id, "
                        # MySQL prints binary members, expressions and the defaults of TIMESTAMP columns in its own way.
                        "IF(data_type IN ('enum', 'set') AND IFNULL(collation_name, 'binary') = 'binary', '', column_type), "

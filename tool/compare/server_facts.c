@@ -51,7 +51,9 @@ static const struct subject_kind kinds[] = {
       EXACT("nullable", "is_nullable"),
       EXACT("the collation", "NULLIF(collation_name, 'binary')"),
       EXACT("the SRID", "srs_id"),
-      EXACT("the attribute", "TRIM(REPLACE(extra, 'DEFAULT_GENERATED', ''))"),
+      /* NOT SECONDARY concerns only a secondary engine of MySQL, and is not stored here. */
+      EXACT("the attribute", "TRIM(REPLACE(REPLACE(REPLACE(extra, 'DEFAULT_GENERATED', ''), "
+                             "'NOT SECONDARY', ''), '  ', ' '))"),
       {"the default", "IF(extra LIKE 'DEFAULT_GENERATED%', 'an expression', QUOTE(column_default))",
        FACT_UTF8MB3},
       {"the expression",

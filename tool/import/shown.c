@@ -94,6 +94,26 @@ static const char *implicit_indexes_mark(struct query_link *link, const struct s
     return text;
 }
 
+/* Leaves out the options for a secondary engine and for the place of MySQL's files. They affect no
+ * row, and the cluster would refuse them. A replication channel leaves them out too. */
+static const char *options_drop(struct arena *arena, const struct server_table *table,
+                                const char *text) {
+    static const char *const heads[] = {" SECONDARY_ENGINE=", " SECONDARY_ENGINE_ATTRIBUTE=",
+                                        " DATA DIRECTORY=", " DATA DIRECTORY = "};
+    for (size_t i = 0; i < ARRAY_COUNT(heads); i++) {
+        const size_t size_before = strlen(text);
+        for (const char *at; *(at = shown_find(text, heads[i])) != '\0';) {
+            const char *end = at + strlen(heads[i]);
+            while (*end != '\0' && strchr(" \n,)", *end) == NULL) end = token_end(end);
+            text = text_replace(arena, text, at, end, "");
+        }
+        if (strlen(text) < size_before)
+            printf("  note: %s is copied without its option%.*s\n", table->title,
+                   (int)strcspn(heads[i], "="), heads[i]);
+    }
+    return text;
+}
+
 bool shown_table(struct query_link *link, const struct server_table *table, const char **text_out) {
     struct query_result shown = {.column_count = 2};
     if (!query_execute(link, "SET character_set_results = binary") ||
@@ -101,6 +121,7 @@ bool shown_table(struct query_link *link, const struct server_table *table, cons
         !query_execute(link, "SET character_set_results = utf8mb4"))
         return false;
     *text_out = shown.count > 0 ? implicit_indexes_mark(link, table, shown.cells[1]) : "";
+    *text_out = options_drop(link->arena, table, *text_out);
     for (uint32_t i = 0; i < table->definition.column_count; i++) {
         const struct column_definition *column = &table->definition.columns[i];
         if ((column->type.member_count > 0 || column->type.kind == COLUMN_FLOAT) &&
