@@ -103,6 +103,7 @@ tool_sources = files(
     'import/splitter.c',
     'link/admin_request.c',
     'link/daemon_link.c',
+    'link/login_guard.c',
     'link/progress_link.c',
     'link/query.c',
     'link/restart_lease.c',

@@ -65,7 +65,6 @@ static void library_connect(struct client *client) {
                                             .database = bench->database,
                                             .tls = tls_of(&bench->servers),
                                             .tls_ca = bench->servers.ca_file,
-                                            .get_server_public_key = 1,
                                             .timeout_ms = bench->timeout_s * 1000};
     enum tessera_status status = tessera_connect(&options, &link->connection);
     for (uint32_t i = 0; status == TESSERA_OK && i < set->table_count; i++)

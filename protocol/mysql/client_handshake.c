@@ -85,6 +85,8 @@ void tessera_handshake_secured(struct client_handshake *handshake) {
     put_response(handshake);
 }
 
+void tessera_handshake_adopt(struct client_handshake *handshake) { handshake->state = VERDICT; }
+
 /* Reads the nonce and the plugin, and returns the server's capabilities. */
 static uint32_t read_greeting(struct client_handshake *handshake, struct reader *reader) {
     enum { VERSION = 10, NONCE_HEAD_BYTES = 8 };

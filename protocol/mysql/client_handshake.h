@@ -53,6 +53,8 @@ enum handshake_step {
 enum handshake_step tessera_handshake_on_packet(struct client_handshake *handshake,
                                                 struct slice payload, size_t unread_size);
 void tessera_handshake_secured(struct client_handshake *handshake);
+/* Takes over a login whose greeting the caller has already answered, without a proof. */
+void tessera_handshake_adopt(struct client_handshake *handshake);
 /* Writes the password and a NUL, masked with the nonce, into password.size + 1 bytes. */
 void tessera_handshake_mask(const struct client_handshake *handshake, uint8_t *masked_out);
 

@@ -121,7 +121,7 @@ bool channel_define(struct importer *import, enum channel_scope scope) {
                &import->target,
                "CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %u, SOURCE_USER = %s, "
                "SOURCE_PASSWORD = %s, %s, SOURCE_CONNECT_RETRY = 2, "
-               "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
+               "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 0, SOURCE_SSL = "
                "%d%s" FOR_CHANNEL,
                query_string(arena, source->addresses[0].name), source->addresses[0].port,
                query_string(arena, source->user), query_string(arena, source->password),

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "io/log.h"
 #include "io/socket.h"
+#include "tool/link/login_guard.h"
 
 enum { CONNECT_TIMEOUT_S = 10, PROXY_HEADER_BYTES_MAX = 160, COLLATION_BINARY_ID = 63 };
 enum { ERROR_UNKNOWN_VARIABLE = 1193 }; /* ER_UNKNOWN_SYSTEM_VARIABLE */
@@ -82,12 +83,19 @@ static enum status link_fail(struct sql_link *link) {
 static void library_open(void) {
     (void)signal(SIGPIPE, SIG_IGN);
     if (mysql_library_init(0, NULL, NULL) != 0) die("cannot initialize the MySQL client library");
+    login_guard_register();
 }
 
-static void connection_set_tls(MYSQL *connection, const struct sql_servers *servers) {
+/* With a CA, the library itself sends nothing before it has verified the server. */
+static void connection_set_tls(MYSQL *connection, struct login_guard *guard) {
+    const struct sql_servers *servers = guard->servers;
     const my_bool yes = 1;
     if (servers->tls != SQL_TLS_DISABLED) mysql_options(connection, MYSQL_OPT_SSL_ENFORCE, &yes);
-    if (servers->ca_file == NULL) return;
+    if (servers->ca_file == NULL) {
+        if (servers->password[0] != '\0' || servers->tls == SQL_TLS_REQUIRED)
+            login_guard_attach(guard, connection);
+        return;
+    }
     mysql_options(connection, MYSQL_OPT_SSL_CA, servers->ca_file);
     mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
 }
@@ -114,6 +122,7 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
     const unsigned int protocol = is_tcp ? MYSQL_PROTOCOL_TCP : MYSQL_PROTOCOL_SOCKET;
     const size_t packet_bytes_max = servers->client == NULL ? GIB : SQL_RELAYED_ROW_BYTES_MAX;
     char header[PROXY_HEADER_BYTES_MAX];
+    struct login_guard guard = {.servers = servers};
     MYSQL *connection = link->connection = mysql_init(NULL);
     if (connection == NULL) die_no_memory("a connection");
     mysql_options(connection, MYSQL_OPT_PROTOCOL, &protocol);
@@ -130,17 +139,17 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
                                    upload_describe, link);
     /* From version 3.4 on, the library demands TLS with a verified certificate by default. */
     mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){0});
-    if (is_tcp) connection_set_tls(connection, servers);
+    if (is_tcp) connection_set_tls(connection, &guard);
     if (servers->client != NULL) connection_set_client(connection, servers->client, header);
     enum status status = STATUS_OK;
     if (mysql_real_connect(connection, is_tcp ? address->name : "localhost", servers->user,
                            servers->password, NULL, address->port, is_tcp ? NULL : address->name,
                            0) == NULL) {
         status = link_fail(link);
-    } else if (is_tcp && (servers->tls == SQL_TLS_REQUIRED || servers->ca_file != NULL) &&
-               mysql_get_ssl_cipher(connection) == NULL) {
+    }
+    if (guard.refusal != NULL) {
         link->error_number = CR_SSL_CONNECTION_ERROR;
-        snprintf(link->error, sizeof link->error, "the server does not offer TLS");
+        snprintf(link->error, sizeof link->error, "%s", guard.refusal);
         status = STATUS_ABORTED;
     }
     if (status != STATUS_OK) sql_link_close(link);
