@@ -4,6 +4,7 @@
  */
 #include "io/file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -184,24 +185,79 @@ static bool lock_byte_is_taken(int fd, enum lock_byte byte) {
     return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-/* Writes the pid and the status line as two lines. The file is truncated only afterwards, so that a
- * reader always finds a pid. */
+/* Returns the number of a process's PID namespace, or 0 if it cannot be read. `process` is a name
+ * in /proc. */
+static uint64_t pid_namespace_of(const char *process) {
+    char path[sizeof "/proc//ns/pid" + NAME_MAX];
+    struct stat file;
+    snprintf(path, sizeof path, "/proc/%s/ns/pid", process);
+    return stat(path, &file) == 0 ? file.st_ino : 0;
+}
+
+/* A process's ids in the PID namespace of /proc and in its own. They are 0 if they are unknown. */
+struct nested_pid {
+    int outermost, innermost;
+    uint32_t level_count;
+};
+
+static struct nested_pid nested_pid_of(const char *process) {
+    char path[sizeof "/proc//status" + NAME_MAX], line[512];
+    struct nested_pid pid = {0};
+    snprintf(path, sizeof path, "/proc/%s/status", process);
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return pid;
+    while (pid.level_count == 0 && fgets(line, sizeof line, file) != NULL) {
+        if (strncmp(line, "NSpid:", strlen("NSpid:")) != 0) continue;
+        char *at = line + strlen("NSpid:");
+        for (long id; (id = strtol(at, &at, 10)) > 0; pid.innermost = (int)id)
+            if (pid.level_count++ == 0) pid.outermost = (int)id;
+    }
+    fclose(file);
+    return pid;
+}
+
+/* Returns the id that a process of another PID namespace has in this one, or PID_HIDDEN. */
+static int pid_translate(int pid, uint64_t namespace) {
+    int found = PID_HIDDEN;
+    /* With more levels, /proc belongs to an outer namespace, whose ids are not valid here. */
+    DIR *processes = nested_pid_of("self").level_count == 1 ? opendir("/proc") : NULL;
+    if (processes == NULL) return found;
+    for (struct dirent *entry; found == PID_HIDDEN && (entry = readdir(processes)) != NULL;) {
+        if (pid_namespace_of(entry->d_name) != namespace) continue;
+        const struct nested_pid candidate = nested_pid_of(entry->d_name);
+        if (candidate.innermost == pid) found = candidate.outermost;
+    }
+    closedir(processes);
+    return found;
+}
+
+enum { LOCK_TEXT_BYTES = FILE_STATUS_BYTES_MAX + 48 };
+
+/* Writes three lines: the pid, the status line, and the PID namespace in which the pid is valid.
+ * The file is truncated only afterwards, so that a reader always finds a pid. */
 static enum status file_lock_write(int fd, const char *status_line) {
-    char text[FILE_STATUS_BYTES_MAX + 16];
-    int size = snprintf(text, sizeof text, "%d\n%s\n", (int)getpid(), status_line);
+    char text[LOCK_TEXT_BYTES];
+    int size = snprintf(text, sizeof text, "%d\n%.*s\n%lu\n", (int)getpid(),
+                        (int)strcspn(status_line, "\n"), status_line,
+                        (unsigned long)pid_namespace_of("self"));
     CHECK(size < (int)sizeof text);
     return pwrite(fd, text, (size_t)size, 0) == size && ftruncate(fd, size) == 0 ? STATUS_OK
                                                                                  : STATUS_FULL;
 }
 
-static int file_lock_read(int fd, char status_line_out[FILE_STATUS_BYTES_MAX]) {
-    char text[FILE_STATUS_BYTES_MAX + 16] = "", *rest = text;
-    if (pread(fd, text, sizeof text - 1, 0) <= 0) return 0;
+struct lock_holder {
+    int pid;
+    uint64_t namespace; /* Release 0.9.0 does not write it, and it is 0 then. */
+};
+
+static struct lock_holder file_lock_read(int fd, char status_line_out[FILE_STATUS_BYTES_MAX]) {
+    char text[LOCK_TEXT_BYTES] = "", *rest = text;
+    if (pread(fd, text, sizeof text - 1, 0) <= 0) return (struct lock_holder){0};
     int pid = (int)strtol(strsep(&rest, "\n"), NULL, 10);
     const char *status_line = rest == NULL ? "" : strsep(&rest, "\n");
     snprintf(status_line_out, FILE_STATUS_BYTES_MAX, "%.*s", FILE_STATUS_BYTES_MAX - 1,
              status_line);
-    return pid;
+    return (struct lock_holder){pid, rest == NULL ? 0 : strtoull(rest, NULL, 10)};
 }
 
 enum status file_lock(const char *path, int *fd_out, int *pid_out) {
@@ -209,7 +265,7 @@ enum status file_lock(const char *path, int *fd_out, int *pid_out) {
     if (fd < 0) return file_status(errno);
     if (!lock_byte_take(fd, LOCK_TAKEN)) {
         char status_line[FILE_STATUS_BYTES_MAX];
-        if (pid_out != NULL) *pid_out = file_lock_read(fd, status_line);
+        if (pid_out != NULL) *pid_out = file_lock_read(fd, status_line).pid;
         close(fd);
         return STATUS_BUSY;
     }
@@ -247,9 +303,11 @@ int file_lock_inspect(const char *path, char status_line_out[FILE_STATUS_BYTES_M
     if (fd < 0 && errno == EPERM) die_errno("cannot tell which process holds %s", path);
     if (fd < 0) return 0;
     bool is_held = lock_byte_is_taken(fd, LOCK_NUMBERED);
-    int pid = file_lock_read(fd, status_line_out);
+    const struct lock_holder holder = file_lock_read(fd, status_line_out);
     close(fd);
-    return is_held ? pid : 0;
+    if (!is_held) return 0;
+    if (holder.namespace == 0 || holder.namespace == pid_namespace_of("self")) return holder.pid;
+    return pid_translate(holder.pid, holder.namespace);
 }
 
 int file_lock_holder(const char *path) {

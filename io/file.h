@@ -45,7 +45,8 @@ struct disk_identity disk_identity_of(const char *path);
 
 /* Takes an exclusive lock on a file, and writes this process's id into it. The lock lasts until
  * file_unlock(*fd_out) or the end of the process. Returns STATUS_BUSY if another process holds it.
- * *pid_out is then that process, or 0 if it is unknown. `pid_out` may be NULL. */
+ * *pid_out is then its id in its own PID namespace, which serves only for messages, or 0 if it is
+ * unknown. `pid_out` may be NULL. */
 MUST_USE enum status file_lock(const char *path, int *fd_out, int *pid_out);
 /* Works like file_lock, but waits up to `timeout_ms` for the holder to release the lock. */
 MUST_USE enum status file_lock_wait(const char *path, uint32_t timeout_ms, int *fd_out);
@@ -54,9 +55,13 @@ void file_unlock(int fd);
 #define FILE_STATUS_BYTES_MAX 256
 /* Replaces the status line that the holder of a lock file shows to other processes. */
 void file_lock_set_status(int fd, const char *status_line);
-/* Returns the process id of a lock file's holder, or 0 if there is none, and copies the last status
- * line to `status_line_out`. It takes no lock itself, so it cannot make file_lock fail. The process
- * exits if the file is unsafe, because the answer 0 would be a guess. */
+/* Stands for a process of another PID namespace that this one cannot see, such as that of another
+ * container. No process has this id, so a signal to it fails. */
+#define PID_HIDDEN INT32_MAX
+/* Returns the id of a lock file's holder in the caller's PID namespace, or PID_HIDDEN, or 0 if it
+ * has none. It copies the last status line to `status_line_out`. It takes no lock itself, so it
+ * cannot make file_lock fail. The process exits if the file is unsafe, because the answer 0 would
+ * be a guess. */
 int file_lock_inspect(const char *path, char status_line_out[FILE_STATUS_BYTES_MAX]);
 int file_lock_holder(const char *path);
 

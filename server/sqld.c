@@ -252,8 +252,10 @@ static void sqld_listen(struct sqld *sqld, int fds_out[SHARED_LISTENER_SOCKETS])
 static void sqld_open_shared_listener(struct sqld *sqld) {
     if (sqld->shared_socket == NULL) return;
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", sqld->shared_socket);
-    sqld_address(sqld, sqld->shared_port, sqld->tcp_address);
-    snprintf(sqld->port_text, sizeof sqld->port_text, "%lu", (unsigned long)sqld->shared_port);
+    if (!sqld->skip_networking) {
+        sqld_address(sqld, sqld->shared_port, sqld->tcp_address);
+        snprintf(sqld->port_text, sizeof sqld->port_text, "%lu", (unsigned long)sqld->shared_port);
+    }
     struct shared_listener_options options = {
         .loop = sqld->daemon.loop,
         .path = sqld->shared_socket,
@@ -267,7 +269,8 @@ static void sqld_open_shared_listener(struct sqld *sqld) {
     snprintf(options.addresses[SHARED_LISTENER_UNIX], SOCKET_ADDRESS_BYTES_MAX, "unix:%.107s",
              sqld->shared_socket);
     for (size_t i = 0; i < ARRAY_COUNT(ports); i++)
-        if (ports[i] != 0) sqld_address(sqld, ports[i], options.addresses[i]);
+        if (ports[i] != 0 && !sqld->skip_networking)
+            sqld_address(sqld, ports[i], options.addresses[i]);
     sqld->shared_listener = shared_listener_open(&options);
 }
 

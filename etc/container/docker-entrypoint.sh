@@ -3,12 +3,14 @@
 #
 # An ordinary start only replaces this script with `tessera run`. With a new volume, or with changed
 # system variables, a private start comes first. In it, the host takes part in its cluster as usual,
-# but listens where no client or health check looks for it.
+# but opens no port for clients, because root may have no password yet. Its socket is in a directory
+# that only the container's user can enter.
 set -euo pipefail
 shopt -s nullglob inherit_errexit
 
 STATE=$TESSERA_VOLUME/entrypoint
 SOCKETS=$TESSERA_VOLUME/run
+PRIVATE_SOCKET=$STATE/private.sock
 
 note() { printf '%s entrypoint: %s\n' "$(date -u +%FT%T.%3NZ)" "$*"; }
 fail() {
@@ -58,11 +60,11 @@ prepare_volume() {
             "or start the container once with --user root, which does so."
     install -d -m 700 "$STATE"
     install -d -m 755 "$SOCKETS"
-    rm -f "$SOCKETS"/*
+    rm -f "$SOCKETS"/* "$PRIVATE_SOCKET"*
 }
 
 private_work() {
-    export MYSQL_UNIX_PORT=$SOCKETS/private.sock
+    export MYSQL_UNIX_PORT=$PRIVATE_SOCKET
     unset MYSQL_HOST MYSQL_TCP_PORT # They are meant for an application that shares the environment.
     until [[ -S $MYSQL_UNIX_PORT ]] && tessera health ready --wait 60 > /dev/null; do sleep 0.2; done
     if initialization_is_pending; then initialization_complete; fi
@@ -78,7 +80,7 @@ private_work() {
 private_start() {
     local server work ended status=0
     note "starting privately, without clients"
-    tessera run "${run_options[@]}" --bind-address=127.0.0.2 --socket="$SOCKETS/private.sock" --no-console --brief &
+    tessera run "${run_options[@]}" --skip-networking --socket="$PRIVATE_SOCKET" --brief &
     server=$!
     private_work &
     work=$!

@@ -38,6 +38,7 @@ option_add() {
         ;;
     default-time-zone) variables+=("time_zone=$value") ;;
     log-bin) [[ $value == OFF ]] || run_options+=(--binlog) ;;
+    skip-networking) run_options+=("--$name$suffix") ;;
     skip-* | disable-*) option_add "${name#*-}=OFF" '' ;;
     *)
         if [[ $name == socket || $2 != *$'\n'"  --$name "* ]]; then

@@ -133,7 +133,7 @@ uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
     uint32_t count = deployment_nodes(deployment, nodes_out);
     count += deployment_etcd_node(deployment, &nodes_out[count]);
     count += deployment_archiver_node(deployment, &nodes_out[count]);
-    if (!deployment->clients.has_no_console) nodes_out[count++] = DEPLOYMENT_CONSOLE;
+    if (deployment_has_console(deployment)) nodes_out[count++] = DEPLOYMENT_CONSOLE;
     return count;
 }
 
@@ -257,6 +257,7 @@ struct optional_ports deployment_optional_ports(const struct deployment *deploym
     const uint64_t redis = deployment->clients.redis_port, http = deployment->clients.http_port;
     const bool shares_redis = deployment->port != 0;
     const bool shares_http = deployment->port != 0 && deployment->clients.shares_http_port;
+    if (deployment->clients.skips_networking) return (struct optional_ports){0};
     if (node == NULL)
         return (struct optional_ports){shares_redis ? redis : 0, shares_http ? http : 0};
     return (struct optional_ports){.redis = redis == 0 || shares_redis ? 0 : redis + node->index,
@@ -476,6 +477,11 @@ void deployment_client_settings(struct client_options *clients,
          .what = "PATH",
          .help = "The Unix socket for clients, such as /run/tessera/mysql.sock. Default: a socket "
                  "in DIR, which only the owner of DIR can reach."},
+        {.name = "skip-networking",
+         .kind = SETTING_FLAG,
+         .value = &clients->skips_networking,
+         .help = "Accept clients only on the Unix socket, and open no port for MySQL, Redis, HTTP "
+                 "or the console. --skip-networking=off undoes that."},
         {.name = "redis-port",
          .kind = SETTING_NUMBER,
          .value = &clients->redis_port,
@@ -520,7 +526,7 @@ void deployment_client_settings(struct client_options *clients,
     };
     memcpy(rows_out, rows, sizeof rows);
     console_settings(clients, rows_out + ARRAY_COUNT(rows));
-    /* tessera-sqld knows neither the flags nor the console's options. */
+    /* The flags and the console's options are not for tessera-sqld. */
     for (size_t i = 0; i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT; i++)
         if (rows[i].kind != SETTING_FLAG) rows_out[i].daemon_group = "sqld";
 }

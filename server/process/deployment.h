@@ -30,6 +30,7 @@ struct client_options {
     uint64_t timeout_scale; /* This one goes to all daemons, and to etcd. */
     uint64_t console_port;
     bool shares_http_port, has_no_console;
+    bool skips_networking; /* No TCP port for clients is open, whatever the other options say. */
 };
 
 /* This directory as one host of a cluster that may have several (wire/host.h). */
@@ -85,7 +86,11 @@ struct deployment {
     uint64_t start_timeout_s;
 };
 
-enum { CLIENT_SETTING_COUNT = 11, CONSOLE_SETTING_COUNT = 2, CONSOLE_PORT_DEFAULT = 3380 };
+static inline bool deployment_has_console(const struct deployment *deployment) {
+    return !deployment->clients.has_no_console && !deployment->clients.skips_networking;
+}
+
+enum { CLIENT_SETTING_COUNT = 12, CONSOLE_SETTING_COUNT = 2, CONSOLE_PORT_DEFAULT = 3380 };
 /* Writes the definitions of the options in struct client_options. The first is --bind-address, and
  * the last CONSOLE_SETTING_COUNT concern only the console. */
 void deployment_client_settings(struct client_options *clients,

@@ -98,6 +98,7 @@ static void arguments_of_clients(const struct client_options *clients,
                                  struct arguments *arguments) {
     if (clients->bind_address[0] != '\0')
         argument_add(arguments, "--bind-address=%s", clients->bind_address);
+    if (clients->skips_networking) argument_add(arguments, "--skip-networking");
     if (clients->connections_max != 0)
         argument_add(arguments, "--max-connections=%lu", (unsigned long)clients->connections_max);
     if (clients->connect_timeout_s != 0)
@@ -356,7 +357,15 @@ int process_start_supervisor(const struct deployment *deployment,
     return pid;
 }
 
+bool process_check_visible(int pid) {
+    if (pid != PID_HIDDEN) return true;
+    log_error("the daemons run in another PID namespace, such as that of a container, so this "
+              "command cannot signal them. Run it there.");
+    return false;
+}
+
 bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
+    if (!process_check_visible(pid)) return false;
     int pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
     if (pid_fd < 0) return true;
     /* A paused process must continue in order to handle the signal. SIGCONT comes first, because
@@ -376,10 +385,22 @@ bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
     return is_gone;
 }
 
-bool process_is_paused(int pid) {
+/* Returns whether /proc/PID describes this process id. It does not if /proc belongs to an outer
+ * PID namespace. */
+static bool process_is_listed(int pid) {
+    char own[16] = "";
+    return pid != PID_HIDDEN && readlink("/proc/self", own, sizeof own - 1) > 0 &&
+           strtol(own, NULL, 10) == getpid();
+}
+
+static FILE *process_open(int pid, const char *name) {
     char path[64];
-    snprintf(path, sizeof path, "/proc/%d/status", pid);
-    FILE *file = fopen(path, "re");
+    snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    return process_is_listed(pid) ? fopen(path, "re") : NULL;
+}
+
+bool process_is_paused(int pid) {
+    FILE *file = process_open(pid, "status");
     if (file == NULL) return false;
     char line[256];
     bool is_paused = false;
@@ -390,10 +411,9 @@ bool process_is_paused(int pid) {
 }
 
 bool process_is_in_safe_mode(int pid) {
-    char path[64], *argument = NULL;
+    char *argument = NULL;
     size_t capacity = 0;
-    snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
-    FILE *file = fopen(path, "re");
+    FILE *file = process_open(pid, "cmdline");
     if (file == NULL) return false;
     bool is_found = false;
     while (!is_found && getdelim(&argument, &capacity, '\0', file) > 0)
@@ -404,11 +424,9 @@ bool process_is_in_safe_mode(int pid) {
 }
 
 bool process_is_ending(int pid) {
-    char path[64];
     unsigned long pages = 0; /* An exiting process loses its address space first. */
-    snprintf(path, sizeof path, "/proc/%d/statm", pid);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) return true;
+    FILE *file = process_open(pid, "statm");
+    if (file == NULL) return process_is_listed(pid);
     bool is_ending = fscanf(file, "%lu", &pages) != 1 || pages == 0;
     fclose(file);
     return is_ending;

@@ -31,6 +31,8 @@ int process_start_supervisor(const struct deployment *deployment,
  * signals stay. If that fails, the function logs why and returns. */
 void process_become_supervisor(const struct deployment *deployment,
                                const struct deployment_node *node);
+/* Returns false after printing a message if the id is PID_HIDDEN. */
+bool process_check_visible(int pid);
 /* Sends the signal and waits for the process to exit. Returns false if it is still running after
  * the timeout. */
 bool process_end(int pid, int signal_number, uint32_t timeout_ms);

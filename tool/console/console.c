@@ -167,7 +167,7 @@ int console_command(int argument_count, char **arguments) {
                                       "prints the console's address.",
                              .takes = CALL_WITHOUT_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (call.deployment.clients.has_no_console) {
+    if (!deployment_has_console(&call.deployment)) {
         log_error("this host's console is turned off. `tessera up --no-console=off` turns it on.");
         return 1;
     }

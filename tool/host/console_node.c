@@ -12,7 +12,7 @@
 
 void console_node_start(const struct deployment *deployment, struct start *start_out) {
     *start_out = (struct start){.node = DEPLOYMENT_CONSOLE};
-    if (deployment->clients.has_no_console) return;
+    if (!deployment_has_console(deployment)) return;
     (void)start_begin_service(deployment, start_out);
     /* The command may end without waiting for the console, and `tessera down` may come next. */
     start_await_supervisor(deployment, start_out);
@@ -23,7 +23,7 @@ void console_node_renew(const struct deployment *deployment) {
     struct supervisor_view supervisor;
     supervisor_inspect(deployment, &DEPLOYMENT_CONSOLE, &supervisor);
     if (pid == 0 && supervisor.pid == 0) console_node_print(deployment, "");
-    if (pid == 0 || program_is_run_by(pid)) return;
+    if (pid == 0 || pid == PID_HIDDEN || program_is_run_by(pid)) return;
     struct start start;
     (void)supervisor_end(deployment, &DEPLOYMENT_CONSOLE, SUPERVISOR_END_NODE);
     console_node_start(deployment, &start);
@@ -32,7 +32,7 @@ void console_node_renew(const struct deployment *deployment) {
 
 void console_node_await(const struct deployment *deployment, const struct start *start) {
     const uint64_t until_us = clock_monotonic_us() + AWAIT_US;
-    while (!deployment->clients.has_no_console && clock_monotonic_us() < until_us &&
+    while (deployment_has_console(deployment) && clock_monotonic_us() < until_us &&
            !deployment_node_serves(deployment, &DEPLOYMENT_CONSOLE)) {
         struct supervisor_view supervisor;
         supervisor_inspect(deployment, &DEPLOYMENT_CONSOLE, &supervisor);
@@ -52,13 +52,13 @@ static int console_inspect(const struct deployment *deployment,
 }
 
 bool console_node_url(const struct deployment *deployment, char url_out[FILE_STATUS_BYTES_MAX]) {
-    return !deployment->clients.has_no_console && console_inspect(deployment, url_out) != 0 &&
+    return deployment_has_console(deployment) && console_inspect(deployment, url_out) != 0 &&
            strncmp(url_out, CONSOLE_SCHEME, strlen(CONSOLE_SCHEME)) == 0;
 }
 
 void console_node_print(const struct deployment *deployment, const char *before) {
     char line[FILE_STATUS_BYTES_MAX];
-    if (deployment->clients.has_no_console || deployment_is_removed(deployment)) return;
+    if (!deployment_has_console(deployment) || deployment_is_removed(deployment)) return;
     if (console_node_url(deployment, line))
         printf("%sthe web console is at %s, and Prometheus metrics are at /metrics\n", before,
                line);

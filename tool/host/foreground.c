@@ -170,6 +170,7 @@ int foreground_start_supervisor(const struct deployment *deployment,
     uint64_t end_us = clock_monotonic_us() + REQUEST_TIMEOUT_US;
     struct supervisor_view supervisor = {0};
     int pid = foreground_pid(deployment);
+    if (!process_check_visible(pid)) return -1;
     request_path(deployment, node, path);
     int fd = ownership_open(path, O_WRONLY | O_CREAT);
     if (fd < 0) die_errno("cannot create %s", path);

@@ -138,8 +138,10 @@ static bool end_role(const struct deployment *deployment, uint8_t role, enum sup
         struct supervisor_view supervisor;
         int pid = deployment_node_pid(deployment, &nodes[i]);
         supervisor_inspect(deployment, &nodes[i], &supervisor);
-        if (pid == 0 && supervisor.pid == 0) continue;
-        printf("  stopping %s (pid %d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
+        if (pid == 0) pid = supervisor.pid;
+        if (pid == 0) continue;
+        if (!process_check_visible(pid)) return false;
+        printf("  stopping %s (pid %d)\n", nodes[i].name, pid);
         fflush(stdout);
         all_ended &= supervisor_end(deployment, &nodes[i], way);
     }
@@ -215,6 +217,14 @@ static bool stop_check_key(const struct deployment *deployment, const char *over
     return true;
 }
 
+/* Returns false after printing a message if this command cannot signal one of the daemons. */
+static bool stop_check_visible(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++)
+        if (!process_check_visible(deployment_node_pid(deployment, &nodes[i]))) return false;
+    return true;
+}
+
 int tool_down(int argument_count, char **arguments) {
     bool is_for_cluster = false;
     struct cluster_stop_options options = {.wait_s = 600};
@@ -238,6 +248,7 @@ int tool_down(int argument_count, char **arguments) {
                  .what = "SECONDS",
                  .help = "With --cluster, the longest wait for such replicas. Default: 600."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!stop_check_visible(&call.deployment)) return 1;
     if (!options.is_forced && !stop_check_key(&call.deployment, "down --force")) return 1;
     if (is_for_cluster) return cluster_stop(&call.deployment, &options) ? 0 : 1;
     if (!tool_end_all(&call.deployment)) {
@@ -298,6 +309,7 @@ static int node_do(const struct node_call *call, const char *command) {
         log_error("%s is not running. `tessera start` starts it.", call->node.name);
         return 1;
     }
+    if (!process_check_visible(pid != 0 ? pid : supervisor.pid)) return 1;
     const bool has_rows = call->node.role == ROLE_STORAGE || call->deployment.is_embedded;
     if (strcmp(command, "stop") == 0 && pid != 0 && has_rows &&
         !stop_check_key(&call->deployment, "kill"))

@@ -75,7 +75,7 @@ static void end_unless_in_safe_mode(const struct deployment *deployment,
     supervisor_inspect(deployment, node, &supervisor);
     int pid = deployment_node_pid(deployment, node);
     if (pid == 0) pid = supervisor.pid;
-    if (pid == 0 || process_is_in_safe_mode(pid)) return;
+    if (pid == 0 || process_is_in_safe_mode(pid) || !process_check_visible(pid)) return;
     printf("  stopping %s (pid %d) to restart it in safe mode\n", node->name, pid);
     fflush(stdout);
     supervisor_end(deployment, node, SUPERVISOR_END_NODE);

@@ -180,6 +180,7 @@ static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
     /* If the daemon is already running, as after an earlier supervisor was killed, watch that
      * process and start no other (SUPERVISOR-3). */
     int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node);
+    if (!process_check_visible(pid)) return SUPERVISOR_IS_TOLD_TO_END;
     if (pid == 0) pid = process_start(&supervisor->deployment, &supervisor->node, ports);
     if (ports->own >= 0) close(ports->own);
     if (ports->shared >= 0) close(ports->shared);

@@ -92,6 +92,12 @@ void up_clients_print_optional(const struct deployment *deployment,
 static void listeners_print(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], address[SOCKET_ADDRESS_BYTES_MAX];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (deployment->clients.skips_networking) {
+        if (!deployment_find_role(deployment, ROLE_SQL, nodes)) return;
+        deployment_client_socket(deployment, deployment->port != 0 ? NULL : nodes, path);
+        printf("MySQL clients can connect only at %s\n", path);
+        return;
+    }
     if (deployment->port != 0) {
         deployment_client_socket(deployment, NULL, path);
         deployment_listen_address(deployment, deployment->port, address);
@@ -161,7 +167,8 @@ void up_clients_print(const struct deployment *deployment, const char *given_dir
     printf("connect with: tessera sql%s%s\n", data_option,
            is_open || file_exists(path) ? "" : " --password");
     /* root@localhost can log in over TCP only through the loopback interface. */
-    if (strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0)
+    const bool is_loopback = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+    if (is_loopback && !deployment->clients.skips_networking)
         printf("          or: mysql --host=%s --port=%lu --user=root%s\n", host,
                (unsigned long)(deployment->port != 0 ? deployment->port : deployment->ports[0]),
                is_open ? "" : " --password");

@@ -47,6 +47,7 @@ bool up_bind_ports(struct up *up) {
     if (up->is_new || up->gave_port) up_choose_ports(up);
     for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
     up->shared_port_fd = -1;
+    if (up->deployment.clients.skips_networking) return true;
     if (is_shared && up_starts_all_sql(up)) {
         up->shared_port_fd = up_port_bind(&up->deployment, &up->deployment.port);
         if (up->shared_port_fd < 0) return false;

@@ -88,6 +88,7 @@ static bool up_start_etcd(struct up *up) {
 static void up_start_console(struct up *up) {
     const struct client_options *now = &up->deployment.clients, *before = &up->clients_before;
     if (!up->is_new && (now->has_no_console != before->has_no_console ||
+                        now->skips_networking != before->skips_networking ||
                         now->console_port != before->console_port ||
                         strcmp(now->bind_address, before->bind_address) != 0 ||
                         strcmp(up->deployment.host.address, up->host_before.address) != 0))

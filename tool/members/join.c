@@ -369,6 +369,7 @@ static bool join_check_ports(const struct join_call *join) {
     if (!is_declared &&
         !host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
         return false;
+    if (deployment->clients.skips_networking) return true;
     uint64_t client_count = join->up.port == 0 ? 0 : deployment->sql + (deployment->sql > 1);
     for (uint64_t i = 0; i < client_count; i++) {
         uint64_t port = join->up.port + i;

@@ -303,6 +303,7 @@ static void ports_print(const struct status_report *report) {
     const struct deployment *deployment = &report->deployment;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     char address[SOCKET_ADDRESS_BYTES_MAX];
+    if (deployment->clients.skips_networking) return;
     if (deployment->port != 0) {
         deployment_listen_address(deployment, deployment->port, address);
         printf("\nshared port of all SQL daemons: %s\n", address);
@@ -461,7 +462,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
         json_add_text(&json, "data", deployment->directory);
         char console[FILE_STATUS_BYTES_MAX];
         if (console_node_url(deployment, console)) json_add_text(&json, "console", console);
-        if (deployment->sql > 0) {
+        if (deployment->sql > 0 && !deployment->clients.skips_networking) {
             port_describe(deployment, "clients", port, &json);
             port_describe(deployment, "redis", deployment->clients.redis_port, &json);
             port_describe(deployment, "http", deployment->clients.http_port, &json);

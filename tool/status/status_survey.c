@@ -228,6 +228,7 @@ static void local_node_add(struct status_report *report, const struct deployment
     node->host = host;
     node->pid = deployment_node_pid(&report->deployment, listed);
     node->is_running = node->pid != 0;
+    if (node->pid == PID_HIDDEN) node->pid = 0;
     node->cpu_us = cpu_us_of(node->pid);
     node->is_paused = node->is_running && process_is_paused(node->pid);
     supervisor_inspect(&report->deployment, listed, &node->supervisor);
@@ -241,7 +242,7 @@ static void local_node_finish(struct status_report *report, struct node_state *n
     if (!node->serves) node->mismatch = NULL; /* A starting or exiting daemon also hangs up. */
     node->is_busy = node->reply == NULL && node->mismatch == NULL &&
                     cpu_us_of(node->pid) >= node->cpu_us + WORKING_CPU_US;
-    if (node->node.role != ROLE_SQL) return;
+    if (node->node.role != ROLE_SQL || report->deployment.clients.skips_networking) return;
     deployment_listen_address(&report->deployment, node->node.port, address);
     node->address = arena_text(&report->arena, slice_of_text(address));
 }

@@ -205,7 +205,7 @@ static bool processes_print(const struct section *section, const struct section_
     for (uint32_t i = 0, n = deployment_nodes_with_etcd(inputs->deployment, nodes); i < n; i++) {
         const int pid = deployment_node_pid(inputs->deployment, &nodes[i]);
         printf("\n==== %s%s\n", nodes[i].name, pid == 0 ? " is not running" : "");
-        if (pid == 0) continue;
+        if (pid == 0 || pid == PID_HIDDEN) continue;
         for (size_t k = 0; k < ARRAY_COUNT(files); k++) {
             char path[64];
             snprintf(path, sizeof path, "/proc/%d/%s", pid, files[k]);
