@@ -179,6 +179,11 @@ bool expr_guard_fails(const struct expr *expr, struct eval_context *eval) {
     return false;
 }
 
+/* Returns whether a guard can read the operand. A slot is filled only while the plan runs. */
+static bool is_known_early(const struct expr *operand, const struct expr_program *program) {
+    return operand->kind != EXPR_SLOT && is_parameter(operand, program);
+}
+
 /* Adds the operation to the guards, and returns whether it may be pushed down now. */
 static bool guard_passes(const struct expr *expr, struct expr_guards *guards) {
     bool is_known = false;
@@ -191,7 +196,7 @@ static bool guard_passes(const struct expr *expr, struct expr_guards *guards) {
 static bool is_like_pushed(const struct expr *like, const struct expr_program *program) {
     if (program->guards == NULL || column_type_bytes_max(&like->args[0]->type) <= TEXT_BYTES_SHORT)
         return true;
-    return is_parameter(like->args[1], program) && guard_passes(like, program->guards);
+    return is_known_early(like->args[1], program) && guard_passes(like, program->guards);
 }
 
 /* Returns whether the node may divide by zero. Shards do not report that, but it must give a
@@ -203,7 +208,7 @@ static bool may_divide_by_zero(const struct expr *expr, const struct expr_progra
     bool needs_guard = false;
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         const struct expr *divisor = expr->args[i];
-        if (!is_parameter(divisor, program) || divisor->kind == EXPR_SLOT) return true;
+        if (!is_known_early(divisor, program)) return true;
         needs_guard |= divisor->kind != EXPR_CONSTANT || is_zero(&divisor->value);
     }
     return needs_guard && program->guards != NULL && !guard_passes(expr, program->guards);
