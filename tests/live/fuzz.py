@@ -2,6 +2,7 @@
 """The statement fuzzer. It checks that no statement crashes a daemon, stalls other sessions or leaks a lock.
 
     places     every kind of expression in every position of every kind of statement, as text and prepared
+    grammar    statements and stored programs derived from every rule of the parser's grammar, as text and prepared
     functions  all functions, with arguments of all types
     sizes      large arguments and long statements, while another session's SELECT 1 must stay fast
     heavy      statements on long rows, while another session's SELECT 1 must stay fast
@@ -21,7 +22,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from generators import concurrency, functions, intruders, long_rows, places  # noqa: E402
+from generators import concurrency, derivations, functions, intruders, long_rows, places  # noqa: E402
 from generators.case_runner import CaseRunner, Fault, Step  # noqa: E402
 from generators.known import Known  # noqa: E402
 from generators.watched_cluster import SANITIZED, WatchedCluster  # noqa: E402
@@ -31,7 +32,8 @@ KNOWN = Known("fuzz.known")
 SLOW_MS = 50
 # Each generator has its class, its build, its deployment, its schema, and its share of the time.
 GENERATORS = {row[0].name: row for row in (
-    (places.Places, SANITIZED, EMBEDDED, places.SCHEMA, 0.4),
+    (places.Places, SANITIZED, EMBEDDED, places.SCHEMA, 0.3),
+    (derivations.Derivations, SANITIZED, EMBEDDED, derivations.SCHEMA, 0.25),
     (functions.Functions, SANITIZED, EMBEDDED, places.SCHEMA, 0.15),
     (functions.Sizes, BUILD, EMBEDDED, places.SCHEMA, 0.15),
     (long_rows.Heavy, BUILD, EMBEDDED, long_rows.SCHEMA, 0.15),

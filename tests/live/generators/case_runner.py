@@ -186,6 +186,6 @@ def tail_of(log, lines=30):
     """Returns the crash report in a log, or else its last lines."""
     all_lines = log.splitlines()
     for at, line in enumerate(all_lines):
-        if "broken invariant" in line or "runtime error" in line or "AddressSanitizer" in line:
+        if any(sign in line for sign in ("broken invariant", "runtime error", "AddressSanitizer", "has crashed")):
             return "\n".join(all_lines[at : at + lines])
     return "\n".join(all_lines[-lines:])

@@ -19,6 +19,7 @@ BROKEN = re.compile(r"FATAL \S+ (?:\S*/)?([\w.]+):\d+: broken invariant: (.*)$",
 UNDEFINED = re.compile(r"^(?:\S*/)?([\w.]+):\d+:\d+: runtime error: (.*)$", re.MULTILINE)
 ADDRESS = re.compile(r"ERROR: AddressSanitizer:? ([\w-]+)")
 FRAME = re.compile(r"^ *#\d+ 0x\w+ in (\w+) (?:\S*/)?([\w-]+\.[chy]):\d+", re.MULTILINE)
+SIGNALLED = re.compile(r"has crashed with (SIG\w+).*? a statement of the kind (\w+)", re.DOTALL)
 OUTSIDE = re.compile(r"sanitizer|asan|interceptor|^check\.c|^arena\.c|^fiber\.c")
 ENVIRONMENT = {
     "ASAN_OPTIONS": "detect_leaks=0:abort_on_error=0:allocator_may_return_null=1",
@@ -38,7 +39,8 @@ def kind_of(log):
             if not OUTSIDE.search(file) and not OUTSIDE.search(name):
                 return f"crash {file} {name}: {match[1]}"
         return f"crash somewhere: {match[1]}"
-    return "crash without a word"
+    match = SIGNALLED.search(log)
+    return f"crash in {match[2]}: {match[1]}" if match else "crash without a word"
 
 
 class Connection(pymysql.connections.Connection):
@@ -83,6 +85,16 @@ class Connection(pymysql.connections.Connection):
                 status = struct.unpack("<H", packet._data[3:5])[0]
             if not status & 8:  # SERVER_MORE_RESULTS_EXISTS
                 return
+
+
+class DiscardingConnection(Connection):
+    """Discards the results of all statements, because PyMySQL cannot decode those of every character set."""
+
+    def query(self, sql, unbuffered=False):
+        self._execute_command(COMMAND.COM_QUERY, sql)
+        self._skip_results()
+        self._result = pymysql.connections.MySQLResult(self)
+        return 0
 
 
 def execution(statement, values):
