@@ -151,12 +151,27 @@ static uint32_t arm_columns(const struct bound_arm *arm, uint32_t row_width) {
     return arm->query != NULL ? arm->query->column_count : row_width;
 }
 
+/* Only the rows of INSERT may be empty or contain DEFAULT, and change.c binds those. */
+static enum status check_rows(struct binder *binder, const struct ast_rows *rows) {
+    const uint32_t width = rows->items[0].count;
+    if (width == 0)
+        return diagnostics_error(binder->diagnostics, ER_TABLE_VALUE_CONSTRUCTOR_MUST_HAVE_COLUMNS);
+    for (uint32_t i = 0; i < rows->count; i++) {
+        if (rows->items[i].count != width)
+            return diagnostics_error(binder->diagnostics, ER_WRONG_VALUE_COUNT_ON_ROW, (long)i + 1);
+        for (uint32_t k = 0; k < width; k++)
+            if (rows->items[i].items[k]->kind == AST_EXPR_DEFAULT)
+                return diagnostics_error(binder->diagnostics,
+                                         ER_TABLE_VALUE_CONSTRUCTOR_CANNOT_HAVE_DEFAULT);
+    }
+    return STATUS_OK;
+}
+
 static enum status bind_rows(struct binder *binder, const struct ast_rows *rows,
                              const struct arms *arms, struct bound_arm *arm, uint32_t *width_out) {
     *width_out = rows->items[0].count;
-    for (uint32_t i = 1; i < rows->count; i++)
-        if (rows->items[i].count != *width_out)
-            return diagnostics_error(binder->diagnostics, ER_WRONG_VALUE_COUNT_ON_ROW, (long)i + 1);
+    enum status status = check_rows(binder, rows);
+    if (status != STATUS_OK) return status;
     if (rows_have_subquery(binder, rows)) {
         const struct query_context inner = {.owner = arms->context->owner,
                                             .outer = arms->context->outer};
@@ -168,7 +183,6 @@ static enum status bind_rows(struct binder *binder, const struct ast_rows *rows,
     scope.query = arms->query;
     arm->rows = arena_array(binder->arena, struct expr **, rows->count);
     arm->row_count = rows->count;
-    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < rows->count && status == STATUS_OK; i++) {
         arm->rows[i] = arena_array(binder->arena, struct expr *, *width_out);
         status = bind_exprs(binder, rows->items[i].items, *width_out, arm->rows[i]);

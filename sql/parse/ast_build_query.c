@@ -474,11 +474,21 @@ struct ast_insert *build_insert(struct parser *p, const struct ast_name *table,
 
 /* Sets the source of INSERT ... query. A plain VALUES ROW(...) is treated like VALUES (...),
  * because it may contain DEFAULT and its rows need no common type. */
+/* Returns the rows of a query that is only VALUES ROW(..), in any parentheses, or else NULL. */
+static const struct ast_rows *bare_rows(const struct ast_query *query) {
+    while (query->with == NULL && query->order.count == 0 && query->limit.count == NULL) {
+        if (query->body->kind == AST_BODY_VALUES) return query->body->rows;
+        if (query->body->kind != AST_BODY_QUERY) break;
+        query = query->body->query;
+    }
+    return NULL;
+}
+
 void build_insert_query(struct parser *p, struct ast_insert *insert, struct ast_query *query) {
     query = build_query_nested(p, query);
-    bool is_bare = query->with == NULL && query->order.count == 0 && query->limit.count == NULL;
-    if (is_bare && query->body->kind == AST_BODY_VALUES)
-        insert->rows = *query->body->rows;
+    const struct ast_rows *rows = bare_rows(query);
+    if (rows != NULL)
+        insert->rows = *rows;
     else
         insert->query = query;
 }
