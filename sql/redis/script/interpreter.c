@@ -20,8 +20,8 @@
  *   (INTERPRETER-7) Every script has a time limit. The default is below innodb_lock_wait_timeout,
  *       so that the writers that wait for the keys of an endless script still succeed.
  *   (INTERPRETER-8) Every call of a function checks the fiber's stack (STACK-1), because any
- *       function can recurse as an error handler or a metamethod. The overflow is raised as a memory
- *       error. An ordinary error would run the handler of xpcall, on a stack that is deeper still.
+ *       function can recurse as an error handler or a metamethod. The overflow is raised as a
+ *       memory error, because an ordinary error would run the handler of xpcall on a deeper stack.
  */
 #include "sql/common/stack.h"
 #include "sql/redis/script/script.h"
