@@ -9,11 +9,14 @@
  *   (ACCESS-7) Each arm of an OR is examined together with all other conjuncts, which takes
  *       quadratic time. So the number of conjuncts examined for one index is limited, and further
  *       ORs stay filters.
+ *   (ACCESS-8) A path takes the bounds that it is given, even if they skip no row with the first
+ *       values. They cost little, and a cached plan also runs with values for which they do.
  */
 #include "sql/plan/access.h"
 
 #include "cluster/statistics.h"
 #include "sql/bind/bound.h"
+#include "sql/expr/node.h"
 #include "sql/plan/access_interval.h"
 #include "sql/plan/cost.h"
 
@@ -275,12 +278,13 @@ static bool path_guard(struct access_path *path, const struct access_input *inpu
 }
 
 /* Returns the path that reads the union of the paths of an OR's arms. Returns NULL if one arm does
- * not restrict the index. */
+ * not restrict the index. Sets *has_bounds_out if each arm's own conditions give it bounds. */
 static struct access_path *path_of_arms(const struct access_input *input, uint32_t index,
-                                        uint32_t conjunct) {
+                                        uint32_t conjunct, bool *has_bounds_out) {
     const struct expr *any = input->conjuncts[conjunct];
     struct access_path *path = arena_new(input->arena, struct access_path);
     bool is_exact = conjunct < 64;
+    *has_bounds_out = true;
     path->table = input->base;
     path->index = index;
     path->arms = arena_array(input->arena, struct access_path *, any->arg_count);
@@ -295,6 +299,7 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
         if (found->kind == ACCESS_FULL && !path_guard(found, input, any->args[i])) return NULL;
         uint64_t own = own_count < 64 ? ((uint64_t)1 << own_count) - 1 : UINT64_MAX;
         is_exact &= own_count < 64 && (found->covered & own) == own;
+        *has_bounds_out &= (found->covered & own) != 0 || found->arm_count > 0;
         path_add_arm(path, found, input->slot_words);
     }
     if (is_exact) path->covered = (uint64_t)1 << conjunct;
@@ -327,11 +332,67 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
     return path;
 }
 
+static bool reads_no_slot(const struct access_path *path, const struct access_input *input) {
+    for (uint32_t i = 0; i < input->slot_words; i++)
+        if (path->slots[i] != 0) return false;
+    return true;
+}
+
+/* Returns `path`, which reads no row that `best` would skip, in place of `best`. If its estimate is
+ * no lower, it is still taken for its bounds (ACCESS-8), unless they depend on an outer row. */
+static struct access_path *with_further_bounds(struct access_path *path, struct access_path *best,
+                                               const struct access_input *input) {
+    if (path->weight < best->weight) return path;
+    if (path->is_broad || access_is_inverted(path) || best->arm_count > 0 ||
+        !reads_no_slot(path, input))
+        return best;
+    path->rows = best->rows;
+    path->weight = best->weight;
+    path->is_broad = best->kind == ACCESS_FULL;
+    return path;
+}
+
+/* Returns `a = b OR a > b` for `a >= b`, and likewise for <=. */
+static struct expr *split_comparison(struct arena *arena, const struct expr *closed) {
+    struct expr *any = expr_new(arena, EXPR_OR, 2);
+    for (uint32_t i = 0; i < 2; i++) any->args[i] = expr_copy(arena, closed);
+    any->args[0]->operation = PROGRAM_EQ;
+    any->args[1]->operation = closed->operation == PROGRAM_GE ? PROGRAM_GT : PROGRAM_LT;
+    return any;
+}
+
+/* Lets the next index part narrow the first value of a closed range. A page such as `a >= 1 AND
+ * (a > 1 OR b > 5)` then begins at (1, 5), and not at the first row with a = 1. */
+static struct access_path *with_split_range(const struct access_input *input,
+                                            struct access_path *range) {
+    const struct index_definition *index = &input->base->definition->indexes[range->index];
+    if (range->used_columns + 1 != range->part_count || range->part_count == index->part_count)
+        return range;
+    const struct access_interval *last = range->parts[range->part_count - 1].intervals;
+    for (uint32_t i = 0; i < input->conjunct_count; i++) {
+        const struct expr *closed = input->conjuncts[i];
+        if (closed->kind != EXPR_COMPARE ||
+            (closed->operation != PROGRAM_GE && closed->operation != PROGRAM_LE) ||
+            (closed->args[1] != last->low && closed->args[1] != last->high))
+            continue;
+        struct access_input split = *input;
+        split.conjuncts = arena_array(input->arena, struct expr *, input->conjunct_count);
+        memcpy(split.conjuncts, input->conjuncts, input->conjunct_count * sizeof *split.conjuncts);
+        split.conjuncts[i] = split_comparison(input->arena, closed);
+        bool has_bounds;
+        struct access_path *path = path_of_arms(&split, range->index, i, &has_bounds);
+        if (path != NULL && path->arms[0]->part_count > range->part_count)
+            return with_further_bounds(path, range, input);
+    }
+    return range;
+}
+
 struct access_path *access_of_index(const struct access_input *input, uint32_t index) {
     bool is_inverted = input->base->definition->indexes[index].kind == INDEX_INVERTED;
     struct access_path *match = is_inverted ? path_of_match(input, index) : NULL;
     if (match != NULL) return match;
     struct access_path *best = path_of_parts(input, index);
+    if (input->arm_work != NULL && !access_is_inverted(best)) best = with_split_range(input, best);
     uint32_t work_budget = 0;
     struct access_input counted = *input;
     if (counted.arm_work == NULL) counted.arm_work = &work_budget;
@@ -341,8 +402,11 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
         if (conjunct->kind != EXPR_OR || is_decided || conjunct->arg_count > ACCESS_ARMS_MAX)
             continue;
         if (*counted.arm_work > ARM_WORK_MAX) break;
-        struct access_path *path = path_of_arms(&counted, index, i);
-        if (path != NULL && path->weight < best->weight) best = path;
+        bool has_bounds;
+        struct access_path *path = path_of_arms(&counted, index, i, &has_bounds);
+        if (path != NULL &&
+            (has_bounds || best->kind == ACCESS_FULL || path->weight < best->weight))
+            best = with_further_bounds(path, best, input);
     }
     cost_set_cold(best, input);
     return best;
@@ -383,9 +447,18 @@ static double path_cost(const struct access_path *path, const struct access_inpu
            path->cold_key_cost;
 }
 
+#define ARMS_WEIGHED 8 /* A longer OR would take too long to weigh in each execution. */
+
+static bool is_sampled(const struct access_path *path) {
+    if (path->arm_count == 0 || path->arm_count > ARMS_WEIGHED) return path->is_sampled;
+    for (uint32_t i = 0; i < path->arm_count; i++)
+        if (!is_sampled(path->arms[i])) return false;
+    return true;
+}
+
 static void note_weighed(const struct access_input *input, const struct access_path *path) {
     struct access_ranges *weighed = input->weighed;
-    bool matters = path->is_sampled && access_scan_is_costly(input);
+    bool matters = is_sampled(path) && access_scan_is_costly(input);
     if (weighed == NULL || !matters || weighed->count == ACCESS_RANGES_MAX) return;
     weighed->items[weighed->count++] = path;
 }

@@ -148,7 +148,7 @@ static inline bool access_part_is_single(const struct access_path *path, uint32_
 /* The access paths whose estimated number of rows depends on the statement's literals or
  * parameters. The plan cache keeps one plan for each combination of these estimates, rounded to
  * coarse classes (plan/range.c). */
-#define ACCESS_RANGES_MAX 4
+#define ACCESS_RANGES_MAX 16
 struct access_ranges {
     const struct access_path *items[ACCESS_RANGES_MAX];
     uint32_t count;

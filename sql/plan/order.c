@@ -23,12 +23,25 @@ const struct index_part *plan_entry_part(const struct table_definition *definiti
     return is_behind ? &primary->parts[part - index->part_count] : NULL;
 }
 
+/* Returns the only value of an index part in all rows of the path, or NULL if it may have several.
+ * The arms of an OR share the value of a condition that stands beside the OR. */
+static const struct access_interval *single_value(const struct access_path *path, uint32_t part) {
+    if (path->arm_count == 0)
+        return access_part_is_single(path, part) ? path->parts[part].intervals : NULL;
+    const struct access_interval *first = single_value(path->arms[0], part);
+    for (uint32_t i = 1; i < path->arm_count && first != NULL; i++) {
+        const struct access_interval *other = single_value(path->arms[i], part);
+        if (other == NULL || other->low != first->low || other->flags != first->flags) return NULL;
+    }
+    return first;
+}
+
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part) {
     const struct table_definition *definition = path->table->definition;
     const struct index_definition *index = &definition->indexes[path->index];
     if (access_is_inverted(path)) return PATH_UNORDERED;
     while (*part < index->part_count && index->parts[*part].column != column &&
-           access_part_is_single(path, *part))
+           single_value(path, *part) != NULL)
         ++*part;
     const struct index_part *next = plan_entry_part(definition, index, *part);
     bool is_it = next != NULL && next->column == column && next->prefix_chars == 0;
@@ -39,7 +52,7 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
 
 bool plan_path_fixes_column(const struct access_path *path, uint32_t column) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
-    for (uint32_t i = 0; access_part_is_single(path, i); i++)
+    for (uint32_t i = 0; single_value(path, i) != NULL; i++)
         if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
     return false;
 }
@@ -102,27 +115,29 @@ struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_
 }
 
 /* Replaces a full scan under a LIMIT by a scan of an index that has the query's order, because that
- * scan can stop early. */
+ * scan can stop early. An index with bounds is preferred, since it skips the rows before them. */
 static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan,
                                  const struct bound_query *query,
                                  const struct bound_select *select) {
     if (scan->path->kind != ACCESS_FULL || query->limit == NULL) return;
     if (!rule_is_on(planner, RULE_ORDERING_INDEX)) return;
     const struct table_definition *definition = scan->bound->base->definition;
+    struct access_path *best = NULL;
     for (uint32_t i = 0; i < definition->index_count; i++) {
         bool is_usable = definition->indexes[i].state == INDEX_PUBLIC &&
                          (i == 0 || !definition->indexes[i].is_invisible);
-        bool goes_back;
+        bool goes_back = false;
         if (!is_usable) continue;
-        struct access_path *path = arena_new(planner->arena, struct access_path);
-        *path = *scan->path;
-        path->index = i;
+        struct access_path *path = plan_path_through(planner, scan, i);
         const struct plan_scan other = {.bound = scan->bound, .path = path};
         if (!plan_path_has_order(planner, &other, query, select, &goes_back)) continue;
-        if (i > 0) rule_fired(planner, RULE_ORDERING_INDEX);
-        scan->path = path;
-        return;
+        if (best == NULL || path->part_count > best->part_count ||
+            (best->kind == ACCESS_FULL && path->kind != ACCESS_FULL))
+            best = path;
     }
+    if (best == NULL) return;
+    if (best->index > 0) rule_fired(planner, RULE_ORDERING_INDEX);
+    scan->path = best;
 }
 
 /* Replaces a range scan under a LIMIT by a path that has the query's order, if that is estimated to
@@ -305,10 +320,7 @@ static void prefer_clustered_index(struct planner *planner, struct plan_scan *sc
     if (planner->input->bound->kind != BOUND_QUERY || scan->bound->lock_mode != LOCK_NONE) return;
     const struct index_definition *clustered = primary_key_presented(definition);
     if (clustered == NULL || clustered == table_primary(definition)) return;
-    struct access_path *path = arena_new(planner->arena, struct access_path);
-    *path = *scan->path;
-    path->index = (uint32_t)(clustered - definition->indexes);
-    scan->path = path;
+    scan->path = plan_path_through(planner, scan, (uint32_t)(clustered - definition->indexes));
 }
 
 /* Makes scans return their rows in index order, as on InnoDB, even without ORDER BY. Below an

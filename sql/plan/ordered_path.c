@@ -20,6 +20,19 @@ static bool is_plain_read(const struct planner *planner, const struct scan_goal 
     return planner->modify == NULL && want->table->lock_mode == LOCK_NONE;
 }
 
+struct access_path *plan_path_through(struct planner *planner, const struct plan_scan *scan,
+                                      uint32_t index) {
+    struct access_path *path = arena_new(planner->arena, struct access_path);
+    *path = *scan->path;
+    path->index = index;
+    if (scan->want == NULL || access_is_inverted(path)) return path;
+    const struct access_input input = plan_access_input(planner, scan->want);
+    struct access_path *bounded = access_of_index(&input, index);
+    if (bounded->kind != ACCESS_RANGE) return path;
+    bounded->covered = 0; /* The scan's program still evaluates all conditions. */
+    return bounded;
+}
+
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
     return scan->want != NULL && is_plain_read(planner, scan->want) && !scan->is_gathered &&
            scan->bloom_filter_count == 0 && scan->trial == NULL && scan->limit == NULL &&

@@ -70,6 +70,9 @@ struct planner {
     struct expr_guards guards;
     struct plan_skipping *skippings;
     uint32_t skipping_count, skipping_capacity;
+    const struct expr **constants; /* the constants that plan_constant_is_quiet has examined */
+    uint32_t constant_count, constant_capacity;
+    const struct scan_barrier *barriers; /* the merged views whose filters scans enforce */
     /* The results of the subqueries that run before their block's tables are read, as a set of
      * slots. Scans can send these values to the shards as parameters. */
     uint64_t *filled;
@@ -114,8 +117,9 @@ struct condition_pending {
     struct expr *expr;
     uint64_t *slots;
     bool is_used;
-    /* nondeterministic, like RAND(), so it runs once per fully joined row */
+    /* nondeterministic, like RAND(), or held back, so it runs once per fully joined row */
     bool is_for_whole_rows;
+    bool is_held; /* It must wait until the filters of all views have been applied (BARRIER-2). */
     /* an equality whose sides both equal the same constant, so it removes no further rows */
     bool is_decided;
     bool is_probed; /* an IN whose subquery runs once for each outer row (rewrite/in_to_exists.c) */
@@ -126,7 +130,8 @@ struct conditions {
     /* The join's first table was chosen because its first rows are enough to fill the LIMIT
      * (rewrite/first_rows.c). */
     bool has_leader;
-    bool has_whole_rows; /* all tables are joined, so nondeterministic conditions may be placed */
+    bool has_whole_rows;  /* all tables are joined, so nondeterministic conditions may be placed */
+    bool merges_barriers; /* The tables of security barriers join those of the block (BARRIER-2). */
     const struct bound_select *block; /* the block whose WHERE this is; NULL for an ON */
 };
 
@@ -248,6 +253,30 @@ struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_
 bool plan_merged_calls_routine(const struct planner *planner, const struct bound_select *select);
 /* Returns the set of slots that must be filled before the subquery runs. */
 uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery);
+
+/* ---- plan/leakproof.c and plan/barrier.c ---- */
+
+/* Returns whether evaluating the condition can neither fail, nor warn, nor have a side effect. */
+bool plan_is_leakproof(struct planner *planner, struct expr *condition);
+/* Returns whether the same holds for computing the rows of a table. */
+bool plan_table_is_leakproof(struct planner *planner, const struct bound_table *table);
+/* Decides how the block's security barriers are planned, and holds back the conditions of `where`
+ * that must follow their filters. plan_barriers_close then completes these filters above FROM. */
+void plan_barriers_open(struct planner *planner, struct conditions *where);
+MUST_USE enum status plan_barriers_close(struct planner *planner, struct conditions *where,
+                                         const uint64_t *known, struct plan_node **node);
+/* Returns whether the conditions of a merged view may be added to `conditions`. If so, it prepares
+ * plan_guarded for them. Otherwise the view stays one relation, which plan_fenced plans. */
+bool plan_barrier_admits(struct planner *planner, const struct bound_select *view,
+                         const struct conditions *conditions);
+MUST_USE enum status plan_fenced(struct planner *planner, const struct bound_select *view,
+                                 struct conditions *conditions, const uint64_t *known,
+                                 struct plan_node **out);
+/* Returns the form in which a scan of the table may evaluate the condition (BARRIER-1). */
+struct expr *plan_guarded(struct planner *planner, const struct bound_table *table,
+                          struct expr *condition);
+
+/* ---- rewrites and joins ---- */
 
 /* Adds conditions that the ORs of WHERE imply: those common to all arms, and those about a single
  * table (sql/plan/rewrite/or_factoring.c). */
@@ -499,6 +528,9 @@ struct access_path *plan_path_recorded(struct planner *planner, const struct sca
  * with a coarse size class. The plan cache reuses the plan only for the same classes
  * (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);
+/* Returns whether an expression that is constant during one execution raises no error or warning
+ * with the statement's values. The plan is reused only for values that give the same answer. */
+bool plan_constant_is_quiet(struct planner *planner, const struct expr *constant);
 /* Returns the table's statistics, or NULL if there are none yet. Records the table's size for
  * plan_is_outgrown. */
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table);
@@ -579,6 +611,10 @@ void plan_loose_distinct(struct planner *planner, struct plan_node *distinct);
 
 /* ---- plan/ordered_path.c ---- */
 
+/* Returns a path through `index` that can replace the scan's full scan without a change of its
+ * program. It has all bounds that the scan's conditions give for that index. */
+struct access_path *plan_path_through(struct planner *planner, const struct plan_scan *scan,
+                                      uint32_t index);
 /* Returns whether the scan reads without locks and may still get another path. */
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan);
 /* Plans the scan again with the path. Returns false, and leaves the scan alone, if that fails. */

@@ -190,9 +190,7 @@ static bool scan_take_path(struct planner *planner, const struct bound_select *s
     const struct table_definition *definition = scan->bound->base->definition;
     for (uint32_t i = 0; i < definition->index_count && scan->path->kind == ACCESS_FULL; i++) {
         if (definition->indexes[i].state != INDEX_PUBLIC) continue;
-        struct access_path *path = arena_new(planner->arena, struct access_path);
-        *path = *scan->path;
-        path->index = i;
+        struct access_path *path = plan_path_through(planner, scan, i);
         if (!path_has_order(planner, select, path, list)) continue;
         scan->path = path;
         return true;
