@@ -11,6 +11,7 @@
  */
 #include "sql/explain/explain.h"
 #include "sql/explain/private.h"
+#include "sql/expr/node.h"
 
 #include "row/text/collation.h"
 #include "sql/exec/measure.h"
@@ -106,11 +107,27 @@ static void print_indent(struct tree *tree, uint32_t depth) {
     buffer_append(&tree->out, SLICE_LITERAL("-> "));
 }
 
+static struct expr *with_literals(const struct expr *expr, const struct eval_context *eval,
+                                  struct arena *arena) {
+    if (expr->kind == EXPR_PARAMETER && expr->operation != 0 &&
+        expr->ordinal < eval->parameter_count)
+        return expr_constant(arena, eval->parameters[expr->ordinal], &expr->type);
+    struct expr *copy = expr_copy(arena, expr);
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        copy->args[i] = with_literals(expr->args[i], eval, arena);
+    return copy;
+}
+
+void explain_print_expr(const struct execution *execution, const struct expr *expr,
+                        struct buffer *out) {
+    expr_print(with_literals(expr, execution->eval, execution->arena), out);
+}
+
 static void print_list(struct tree *tree, struct expr **list, uint32_t count,
                        const char *separator) {
     for (uint32_t i = 0; i < count; i++) {
         if (i > 0) buffer_printf(&tree->out, "%s", separator);
-        expr_print(list[i], &tree->out);
+        explain_print_expr(tree->execution, list[i], &tree->out);
     }
 }
 
@@ -189,7 +206,7 @@ static void print_slot(struct tree *tree, const struct plan_node *node, const st
             if (node->project.items[i].slot == expr->slot) found = node->project.items[i].expr;
         }
     }
-    expr_print(found, &tree->out);
+    explain_print_expr(tree->execution, found, &tree->out);
 }
 
 static void print_order(struct tree *tree, const struct plan_node *node) {

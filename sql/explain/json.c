@@ -75,7 +75,7 @@ static void put_conditions(struct report *report, const char *name, struct expr 
     for (uint32_t l = 0; l < list_count; l++) {
         for (uint32_t i = 0; i < counts[l]; i++) {
             if (text.size > 0) buffer_append(&text, SLICE_LITERAL(" and "));
-            expr_print(lists[l][i], &text);
+            explain_print_expr(report->execution, lists[l][i], &text);
         }
     }
     if (text.size > 0) put_text(report, name, buffer_slice(&text));

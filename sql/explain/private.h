@@ -10,6 +10,9 @@
 
 struct result_column explain_column(const char *name);
 struct value explain_text(struct slice text);
+/* Prints an expression with the values of the literals that the plan cache made parameters. */
+void explain_print_expr(const struct execution *execution, const struct expr *expr,
+                        struct buffer *out);
 /* Sends `answer` as a result set of one row and one column. */
 MUST_USE enum status explain_send(struct execution *execution, struct slice answer,
                                   struct exec_result *result);

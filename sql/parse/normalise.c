@@ -99,6 +99,29 @@ bool parse_normalise(struct slice text, uint32_t mode, struct normalised *out) {
     return !n.key.failed && out->key_size > 0;
 }
 
+struct slice parse_explained_text(struct slice explain, uint32_t mode) {
+    struct lexer lexer = lexer_of(explain, 0, mode);
+    for (;;) {
+        const struct token token = lexer_next(&lexer);
+        if (lexer.saw_executable) return SLICE_EMPTY;
+        switch (token.kind) {
+        case TOKEN_END_OF_INPUT:
+        case TOKEN_ILLEGAL: return SLICE_EMPTY;
+        case TOKEN_SELECT:
+        case TOKEN_WITH:
+        case TOKEN_TABLE:
+        case TOKEN_VALUES:
+        case TOKEN_LP:
+        case TOKEN_INSERT:
+        case TOKEN_REPLACE:
+        case TOKEN_UPDATE:
+        case TOKEN_DELETE:
+            return slice_of(token.data, (size_t)(explain.data + explain.size - token.data));
+        default: break;
+        }
+    }
+}
+
 struct slice literal_bytes(struct arena *arena, const struct literal *literal, uint32_t mode) {
     struct token token = {.data = literal->text.data, .size = (uint32_t)literal->text.size};
     const struct lexer lexer = {.mode = mode};

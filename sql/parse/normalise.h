@@ -55,6 +55,9 @@ struct normalised {
  * and lexical errors, and for buffers that are too small.
  */
 bool parse_normalise(struct slice text, uint32_t mode, struct normalised *normalised);
+/* Returns the text of the statement inside the text of an EXPLAIN. It is empty if there is none, or
+ * if it may begin inside a version comment. */
+struct slice parse_explained_text(struct slice explain, uint32_t mode);
 /* Returns the decoded bytes of a literal that parse_normalise replaced by a parameter. The result
  * points into the SQL text if no decoding is needed, and otherwise into `arena`. */
 struct slice literal_bytes(struct arena *arena, const struct literal *literal, uint32_t mode);

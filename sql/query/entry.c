@@ -41,6 +41,7 @@
 #define NORMALISED_TEXT_MAX  (16 * KIB)
 #define NORMALISED_COUNT_MAX 2048
 #define LITERALS_FEW         32
+#define PLANS_TRIED_MAX      8
 #define SIZES_US             1000000
 
 /* ---- normalising ---- */
@@ -362,24 +363,32 @@ static enum status entry_compile(struct session *session, const struct query *qu
     return status;
 }
 
-/* Checks that a cached plan suits the statement's literals and parameters. Returns `entry` if they
- * select key ranges of about the sizes that it was planned for. Otherwise releases it, appends the
- * current size classes to *key, and returns the plan that is cached under that key, or NULL. */
+/* Returns `entry` if it suits the statement's literals and parameters, that is, if they have the
+ * classes that it was planned for. Otherwise releases it, appends their classes to *key, and tries
+ * the plan that is cached under that key, which may depend on other ranges. Returns NULL if no plan
+ * suits. *key is then the key for a new plan, or empty if that is not to be cached. */
 static struct plan_entry *entry_for_values(struct session *session, const struct query *query,
                                            struct plan_entry *entry, struct slice *key) {
     struct arena *arena = session->frame->arena;
     struct plan_input input = {
         .arena = arena, .statistics = statistics_of, .statistics_context = session};
-    struct slice classes;
     planning_values(session, query, &input);
-    plan_classify(entry->plan, &input, &classes);
-    if (memcmp(classes.data, entry->plan->classes, classes.size) == 0) return entry;
-    plan_cache_release(session->server->plans, entry);
-    struct buffer other = buffer_of(arena);
-    buffer_append(&other, *key);
-    buffer_append(&other, classes);
-    *key = buffer_slice(&other);
-    return entry_find(session, *key);
+    for (uint32_t tried = 1; entry != NULL && entry->plan->class_count > 0; tried++) {
+        struct slice classes;
+        plan_classify(entry->plan, &input, &classes);
+        if (memcmp(classes.data, entry->plan->classes, classes.size) == 0) break;
+        plan_cache_release(session->server->plans, entry);
+        if (tried == PLANS_TRIED_MAX) {
+            *key = SLICE_EMPTY;
+            return NULL;
+        }
+        struct buffer other = buffer_of(arena);
+        buffer_append(&other, *key);
+        buffer_append(&other, classes);
+        *key = buffer_slice(&other);
+        entry = entry_find(session, *key);
+    }
+    return entry;
 }
 
 /* Gives the record of a client's text the digest of its parsed entry (STATEMENT-RECORD-3). */
@@ -432,7 +441,8 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     if (entry->bound->temporary_count > 0 && key.size > 0 && !is_own)
         key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
     /* A plan that depends on a variable's value, or raised a warning, is not cached
-     * (QUERY-ENTRY-2). */
+     * (QUERY-ENTRY-2). Nor is that of an EXPLAIN, which must not decide how others run. */
+    is_cacheable &= !query->is_explained && !query->is_analyzed;
     if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key);
     *entry_out = entry;
     return STATUS_OK;

@@ -2,9 +2,13 @@
  *
  * The FORMAT clause chooses the output, or else the variable explain_format does. EXPLAIN ANALYZE
  * supports only TREE. sql/explain/ prints the plans.
+ *
+ * The explained statement is looked up in the plan cache as if it were run, so EXPLAIN shows the
+ * plan that an execution with the same values would use.
  */
 #include "sql/explain/explain.h"
 #include "sql/catalog/privilege.h"
+#include "sql/parse/normalise.h"
 #include "sql/query/answer.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/user_variable.h"
@@ -130,24 +134,41 @@ static enum status run_in_schema(struct session *session, const struct ast_expla
     return status;
 }
 
+/* Returns the explained statement with the plan cache key and the values that it has in a run. */
+static struct query query_of(struct session *session, const struct ast_statement *explain) {
+    const struct frame *frame = session->frame;
+    const struct slice text = parse_explained_text(explain->source, session->settings->parse_mode);
+    struct query query;
+    if (!query_normalise(session, text, frame->arena, &query) ||
+        query.parameter_count != frame->parameter_count)
+        query = (struct query){.text = text,
+                               .ast = explain->explain->statement,
+                               .parse_mode = session->settings->parse_mode,
+                               .parameter_count = frame->parameter_count};
+    struct value *values =
+        arena_array(frame->arena, struct value, query.literal_count + query.parameter_count);
+    for (uint32_t i = 0; i < query.literal_count; i++) values[i] = query.parameters[i];
+    for (uint32_t i = 0; i < query.parameter_count; i++)
+        values[query.literal_count + i] = frame->parameters[i];
+    query.parameters = values;
+    query.parameter_types = frame->parameter_types;
+    return query;
+}
+
 enum status explain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_explain *explain = statement->explain;
-    const struct query query = {.text = explain->statement != NULL ? explain->statement->source
-                                                                   : SLICE_EMPTY,
-                                .ast = explain->statement,
-                                .parse_mode = session->settings->parse_mode,
-                                .parameters = session->frame->parameters,
-                                .parameter_count = session->frame->parameter_count,
-                                .explain = format_of(session, explain),
-                                .is_explained = !explain->is_analyze,
-                                .is_analyzed = explain->is_analyze};
     enum status status =
         explain->into.size > 0 ? check_into(session->frame->diagnostics, explain) : STATUS_OK;
     if (status != STATUS_OK) return status;
     if (explain->is_analyze && explain->statement == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "EXPLAIN ANALYZE FOR CONNECTION");
-    if (explain->statement == NULL) return explain_connection(session, explain, query.explain);
+    if (explain->statement == NULL)
+        return explain_connection(session, explain, format_of(session, explain));
+    struct query query = query_of(session, statement);
+    query.explain = format_of(session, explain);
+    query.is_explained = !explain->is_analyze;
+    query.is_analyzed = explain->is_analyze;
     if (explain->is_analyze) status = analyze_check(session, explain);
     return status == STATUS_OK ? run_in_schema(session, explain, &query) : status;
 }
