@@ -81,7 +81,8 @@ struct bound_column {
 };
 
 /* BOUND_VIEW is an updatable view that was merged into an INSERT, UPDATE or DELETE
- * (sql/bind/view.c). Its base tables appear in the statement's FROM tree in its place. */
+ * (sql/bind/view.c). Its base tables appear in the statement's FROM tree in its place, unless it is
+ * a security barrier, which the planner merges. */
 enum bound_table_kind {
     BOUND_BASE,
     BOUND_VIRTUAL,
@@ -317,6 +318,9 @@ struct bound_select {
     uint32_t table_count;
     struct expr **where; /* conjuncts of WHERE */
     uint32_t where_count;
+    /* The block is part of a view that runs with a definer's privileges. Expressions from outside
+     * the block must not reveal the rows that it removes (sql/plan/barrier.c). */
+    uint8_t is_barrier;
     uint8_t is_grouped; /* The block has GROUP BY or aggregates. */
     uint8_t has_rollup;
     /* GROUPING() is called, so level_slot must hold the number of keys that are not rolled up. */
@@ -466,6 +470,8 @@ struct bound_insert {
     uint8_t hides_auto_increment;
     struct bound_checks checks;
     struct bound_view_check view_check;
+    /* the conditions that a stored row must satisfy before `on_duplicate` reads it (BIND-VIEW-6) */
+    struct bound_view_check view_filter;
     struct bound_subquery **subqueries;
     uint32_t subquery_count;
 };

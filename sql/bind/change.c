@@ -478,8 +478,10 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
                                  &insert->subquery_count);
     if (status != STATUS_OK) return status;
     bind_admit_readers(insert);
-    return bind_check_target(binder, insert->named, insert->table, insert->subqueries,
-                             insert->subquery_count);
+    status = bind_check_target(binder, insert->named, insert->table, insert->subqueries,
+                               insert->subquery_count);
+    if (status == STATUS_OK) bind_view_filter(binder, insert);
+    return status;
 }
 
 enum status bind_insert(struct binder *binder, const struct ast_insert *ast) {

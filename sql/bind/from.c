@@ -330,10 +330,8 @@ static enum status bind_table(struct binder *binder, const struct ast_table_ref 
     if (status == STATUS_OK) status = scope_add(binder, table);
     if (status != STATUS_OK) return status;
     bind_qualify_note_table(binder, ref, table);
-    if (table->kind == BOUND_VIEW) {
-        *out = bind_view_from(binder, table);
-        return STATUS_OK;
-    }
+    *out = table->kind == BOUND_VIEW ? bind_view_from(binder, table) : NULL;
+    if (*out != NULL) return STATUS_OK;
     struct bound_from *from = arena_new(binder->arena, struct bound_from);
     from->kind = FROM_TABLE;
     from->table = table;

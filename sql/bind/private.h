@@ -604,7 +604,7 @@ bool bind_is_merged_in_mysql(const struct binder *binder, const struct bound_tab
  */
 uint32_t bind_joined_table_count(const struct bound_table *table);
 /* Returns a merged view's FROM tree, and adds its WHERE conditions and subqueries to the current
- * block. */
+ * block. For a security barrier it adds only the subqueries, and returns NULL. */
 struct bound_from *bind_view_from(struct binder *binder, const struct bound_table *table);
 /* Sets the block's table list to the scope's tables, with each merged view replaced by its tables.
  */
@@ -650,6 +650,8 @@ bool bind_view_is_insertable(const struct bound_table *named);
 MUST_USE enum status bind_view_check(struct binder *binder, const struct bound_table *named,
                                      struct bound_view_check *check,
                                      struct bound_subquery ***subqueries, uint32_t *subquery_count);
+/* Sets insert->view_filter, if ON DUPLICATE KEY UPDATE could read a row that a view hides. */
+void bind_view_filter(struct binder *binder, struct bound_insert *insert);
 
 /* ---- bind/hidden_column.c ---- */
 

@@ -755,6 +755,7 @@ enum status bind_select(struct binder *binder, const struct select_context *cont
     scope.query = context->query;
     scope.views = context->at->view != NULL ? VIEWS_ARE_MERGED : VIEWS_ARE_KEPT;
     select->options = context->ast->options;
+    select->is_barrier = bound_has_definer(binder->security);
     select->is_distinct = (context->ast->options & AST_SELECT_DISTINCT) != 0;
     bind_note_block(binder, select, context->ast->hints, context->ast->source.data);
     enum status status = bind_block(binder, context, select);

@@ -10,7 +10,8 @@
  *     bound:    UPDATE t SET a = a + 1 WHERE a < 9 AND b + 1 > 2
  *
  * The planner and the executor then see a statement on base tables. Nested views are merged from
- * the innermost outwards.
+ * the innermost outwards. A view with its definer's privileges keeps its FROM and WHERE, because
+ * the planner must tell them from the statement's conditions (sql/plan/barrier.c).
  *
  *   (BIND-VIEW-1) As in MySQL, an updatable view is a single SELECT that is not ALGORITHM =
  *       TEMPTABLE. It has no grouping, aggregates, windows, DISTINCT, LIMIT, outer joins or
@@ -27,8 +28,12 @@
  *       has the option, or if a view above it is CASCADED.
  *   (BIND-VIEW-5) Names and * refer to the columns that exist when the view is created, so the
  *       view's text is stored with their qualified names (sql/bind/qualify.c).
+ *   (BIND-VIEW-6) ON DUPLICATE KEY UPDATE finds its row by a unique key, whatever the view's filter
+ *       says. If its assignments read that row, the filters of the views with a definer's
+ *       privileges are checked on it first.
  */
 #include "sql/bind/private.h"
+#include "sql/expr/node.h"
 #include "sql/parse/ast_print.h"
 #include "sql/parse/parse.h"
 
@@ -322,11 +327,12 @@ uint32_t bind_joined_table_count(const struct bound_table *table) {
 struct bound_from *bind_view_from(struct binder *binder, const struct bound_table *table) {
     const struct bound_select *own = table->view->select;
     struct bound_select *select = binder->scope->select;
-    for (uint32_t i = 0; i < own->where_count; i++)
-        *BIND_PUSH(binder->arena, &select->where, &select->where_count) = own->where[i];
     for (uint32_t i = 0; i < own->row_subquery_count; i++)
         *BIND_PUSH(binder->arena, &select->row_subqueries, &select->row_subquery_count) =
             own->row_subqueries[i];
+    if (own->is_barrier) return NULL;
+    for (uint32_t i = 0; i < own->where_count; i++)
+        *BIND_PUSH(binder->arena, &select->where, &select->where_count) = own->where[i];
     return own->from;
 }
 
@@ -574,4 +580,95 @@ enum status bind_view_check(struct binder *binder, const struct bound_table *nam
     check->schema = named->schema;
     check->view = named->name;
     return add_view(binder, named->view, VIEW_CHECK_NONE, &to);
+}
+
+/* ---- ON DUPLICATE KEY UPDATE (BIND-VIEW-6) ---- */
+
+static bool reads_table(const struct expr *expr, const struct bound_table *table) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (reads_table(expr->args[i], table)) return true;
+    if (expr->kind == EXPR_SLOT) return expr->subquery != NULL && expr->subquery->is_correlated;
+    return expr->kind == EXPR_COLUMN && expr->table == table;
+}
+
+static void block_add_conditions(struct binder *binder, struct bound_select *block,
+                                 struct expr **conditions, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        *BIND_PUSH(binder->arena, &block->where, &block->where_count) = conditions[i];
+}
+
+/* Adds the conditions and subqueries of the security barriers in `from` to `block`, the innermost
+ * first, and their tables except the target. `around` is the barrier that has `from`, or NULL. */
+static void block_add_barriers(struct binder *binder, struct bound_select *block,
+                               struct bound_from *from, const struct bound_select *around) {
+    if (from->kind == FROM_JOIN) {
+        block_add_barriers(binder, block, from->left, around);
+        block_add_barriers(binder, block, from->right, around);
+        if (around != NULL)
+            block_add_conditions(binder, block, from->conditions, from->condition_count);
+    } else if (from->table->kind == BOUND_VIEW) {
+        const struct bound_select *view = from->table->view->select;
+        block_add_barriers(binder, block, view->from, view->is_barrier ? view : NULL);
+        if (!view->is_barrier) return;
+        block_add_conditions(binder, block, view->where, view->where_count);
+        for (uint32_t i = 0; around == NULL && i < view->row_subquery_count; i++)
+            *BIND_PUSH(binder->arena, &block->row_subqueries, &block->row_subquery_count) =
+                view->row_subqueries[i];
+    } else if (around != NULL && from->table != binder->statement->insert->table) {
+        *BIND_PUSH(binder->arena, &block->tables, &block->table_count) = from->table;
+        struct bound_from *join = arena_new(binder->arena, struct bound_from);
+        *join = (struct bound_from){.kind = FROM_JOIN, .left = block->from, .right = from};
+        block->from = block->from != NULL ? join : from;
+    }
+}
+
+/* Returns EXISTS (block) as a subquery of the INSERT that reads the columns of the stored row. */
+static struct expr *exists_of(struct binder *binder, struct bound_insert *insert,
+                              struct bound_select *block) {
+    struct arena *arena = binder->arena;
+    const struct column_type type = column_type_bigint(0);
+    *BIND_PUSH(arena, &block->items, &block->item_count) =
+        (struct bound_item){.expr = expr_constant(arena, value_of_int(1), &type),
+                            .type = type,
+                            .slot = bind_new_slot(binder)};
+    struct bound_query *query = arena_new(arena, struct bound_query);
+    *query = (struct bound_query){.column_count = 1, .items = block->items, .is_correlated = 1};
+    BIND_PUSH(arena, &query->arms, &query->arm_count)->select = block;
+    for (uint32_t c = 0; c < insert->table->column_count; c++)
+        if (insert->table->columns[c] != NULL)
+            *BIND_PUSH(arena, &query->outer_slots, &query->outer_slot_count) =
+                insert->table->columns[c]->slot;
+    struct bound_subquery *subquery = arena_new(arena, struct bound_subquery);
+    *subquery = (struct bound_subquery){.kind = SUBQUERY_EXISTS,
+                                        .query = query,
+                                        .slot = bind_new_slot(binder),
+                                        .column_count = 1,
+                                        .is_correlated = 1,
+                                        .outer_slots = query->outer_slots,
+                                        .outer_slot_count = query->outer_slot_count};
+    *BIND_PUSH(arena, &insert->subqueries, &insert->subquery_count) = subquery;
+    struct expr *result = expr_new(arena, EXPR_SLOT, 0);
+    result->slot = subquery->slot;
+    result->subquery = subquery;
+    result->flags = EXPR_HAS_SUBQUERY;
+    result->type = type;
+    return result;
+}
+
+void bind_view_filter(struct binder *binder, struct bound_insert *insert) {
+    bool reads_row = false;
+    for (uint32_t i = 0; i < insert->on_duplicate_count; i++)
+        reads_row |= reads_table(insert->on_duplicate[i].value, insert->table);
+    if (!reads_row || insert->named->kind != BOUND_VIEW) return;
+    struct bound_select *block = arena_new(binder->arena, struct bound_select);
+    struct bound_from named = {.kind = FROM_TABLE, .table = insert->named};
+    block_add_barriers(binder, block, &named, NULL);
+    insert->view_filter =
+        (struct bound_view_check){.schema = insert->named->schema, .view = insert->named->name};
+    struct check_lists to = {.check = &insert->view_filter};
+    if (block->table_count + block->row_subquery_count > 0)
+        add_condition(binder, exists_of(binder, insert, block), &to);
+    else
+        for (uint32_t i = 0; i < block->where_count; i++)
+            add_condition(binder, block->where[i], &to);
 }

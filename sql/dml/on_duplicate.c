@@ -287,7 +287,12 @@ static enum status row_update(struct upsert_row *row, struct slice old_row) {
         .view = insertion->view,
         .on_null = insertion->on_null,
         .values = arena_array(temporaries, struct value, insertion->table->layout->column_count)};
+    const struct dml_view filter = {.check = &insertion->plan->view_filter,
+                                    .applies = execution->context->plan->filter_applies,
+                                    .table = insertion->plan->table};
     enum status status = load_rows(insertion, old_row, row->proposal.row, update.values);
+    if (status == STATUS_OK) status = dml_check_view(execution, &filter, update.values);
+    if (status == STATUS_END) return STATUS_OK; /* IGNORE skips a row that the view hides. */
     if (status == STATUS_OK) status = dml_update_row(execution, &update);
     if (status != STATUS_OK) return status;
     insertion_note_last_counter(insertion, update.values);
@@ -551,6 +556,8 @@ static bool is_repeatable(const struct insertion *insertion) {
             return false;
     for (uint32_t i = 0; i < insert->view_check.count; i++)
         if (plan->view_applies[i] != NULL) return false;
+    for (uint32_t i = 0; i < insert->view_filter.count; i++)
+        if (plan->filter_applies[i] != NULL) return false;
     return true;
 }
 

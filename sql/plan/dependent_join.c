@@ -4,7 +4,8 @@
  *
  * A view of several tables has this form too. The nested join is normally computed once and hashed,
  * which reads its tables in full. For a few outer rows it costs less to plan it like a LATERAL
- * table, with the conditions of ON as keys.
+ * table, with the conditions of ON as keys. The same holds for a fenced view (plan/barrier.c), also
+ * in an inner join.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
@@ -24,9 +25,39 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
  * each outer row. It must have no subquery, because planning marks subqueries as placed, and that
  * cannot be undone if this plan is rejected. */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
-    return relation->kind == JOIN_LEFT && !relation->reads_outer_row &&
-           relation->from->kind == FROM_JOIN && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
+    if (relation->kind != JOIN_LEFT || relation->reads_outer_row) return false;
+    const bool is_nested = relation->from->kind == FROM_JOIN ||
+                           plan_merged_select(planner, relation->from->table) != NULL;
+    return is_nested && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
            !plan_locks_rows(planner, relation->from) && !has_subquery(planner, relation->from);
+}
+
+/* A plan of a relation's rows, which has taken its conditions from a copy of the pending ones. */
+struct attempt {
+    struct conditions conditions;
+    struct plan_node *node;
+    double cost; /* of one run */
+};
+
+static enum status attempt_plan(struct planner *planner, const struct bound_from *from,
+                                const struct conditions *conditions, const uint64_t *have,
+                                struct attempt *attempt) {
+    struct conditions *own = &attempt->conditions;
+    *own = *conditions;
+    own->items = arena_array(planner->arena, struct condition_pending, own->capacity + 1);
+    for (uint32_t i = 0; i < own->count; i++) own->items[i] = conditions->items[i];
+    const uint32_t scan_count = planner->scan_count;
+    struct gathering gathering;
+    /* The NULL input makes the planner count one run and not one per outer row. That keeps it from
+     * building an automatic index, a temporary hash table, for the inner tables. */
+    plan_repeat_begin(planner, &gathering, NULL);
+    enum status status = from->kind == FROM_JOIN
+                             ? plan_from(planner, from, own, have, &attempt->node)
+                             : plan_table(planner, from->table, own, have, &attempt->node);
+    plan_repeat_end(planner);
+    if (status != STATUS_OK) return status;
+    attempt->cost = (planner->scan_count - scan_count) * COST_REQUEST + attempt->node->cost;
+    return STATUS_OK;
 }
 
 enum status join_dependent(struct planner *planner, const struct join_relation *relation,
@@ -37,28 +68,67 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     const double whole = join_table_rows(planner, relation->from), runs = MAX(1.0, outer->rows);
     if (runs * COST_REQUEST * COST_MARGIN >= whole || !plan_may_try_alternative(planner))
         return STATUS_OK;
-    struct conditions on = *relation->on;
-    on.items = arena_array(planner->arena, struct condition_pending, on.capacity + 1);
-    for (uint32_t i = 0; i < on.count; i++) on.items[i] = relation->on->items[i];
     uint64_t *have = node_slots(planner, outer);
     slots_add(planner, have, known);
-    const uint32_t scan_count = planner->scan_count;
     const uint64_t rules_used = planner->rules_used;
-    struct gathering gathering;
-    struct plan_node *inner;
-    /* The NULL input makes the planner count one run and not one per outer row. That keeps it from
-     * building an automatic index, a temporary hash table, for the inner tables. */
-    plan_repeat_begin(planner, &gathering, NULL);
-    enum status status = plan_from(planner, relation->from, &on, have, &inner);
-    plan_repeat_end(planner);
+    struct attempt each;
+    enum status status = attempt_plan(planner, relation->from, relation->on, have, &each);
     if (status != STATUS_OK) return status;
-    double each = (planner->scan_count - scan_count) * COST_REQUEST + inner->cost;
-    if (runs * each * COST_MARGIN >= whole) {
+    if (runs * each.cost * COST_MARGIN >= whole) {
         planner->rules_used = rules_used;
         return STATUS_OK;
     }
     rule_fired(planner, RULE_DEPENDENT_JOINS);
-    *relation->on = on;
-    *out = inner;
+    *relation->on = each.conditions;
+    *out = each.node;
+    return STATUS_OK;
+}
+
+/* ---- a fenced view in an inner join ---- */
+
+/* Returns the relations that a condition joins with relation `place`, and that may precede it. */
+static uint64_t relations_joined(const struct planner *planner, const struct join_outer_side *side,
+                                 uint32_t place) {
+    const struct join_relations *relations = side->relations;
+    uint64_t joined = 0;
+    for (uint32_t k = 0; k < side->where->count; k++) {
+        const struct condition_pending *item = &side->where->items[k];
+        if (item->is_used || !slots_intersect(planner, item->slots, relations->items[place].slots))
+            continue;
+        for (uint32_t i = 0; i < (relations->is_straight ? place : relations->count); i++) {
+            const struct join_relation *other = &relations->items[i];
+            const bool is_free = i != place && other->on == NULL && other->after == 0;
+            if (is_free && slots_intersect(planner, item->slots, other->slots)) joined |= BIT(i);
+        }
+    }
+    return joined;
+}
+
+enum status join_consider_dependent_view(struct planner *planner,
+                                         const struct join_outer_side *side, uint32_t place) {
+    struct join_relation *view = &side->relations->items[place];
+    if (plan_merged_select(planner, view->from->table) == NULL || view->reads_outer_row ||
+        !rule_is_on(planner, RULE_DEPENDENT_JOINS))
+        return STATUS_OK;
+    const uint64_t joined = relations_joined(planner, side, place);
+    if (joined == 0 || !plan_may_try_alternative(planner)) return STATUS_OK;
+    struct join_relations outer = {0};
+    outer.items = arena_array(planner->arena, struct join_relation, side->relations->count);
+    uint64_t *have = slots_new(planner);
+    slots_add(planner, have, side->known);
+    for (uint64_t left = joined; left != 0; left &= left - 1) {
+        outer.items[outer.count] = side->relations->items[__builtin_ctzll(left)];
+        slots_add(planner, have, outer.items[outer.count++].slots);
+    }
+    const double runs = MAX(1.0, join_estimate(planner, &outer, side->where, side->known).rows);
+    const uint64_t rules_used = planner->rules_used;
+    struct attempt once, each;
+    enum status status = attempt_plan(planner, view->from, side->where, side->known, &once);
+    if (status == STATUS_OK) status = attempt_plan(planner, view->from, side->where, have, &each);
+    planner->rules_used = rules_used;
+    if (status != STATUS_OK || runs * each.cost * COST_MARGIN >= once.cost) return status;
+    view->reads_outer_row = true;
+    view->after |= joined;
+    rule_fired(planner, RULE_DEPENDENT_JOINS);
     return STATUS_OK;
 }

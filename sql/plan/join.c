@@ -84,7 +84,7 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
                                           struct conditions *conditions) {
     while (from->kind == FROM_TABLE) {
         const struct bound_select *merged = plan_merged_select(planner, from->table);
-        if (merged == NULL) break;
+        if (merged == NULL || !plan_barrier_admits(planner, merged, conditions)) break;
         for (uint32_t i = 0; i < merged->where_count; i++)
             conditions_add(planner, conditions, merged->where[i]);
         plan_factor_ors(planner, merged, conditions);
@@ -204,7 +204,7 @@ struct access_path *join_access_path(struct planner *planner, const struct condi
     return plan_path_best(planner, want_out);
 }
 
-static struct plan_join *join_new(struct planner *planner, enum plan_join_kind kind) {
+struct plan_join *join_new(struct planner *planner, enum plan_join_kind kind) {
     struct plan_join *join = arena_new(planner->arena, struct plan_join);
     join->kind = kind;
     return join;
@@ -322,9 +322,8 @@ struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
     return node;
 }
 
-/* Returns a lateral join, whose inner side reads the outer row and so runs again for each one. */
-static struct plan_node *join_lateral(struct planner *planner, struct plan_node *outer,
-                                      struct plan_node *inner, struct plan_join *join) {
+struct plan_node *join_lateral(struct planner *planner, struct plan_node *outer,
+                               struct plan_node *inner, struct plan_join *join) {
     struct plan_node *node = node_new(planner, PLAN_LATERAL, outer);
     node->join = join;
     join_finish(planner, node, inner);
@@ -560,12 +559,14 @@ static enum status join_relation(struct joining *joining, const struct join_rela
  * their estimated sizes. */
 static enum status relations_plan(struct planner *planner, struct join_relations *relations,
                                   struct conditions *where, const uint64_t *known) {
+    const struct join_outer_side side = {where, known, relations};
     for (uint32_t i = 0; i < relations->count; i++) {
         struct join_relation *relation = &relations->items[i];
-        bool is_later = relation->on != NULL || relation->reads_outer_row;
-        if (is_later || relation->node != NULL || join_relation_table(relation) != NULL) continue;
-        enum status status =
-            plan_table(planner, relation->from->table, where, known, &relation->node);
+        if (relation->on != NULL || relation->node != NULL || join_relation_table(relation) != NULL)
+            continue;
+        enum status status = join_consider_dependent_view(planner, &side, i);
+        if (status == STATUS_OK && !relation->reads_outer_row)
+            status = plan_table(planner, relation->from->table, where, known, &relation->node);
         if (status != STATUS_OK) return status;
     }
     plan_forget_shared_ctes(planner, where->block);
@@ -653,6 +654,8 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     join_order_find(planner, &relations, conditions, known, steps);
     struct joining joining = {.planner = planner, .where = conditions, .known = known};
     status = join_steps(&joining, &relations, steps, relations.count);
+    if (status == STATUS_OK)
+        status = plan_barriers_close(planner, conditions, known, &joining.node);
     if (status != STATUS_OK) return status;
     if (conditions->has_leader && planner->has_order)
         joining.node = plan_first_rows(planner, joining.node, conditions);

@@ -79,6 +79,11 @@ struct join_outer_side {
     const uint64_t *known;
     struct join_relations *relations;
 };
+/* Makes relation `place` run for each row of the relations that give it keys, if it is a fenced
+ * view (BARRIER-3) and that costs less than reading it once (plan/dependent_join.c). */
+MUST_USE enum status join_consider_dependent_view(struct planner *planner,
+                                                  const struct join_outer_side *side,
+                                                  uint32_t place);
 /* Tries to compute a correlated EXISTS or IN once and join with the result
  * (rewrite/exists_materialization.c). Sets *is_joined_out to false if a lookup for each row costs
  * less. */
@@ -133,7 +138,7 @@ bool plan_may_run_trials(const struct planner *planner, const struct conditions 
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set);
 /* If `from` is a merged view or derived table, adds its WHERE to `conditions` and returns its own
- * FROM. Otherwise returns `from`. */
+ * FROM. Otherwise, and for a fenced view (BARRIER-3), returns `from`. */
 const struct bound_from *join_from_merged(struct planner *planner, const struct bound_from *from,
                                           struct conditions *conditions);
 MUST_USE enum status join_relation_add(struct planner *planner, struct join_relations *relations,
@@ -174,6 +179,10 @@ static inline bool join_is_equality(const struct expr *condition) {
 struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
                             struct plan_node *inner, struct plan_join *join,
                             const uint64_t *around);
+struct plan_join *join_new(struct planner *planner, enum plan_join_kind kind);
+/* Returns a lateral join, whose inner side reads the outer row and so runs again for each one. */
+struct plan_node *join_lateral(struct planner *planner, struct plan_node *outer,
+                               struct plan_node *inner, struct plan_join *join);
 /* Returns the relation's table if it is a base table, which can be looked up by key. Otherwise
  * returns NULL. */
 struct bound_table *join_relation_table(const struct join_relation *relation);

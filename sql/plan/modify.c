@@ -114,20 +114,19 @@ static enum status emit_assignments(struct expr_program *program,
 /* Compiles the conditions and assignments into a program for the shards. Returns STATUS_UNSUPPORTED
  * if they cannot evaluate one of them. */
 static enum status change_program(struct planner *planner, const struct bound_modify *bound,
-                                  struct plan_change *change) {
+                                  const struct scan_goal *want, struct plan_change *change) {
     const struct bound_table *table = bound->targets[0].table;
-    const struct bound_select *source = bound->source;
-    struct expr **pushed = arena_array(planner->arena, struct expr *, source->where_count + 1);
+    struct expr **pushed = arena_array(planner->arena, struct expr *, want->conjunct_count + 1);
     uint32_t pushed_count = 0;
-    change->gate.conditions = arena_array(planner->arena, struct expr *, source->where_count + 1);
-    for (uint32_t i = 0; i < source->where_count; i++) {
+    change->gate.conditions = arena_array(planner->arena, struct expr *, want->conjunct_count + 1);
+    for (uint32_t i = 0; i < want->conjunct_count; i++) {
         if (i < 64 && (change->path->covered >> i & 1) != 0) continue;
-        if ((source->where[i]->flags & EXPR_STATEMENT_CONSTANT) != 0) {
-            change->gate.conditions[change->gate.count++] = source->where[i];
+        if ((want->conjuncts[i]->flags & EXPR_STATEMENT_CONSTANT) != 0) {
+            change->gate.conditions[change->gate.count++] = want->conjuncts[i];
             continue;
         }
-        if (!plan_is_pushable(planner, table, source->where[i])) return STATUS_UNSUPPORTED;
-        pushed[pushed_count++] = source->where[i];
+        pushed[pushed_count] = plan_guarded(planner, table, want->conjuncts[i]);
+        if (!plan_is_pushable(planner, table, pushed[pushed_count++])) return STATUS_UNSUPPORTED;
     }
     struct program_builder builder;
     program_builder_open(&builder, planner->arena, table->base->layout->column_count);
@@ -145,6 +144,20 @@ static enum status change_program(struct planner *planner, const struct bound_mo
     return status;
 }
 
+/* Lists the conditions of the statement and of the views through which it changes its only table.
+ * Returns false if a scan alone cannot enforce the filter of such a view (BARRIER-1). */
+static bool change_conditions(struct planner *planner, const struct bound_select *source,
+                              struct scan_goal *want) {
+    for (const struct bound_select *block = source; block != NULL;
+         block = plan_merged_select(planner, block->from->table)) {
+        if (!plan_barrier_admits(planner, block, &(struct conditions){0})) return false;
+        for (uint32_t i = 0; i < block->where_count; i++)
+            expr_conjuncts(block->where[i], planner->arena, &want->conjuncts,
+                           &want->conjunct_count);
+    }
+    return true;
+}
+
 /* Returns the plan with which the shards run the whole UPDATE or DELETE by themselves, or NULL if
  * they cannot. */
 static struct plan_change *plan_change_make(struct planner *planner,
@@ -153,18 +166,16 @@ static struct plan_change *plan_change_make(struct planner *planner,
     /* An index merge reads several indexes, but a pushed-down UPDATE or DELETE can read only one.
      */
     if ((planner->rules_used >> RULE_INDEX_MERGE & 1) != 0) return NULL;
-    struct scan_goal want = {.table = bound->targets[0].table,
-                             .conjuncts = bound->source->where,
-                             .conjunct_count = bound->source->where_count,
-                             .known = slots_new(planner),
-                             .row_slot = UINT32_MAX};
+    struct scan_goal want = {
+        .table = bound->targets[0].table, .known = slots_new(planner), .row_slot = UINT32_MAX};
+    if (!change_conditions(planner, bound->source, &want)) return NULL;
     struct plan_change *change = arena_new(planner->arena, struct plan_change);
     change->bound = want.table;
     change->path = plan_path_best(planner, &want);
     change->partitions = plan_partitions_of(planner, change->path, &want);
     change->limit = bound->limit;
     change->assigns_parent_index = assigns_parent_index(&bound->targets[0]);
-    return change_program(planner, bound, change) == STATUS_OK ? change : NULL;
+    return change_program(planner, bound, &want, change) == STATUS_OK ? change : NULL;
 }
 
 /* ---- the source ---- */

@@ -246,6 +246,12 @@ enum status plan_table(struct planner *planner, struct bound_table *table,
     enum status status = plan_yield(planner);
     if (status != STATUS_OK) return status;
     if (table->kind == BOUND_BASE) return plan_base(planner, table, conditions, known, out);
+    const struct bound_select *fenced = plan_merged_select(planner, table);
+    if (fenced != NULL) {
+        status = plan_fenced(planner, fenced, conditions, known, out);
+        if (status == STATUS_OK) *out = filter_above(planner, *out, conditions, known);
+        return status;
+    }
     if (table->kind == BOUND_VIRTUAL || table->kind == BOUND_JSON) {
         enum plan_kind kind = table->kind == BOUND_JSON ? PLAN_JSON : PLAN_VIRTUAL;
         struct plan_node *node = node_new(planner, kind, NULL);
@@ -396,10 +402,16 @@ static bool reads_key_column(const struct expr *expr) {
     return partitioning_has_column(definition->partitioning, expr->column);
 }
 
-/* Adds the conditions of ON in which a subquery may give a key. The other subqueries wait for a
- * row, so that they raise no error in an empty join. */
+/* Adds the conditions of ON in which a subquery may give a key, and those of a changed view's
+ * WHERE. The other subqueries wait for a row, so that they raise no error in an empty join. */
 static void add_ons_with_subqueries(struct planner *planner, const struct bound_from *from,
                                     struct conditions *conditions) {
+    if (from->kind == FROM_TABLE && from->table->kind == BOUND_VIEW) {
+        const struct bound_select *view = plan_merged_select(planner, from->table);
+        for (uint32_t i = 0; i < view->where_count; i++)
+            conditions_add(planner, conditions, view->where[i]);
+        add_ons_with_subqueries(planner, view->from, conditions);
+    }
     if (from->kind != FROM_JOIN) return;
     for (uint32_t i = 0; i < from->condition_count; i++) {
         struct expr *on = from->conditions[i];
@@ -439,6 +451,7 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     if (status != STATUS_OK) return status;
     if (first != NULL) slots_add(planner, planner->filled, node_slots(planner, first));
     known = known_with(planner, known, first);
+    plan_barriers_open(planner, &where);
     status = plan_joined(planner, select, &where, known, &node);
     if (status != STATUS_OK) return status;
     if (subqueries_wait(planner) || plan_merged_calls_routine(planner, select))
@@ -668,6 +681,9 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
     if (status == STATUS_OK)
         status = plan_assignments(planner, insert->view_check.conditions, insert->view_check.count,
                                   &plan->view_applies);
+    if (status == STATUS_OK)
+        status = plan_assignments(planner, insert->view_filter.conditions,
+                                  insert->view_filter.count, &plan->filter_applies);
     planner->subqueries = NULL;
     plan->subquery_plans = arena_array(planner->arena, struct plan_query *, pending.count + 1);
     for (uint32_t i = 0; i < pending.count && status == STATUS_OK; i++) {

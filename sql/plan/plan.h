@@ -404,12 +404,12 @@ struct plan {
     enum bound_kind kind;
     struct plan_query *query; /* of a SELECT, or the source of INSERT .. SELECT */
     struct plan_modify *modify;
-    /* The subqueries in an INSERT's expressions. An entry is NULL if on_duplicate or view_applies
+    /* The subqueries in an INSERT's expressions. An entry is NULL if one of the lists below
      * runs that subquery. */
     struct plan_query **subquery_plans;
     struct plan_node **on_duplicate; /* subqueries of each ON DUPLICATE KEY UPDATE assignment */
-    /* subqueries of each WITH CHECK OPTION condition of an INSERT */
-    struct plan_node **view_applies;
+    /* subqueries of each condition of an INSERT's view_check and view_filter */
+    struct plan_node **view_applies, **filter_applies;
     uint8_t blind_upsert; /* enum upsert_mode: how an INSERT may overwrite rows unread (X23) */
     uint32_t node_count, slot_count; /* slot_count includes the slots that the planner added */
     uint8_t locks_rows;              /* at least one scan locks rows */
@@ -424,14 +424,16 @@ struct plan {
      * changes */
     struct plan_size *sizes;
     uint32_t size_count;
-    /* The plan's choices depended on the values in these key ranges, guards and skip scan
-     * conditions. `classes` holds a coarse estimate for each of them, in this order. The plan is
+    /* The plan's choices depended on the values in these key ranges, guards, skip scan conditions
+     * and constants. `classes` holds a coarse estimate for each of them, in this order. The plan is
      * reused only for values that give the same classes (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
     struct expr_guards guards;
     struct plan_skipping *skippings;
     uint32_t skipping_count;
+    const struct expr **constants; /* Their class says whether they raise a condition (RANGE-4). */
+    uint32_t constant_count;
     /* If not NULL, the plan also depended on the size of this LIMIT. The last entry of `classes` is
      * its order of magnitude at planning (FIRST-ROWS-3). */
     const struct expr *limit, *offset;

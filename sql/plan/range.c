@@ -18,9 +18,12 @@
  *       division by a parameter that is zero, which only the SQL daemon can report.
  *   (RANGE-3) If the selectivity of a table's conditions decided for or against a skip scan
  *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
- *       execution. */
+ *       execution.
+ *   (RANGE-4) A constant that may run before a view's filter has a class, which says whether it
+ *       raises an error or a warning (plan/leakproof.c). */
 #include <math.h>
 
+#include "base/grow.h"
 #include "cluster/statistics.h"
 #include "sql/plan/private.h"
 
@@ -149,17 +152,39 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
     return class_of(plan_selectivity(&planner, &want, 0));
 }
 
+static bool constant_raises(const struct expr *constant, const struct plan_input *input) {
+    if (input->eval == NULL) return true;
+    struct arena *arena = input->eval->arena;
+    const struct arena_mark mark = arena_mark(arena);
+    struct eval_context eval = *input->eval;
+    struct diagnostics raised;
+    struct value value;
+    diagnostics_open(&raised, arena, 0);
+    eval.diagnostics = &raised;
+    const bool raises = expr_eval(constant, &eval, &value) != STATUS_OK || raised.warning_count > 0;
+    arena_release(arena, &mark);
+    return raises;
+}
+
+bool plan_constant_is_quiet(struct planner *planner, const struct expr *constant) {
+    planner->constants = array_grow(planner->arena, planner->constants, planner->constant_count,
+                                    &planner->constant_capacity, sizeof *planner->constants);
+    planner->constants[planner->constant_count++] = constant;
+    return !constant_raises(constant, planner->input);
+}
+
 void plan_classify(const struct plan *plan, const struct plan_input *input,
                    struct slice *classes_out) {
     uint8_t *classes = arena_alloc(input->arena, plan->class_count);
+    uint8_t *next = classes + plan->range_count;
     /* The class of a guard says whether its operation is pushed to the shards (RANGE-2). */
     for (uint32_t i = 0; i < plan->guards.count; i++)
-        classes[plan->range_count + i] = expr_guard_fails(plan->guards.items[i], input->eval);
+        *next++ = expr_guard_fails(plan->guards.items[i], input->eval);
     for (uint32_t i = 0; i < plan->skipping_count; i++)
-        classes[plan->range_count + plan->guards.count + i] =
-            class_of_skipping(plan, input, &plan->skippings[i]);
-    if (plan->limit != NULL)
-        classes[plan->class_count - 1] = plan_limit_class(plan->limit, plan->offset, input->eval);
+        *next++ = class_of_skipping(plan, input, &plan->skippings[i]);
+    for (uint32_t i = 0; i < plan->constant_count; i++)
+        *next++ = constant_raises(plan->constants[i], input);
+    if (plan->limit != NULL) *next = plan_limit_class(plan->limit, plan->offset, input->eval);
     for (uint32_t i = 0; i < plan->range_count; i++) {
         const struct access_path *path = plan->ranges[i];
         const struct table_statistics *statistics =
@@ -195,8 +220,10 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     plan->offset = planner->offset;
     plan->skippings = planner->skippings;
     plan->skipping_count = planner->skipping_count;
-    plan->class_count =
-        plan->range_count + plan->guards.count + plan->skipping_count + (plan->limit != NULL);
+    plan->constants = planner->constants;
+    plan->constant_count = planner->constant_count;
+    plan->class_count = plan->range_count + plan->guards.count + plan->skipping_count +
+                        plan->constant_count + (plan->limit != NULL);
     if (plan->class_count == 0) return;
     plan->ranges = arena_array(planner->arena, const struct access_path *, plan->range_count);
     memcpy(plan->ranges, ranges->items, plan->range_count * sizeof *plan->ranges);

@@ -106,10 +106,11 @@ static void scan_split(struct planner *planner, struct plan_scan *scan,
     scan->filter = arena_array(planner->arena, struct expr *, want->conjunct_count + 1);
     for (uint32_t i = 0; i < want->conjunct_count; i++) {
         if (is_covered(scan, i)) continue;
-        if (plan_is_pushable(planner, scan->bound, want->conjuncts[i])) {
-            scan->pushed[scan->pushed_count++] = want->conjuncts[i];
+        struct expr *condition = plan_guarded(planner, scan->bound, want->conjuncts[i]);
+        if (plan_is_pushable(planner, scan->bound, condition)) {
+            scan->pushed[scan->pushed_count++] = condition;
         } else {
-            scan->filter[scan->filter_count++] = want->conjuncts[i];
+            scan->filter[scan->filter_count++] = condition;
         }
     }
 }

@@ -11,6 +11,7 @@ them.
     windows  window functions, compared with SQLite
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
+    views    statements on a view, with and without an expression that betrays the rows it hides
 
 The tables draw variants and the connections draw settings (lib/variants.py). The cluster has eight
 shards and two SQL daemons, unless you give --embedded.
@@ -30,14 +31,14 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, shard_joins, windows  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes,
-                                           windows.Windows, arrays.Arrays, features.Features)}
+                                           windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.

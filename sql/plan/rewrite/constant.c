@@ -77,8 +77,8 @@ static bool is_same_value(const struct column_type *column, const struct column_
 static bool is_decided(const struct condition_pending *condition, const struct expr **column,
                        struct expr **constant) {
     const struct expr *expr = condition->expr;
-    bool is_equality =
-        !condition->is_used && expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ;
+    bool is_equality = !condition->is_used && !condition->is_held && expr->kind == EXPR_COMPARE &&
+                       expr->operation == PROGRAM_EQ;
     for (uint32_t i = 0; is_equality && i < 2; i++) {
         *column = expr->args[i];
         *constant = expr->args[1 - i];
@@ -141,6 +141,8 @@ void plan_propagate_constants(struct planner *planner, struct conditions *where)
     struct expr *constant;
     if (where->count < 2 || where->count > CONDITIONS_MAX) return;
     if (!rule_is_on(planner, RULE_CONSTANT_PROPAGATION)) return;
+    /* A view's filter that becomes constant leaves its scan, so it must run first (BARRIER-1). */
+    if (planner->barriers != NULL && !rule_is_on(planner, RULE_CONSTANT_CONDITIONS)) return;
     for (uint32_t i = 0; i < where->count; i++) {
         if (!is_decided(&where->items[i], &column, &constant)) continue;
         for (uint32_t k = 0; k < where->count; k++) {

@@ -19,6 +19,7 @@
  *       conditions (El-Helw et al., "Optimization of Common Table Expressions in MPP Database
  *       Systems", VLDB 2015). A conjunct that cannot move is left out, which only adds rows. A
  *       restricted CTE may be computed twice, so a statement with a volatile call restricts none.
+ *   (DERIVED-PUSHDOWN-5) A security barrier takes only leakproof conditions (plan/barrier.c).
  *   - In a UNION, each arm takes the conditions that it can, so that an arm with a false condition
  *     is not read at all.
  */
@@ -160,6 +161,7 @@ static struct expr *condition_for(const struct pushing *pushing, const struct bo
     bool merges_equal_rows = pushing->merges_equal_rows || select->is_grouped ||
                              select->is_distinct || select->window_call_count > 0;
     if (merges_equal_rows && distinguishes_equal_values(condition, NULL)) return NULL;
+    if (select->is_barrier && !plan_is_leakproof(pushing->planner, condition)) return NULL;
     return condition_below(pushing->planner, select, condition);
 }
 

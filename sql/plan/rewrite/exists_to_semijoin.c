@@ -187,7 +187,8 @@ double join_table_rows(struct planner *planner, const struct bound_from *from) {
 static bool is_worth_reading(struct planner *planner, const struct join_relation *relation,
                              const struct conditions *where, const uint64_t *known,
                              const struct join_relations *relations) {
-    if (relation->from->kind == FROM_TABLE) return true;
+    const struct bound_from *from = relation->from;
+    if (from->kind == FROM_TABLE && plan_merged_select(planner, from->table) == NULL) return true;
     double rows = join_table_rows(planner, relation->from);
     return join_estimate(planner, relations, where, known).rows * COST_REQUEST > COST_MARGIN * rows;
 }

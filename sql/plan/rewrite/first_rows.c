@@ -156,7 +156,7 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
 static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
-        bool is_later = item->is_for_whole_rows || (item->expr->flags & later) != 0;
+        bool is_later = (item->expr->flags & (later | EXPR_NOT_DETERMINISTIC)) != 0;
         if ((!item->is_used && is_later) || (item->expr->flags & EXPR_WAITS) != 0) return false;
     }
     return true;

@@ -24,6 +24,8 @@
  *       row, so it can still be a join key or be filtered before a join.
  *   (MERGE-5) Merging puts a column's expression wherever the column is read, so depths add up and
  *       sizes multiply. A table whose columns would grow too deep or too large is materialized.
+ *   (MERGE-6) A view with its definer's privileges is a security barrier. plan/barrier.c decides
+ *       which of the block's conditions may run before the view's.
  */
 #include "base/grow.h"
 #include "sql/expr/function.h"
@@ -48,6 +50,8 @@ static const struct merged_table *merged_find(const struct planner *planner,
 
 const struct bound_select *plan_merged_select(const struct planner *planner,
                                               const struct bound_table *table) {
+    /* The binder has already replaced the columns of a view in an UPDATE or DELETE. */
+    if (table != NULL && table->kind == BOUND_VIEW) return table->query->arms[0].select;
     const struct merged_table *merged = merged_find(planner, table);
     return merged != NULL ? merged->select : NULL;
 }

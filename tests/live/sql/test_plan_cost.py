@@ -41,6 +41,9 @@ CREATE VIEW ve AS SELECT id, usr FROM post p WHERE EXISTS (SELECT 1 FROM reply r
 CREATE VIEW vo AS SELECT id, usr, made FROM post ORDER BY made DESC;
 CREATE VIEW vj AS SELECT p.id, p.made, u.name, CONCAT(u.name,p.title) t FROM post p JOIN usr u ON u.id=p.usr;
 CREATE VIEW vc AS SELECT id, CONCAT(name,'!') nm, id/3 q FROM usr;
+CREATE VIEW vu AS SELECT id FROM post WHERE usr > 0 UNION SELECT id FROM reply WHERE score > 0;
+CREATE FUNCTION same(x INT) RETURNS INT DETERMINISTIC RETURN x;
+CREATE PROCEDURE page(start INT) SELECT score FROM reply WHERE post > start ORDER BY post LIMIT 5;
 ANALYZE TABLE usr, post, reply, label, quote, sym;
 """
 
@@ -230,6 +233,73 @@ def test_few_rows_are_read(one_shard, group):
     answers_are_right(one_shard, STATEMENTS[group])
     for statement, _ in STATEMENTS[group]:
         work_is_little(one_shard, statement)
+
+
+def rows_examined(cursor, statement):
+    total = ("SELECT SUM(sum_rows_examined) FROM performance_schema.events_statements_summary_by_digest "
+             "WHERE query_sample_text NOT LIKE '%performance_schema%'")
+    before = int(answer(cursor, total))
+    for step in ("BEGIN", statement, "ROLLBACK"):
+        cursor.execute(step)
+    return int(answer(cursor, total)) - before
+
+
+# {post} is near the start of reply's index for the first page, and {last} near its end. {price} counts from 0 to 999.
+PAGES = (
+    "SELECT score FROM reply WHERE post > {post} ORDER BY post LIMIT 5",
+    "SELECT score FROM reply WHERE post < {last} ORDER BY post DESC LIMIT 5",
+    "SELECT score FROM reply WHERE post BETWEEN {post} AND 99999 ORDER BY post LIMIT 5",
+    "SELECT score FROM reply WHERE (post, id) > ({post}, 0) ORDER BY post, id LIMIT 5",
+    "SELECT score FROM reply WHERE post < 99999 AND (post > {post} OR post = {post} AND id > 0) ORDER BY post, id LIMIT 5",
+    "SELECT name FROM label WHERE (post, name) > ({post}, '') ORDER BY post, name LIMIT 5",
+    "SELECT at FROM quote WHERE symbol = 's1' AND (id > {post} OR id < 0) ORDER BY id LIMIT 5",
+    "SELECT at FROM quote WHERE venue = 0 AND (symbol, price) > ('s0', {price}) ORDER BY symbol, price LIMIT 5",
+    "SELECT at FROM quote WHERE symbol >= 's0' AND (symbol > 's0' OR id > {post}) ORDER BY symbol, id LIMIT 5",
+    "SELECT u.name FROM reply r JOIN usr u ON u.id = r.usr WHERE r.post > {post} ORDER BY r.post LIMIT 5",
+    "SELECT post, SUM(score) FROM reply WHERE post > {post} GROUP BY post ORDER BY post LIMIT 5",
+    "SELECT t FROM vj WHERE id > {post} AND LENGTH(t) > 0 ORDER BY id LIMIT 5",
+    "UPDATE reply SET score = 0 WHERE post > {post} ORDER BY post LIMIT 5",
+    "DELETE FROM reply WHERE (post, id) > ({post}, 0) ORDER BY post, id LIMIT 5",
+    "CALL page({post})",
+)
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_a_later_page_begins_at_its_bound_although_the_first_is_cached(one_shard, page):
+    for post in (0, 7000, 15000):
+        assert rows_examined(one_shard, page.format(post=post, last=20000 - post, price=post // 20)) < 200
+
+
+def test_a_prepared_page_begins_at_its_bound(one_shard):
+    one_shard.execute("PREPARE page FROM 'SELECT usr FROM reply WHERE post > ? ORDER BY post LIMIT 5'")
+    for post in (0, 7000):
+        one_shard.execute(f"SET @post = {post}")
+        assert rows_examined(one_shard, "EXECUTE page USING @post") < 200
+
+
+def test_explain_shows_the_cached_plan(one_shard):
+    """Both ranges have one size class, so the second statement gets the table scan of the first."""
+    statement = "SELECT SUM(score), 'cached' FROM reply WHERE post > {}"
+    one_shard.execute(statement.format(0))
+    assert rows_examined(one_shard, statement.format(12000)) == 40000
+    one_shard.execute("EXPLAIN FORMAT=TREE " + statement.format(12000))
+    assert "Table scan" in one_shard.fetchall()[0][0]
+
+
+@pytest.mark.parametrize("statement", (
+    "SELECT * FROM vj WHERE id = '7' AND LENGTH(t) > 0",
+    "SELECT * FROM vj WHERE id = same(7)",
+    "SELECT * FROM ve WHERE id = 7 AND usr + 1 > 0",
+    "SELECT * FROM vu WHERE id = '7' AND id + 1 > 0",
+    "SELECT * FROM vj WHERE id IN (SELECT post FROM reply WHERE id + 0 = id AND id < 4)",
+    "SELECT v.t FROM reply r JOIN vj v ON v.id = r.post WHERE r.id < 4 AND LENGTH(v.t) > 0",
+    "SELECT v.t FROM reply r JOIN vj v ON v.id = r.post + 1 AND LENGTH(v.t) > 0 WHERE r.id < 4",
+    "SELECT v.t FROM reply r LEFT JOIN vj v ON v.id = r.post AND LENGTH(v.t) > 0 WHERE r.id < 4",
+    "SELECT r.id FROM reply r WHERE r.id < 4 AND EXISTS (SELECT 1 FROM vj v WHERE v.id = r.post AND LENGTH(v.t) > 0)",
+    "UPDATE vj SET made = NULL WHERE id = 7 AND LENGTH(t) > 0",
+))
+def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement):
+    assert rows_examined(one_shard, statement) < 50
 
 
 @pytest.mark.parametrize("group", STATEMENTS)

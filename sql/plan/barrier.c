@@ -1,0 +1,263 @@
+/* plan/barrier.c: security barriers, which keep a reader's expressions from the rows a view hides.
+ *
+ *     view v:   SELECT id, number FROM card WHERE owner = 'ann'
+ *     reader:   SELECT id FROM v WHERE id = 2 AND number + 0 > 0
+ *
+ * If `number + 0` ran before `owner = 'ann'`, its warning would quote the number of another owner.
+ * So only leakproof conditions (plan/leakproof.c) may run before the filter of a view that has its
+ * definer's privileges. This is PostgreSQL's security_barrier. It holds for every reader, also for
+ * the definer, because accounts share plans. A merged view is protected in one of three ways:
+ *
+ *   (BARRIER-1) If one scan evaluates the whole filter, no operator above it sees a hidden row. The
+ *       scan guards each condition that is not leakproof: `filter IS TRUE AND condition`. It still
+ *       takes keys from all conditions, because the bounds of a key read no row of the table.
+ *   (BARRIER-2) A filter with joins, subqueries or nondeterministic parts is complete only above
+ *       FROM. The view's tables join those of the block if everything else in FROM is leakproof.
+ *       The other conditions of WHERE are held back until the filter is complete.
+ *   (BARRIER-3) Otherwise the view is fenced. It is planned as a block of its own, which takes only
+ *       leakproof conditions, and its rows are one relation of the join. In `v.id = f(outer.x)`,
+ *       the right side is computed before the view is read, which leaves a leakproof key.
+ *
+ * A view that is not merged takes only leakproof conditions too (rewrite/derived_pushdown.c).
+ */
+#include "sql/expr/node.h"
+#include "sql/plan/join.h"
+
+/* A merged view whose filter the scan of `table` enforces (BARRIER-1). */
+struct scan_barrier {
+    const struct bound_select *view;
+    const struct bound_table *table;
+    const struct scan_barrier *next; /* A view precedes the views that are built on it. */
+};
+
+static const struct bound_select *view_of(const struct planner *planner,
+                                          const struct bound_from *from) {
+    return from->kind == FROM_TABLE ? plan_merged_select(planner, from->table) : NULL;
+}
+
+static bool hides_rows(const struct bound_select *view) {
+    return view->is_barrier && (view->where_count > 0 || view->from->kind == FROM_JOIN);
+}
+
+/* Returns the table whose scan evaluates all conditions of the view and of the views below it.
+ * Returns NULL if there is none. */
+static const struct bound_table *filtering_table(struct planner *planner,
+                                                 const struct bound_select *view) {
+    const struct bound_from *from = view->from;
+    while (view_of(planner, from) != NULL) from = view_of(planner, from)->from;
+    if (from->kind != FROM_TABLE || from->table->kind != BOUND_BASE) return NULL;
+    uint64_t *own = slots_new(planner);
+    slots_of_table(from->table, own);
+    for (; view != NULL; view = view_of(planner, view->from)) {
+        for (uint32_t i = 0; i < view->where_count; i++) {
+            const struct expr *condition = plan_merged_expr(planner, view->where[i]);
+            const bool is_late = (condition->flags & (EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY));
+            if (is_late || !slots_are_read_by(planner, condition, own)) return NULL;
+        }
+    }
+    return from->table;
+}
+
+bool plan_barrier_admits(struct planner *planner, const struct bound_select *view,
+                         const struct conditions *conditions) {
+    if (!hides_rows(view)) return true;
+    const struct bound_table *table = filtering_table(planner, view);
+    if (table == NULL) return conditions->merges_barriers;
+    for (const struct scan_barrier *known = planner->barriers; known != NULL; known = known->next)
+        if (known->view == view) return true;
+    struct scan_barrier *barrier = arena_new(planner->arena, struct scan_barrier);
+    *barrier = (struct scan_barrier){view, table, planner->barriers};
+    planner->barriers = barrier;
+    return true;
+}
+
+/* ---- guards in a scan (BARRIER-1) ---- */
+
+static struct expr *make_is_true(struct planner *planner, struct expr *condition) {
+    struct expr *test = expr_new(planner->arena, EXPR_IS_TRUE, 1);
+    test->args[0] = condition;
+    test->type = column_type_bigint(0);
+    test->coercibility = COERCE_NUMERIC;
+    expr_inherit(test);
+    return test;
+}
+
+static bool view_has_condition(struct planner *planner, const struct bound_select *view,
+                               const struct expr *condition) {
+    for (uint32_t i = 0; i < view->where_count; i++)
+        if (expr_equal(plan_merged_expr(planner, view->where[i]), condition)) return true;
+    return false;
+}
+
+struct expr *plan_guarded(struct planner *planner, const struct bound_table *table,
+                          struct expr *condition) {
+    struct expr **parts = NULL;
+    uint32_t count = 0;
+    for (const struct scan_barrier *at = planner->barriers; at != NULL; at = at->next) {
+        if (at->table != table) continue;
+        /* A view's own condition needs a guard only against the views below it. */
+        if (view_has_condition(planner, at->view, condition)) break;
+        if (count == 0 && plan_is_leakproof(planner, condition)) break;
+        /* AND goes on after a NULL, so each condition is turned into true or false. */
+        for (uint32_t i = 0; i < at->view->where_count; i++)
+            expr_conjuncts(make_is_true(planner, plan_merged_expr(planner, at->view->where[i])),
+                           planner->arena, &parts, &count);
+    }
+    if (count == 0) return condition;
+    expr_conjuncts(condition, planner->arena, &parts, &count);
+    return plan_make_logic(planner, EXPR_AND, parts, count);
+}
+
+/* ---- filters that are complete only above FROM (BARRIER-2) ---- */
+
+static bool filters_late(struct planner *planner, const struct bound_select *view) {
+    return hides_rows(view) && filtering_table(planner, view) == NULL;
+}
+
+static uint32_t count_late_filters(struct planner *planner, const struct bound_from *from) {
+    if (from->kind == FROM_JOIN)
+        return count_late_filters(planner, from->left) + count_late_filters(planner, from->right);
+    const struct bound_select *view = view_of(planner, from);
+    return view == NULL ? 0 : filters_late(planner, view) + count_late_filters(planner, view->from);
+}
+
+static bool all_are_leakproof(struct planner *planner, struct expr **conditions, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        if (!plan_is_leakproof(planner, conditions[i])) return false;
+    return true;
+}
+
+/* Returns whether nothing in FROM can leak the rows that its `late_count` late filters hide. A
+ * single view with such a filter need not be protected from its own conditions. */
+static bool from_is_safe(struct planner *planner, const struct bound_from *from,
+                         uint32_t late_count) {
+    if (from->kind == FROM_JOIN)
+        return all_are_leakproof(planner, from->conditions, from->condition_count) &&
+               from_is_safe(planner, from->left, late_count) &&
+               from_is_safe(planner, from->right, late_count);
+    const struct bound_select *view = view_of(planner, from);
+    if (view == NULL) return plan_table_is_leakproof(planner, from->table);
+    if (late_count == 1 && filters_late(planner, view)) return true;
+    return all_are_leakproof(planner, view->where, view->where_count) &&
+           from_is_safe(planner, view->from, late_count);
+}
+
+/* Returns whether a condition can wait until FROM is complete. The rewrites would move a subquery
+ * into FROM, and an equality that may be the key of a lookup or a join is worth a fence. */
+static bool may_hold(const struct bound_select *block, const struct expr *condition) {
+    if ((condition->flags & EXPR_HAS_SUBQUERY) != 0) return false;
+    if (!join_is_equality(condition) || (condition->flags & EXPR_NOT_DETERMINISTIC) != 0)
+        return true;
+    const struct expr *left = condition->args[0], *right = condition->args[1];
+    if (left->kind == EXPR_COLUMN || right->kind == EXPR_COLUMN) return false;
+    return block->table_count == 1 || ((left->flags | right->flags) & EXPR_STATEMENT_CONSTANT) != 0;
+}
+
+void plan_barriers_open(struct planner *planner, struct conditions *where) {
+    const struct bound_from *from = where->block->from;
+    const uint32_t late_count = from != NULL ? count_late_filters(planner, from) : 0;
+    if (late_count == 0 || !from_is_safe(planner, from, late_count)) return;
+    bool *is_leaky = arena_array(planner->sets, bool, where->count + 1);
+    for (uint32_t i = 0; i < where->count; i++) {
+        is_leaky[i] = !plan_is_leakproof(planner, where->items[i].expr);
+        if (is_leaky[i] && !may_hold(where->block, where->items[i].expr)) return;
+    }
+    where->merges_barriers = true;
+    for (uint32_t i = 0; i < where->count; i++)
+        where->items[i].is_for_whole_rows = where->items[i].is_held = is_leaky[i];
+}
+
+enum status plan_barriers_close(struct planner *planner, struct conditions *where,
+                                const uint64_t *known, struct plan_node **node) {
+    if (!where->merges_barriers) return STATUS_OK;
+    for (uint32_t i = 0; i < where->count; i++) where->items[i].is_used |= where->items[i].is_held;
+    uint64_t *have = node_slots(planner, *node);
+    slots_add(planner, have, known);
+    const struct apply_want want = {
+        .place = APPLY_ROWS, .input = *node, .have = have, .conditions = where, .where = where};
+    const enum status status = plan_apply_make(planner, &want, node);
+    if (status != STATUS_OK) return status;
+    where->has_whole_rows = true;
+    *node = filter_above(planner, *node, where, known);
+    where->has_whole_rows = false;
+    for (uint32_t i = 0; i < where->count; i++) {
+        struct condition_pending *item = &where->items[i];
+        if (!item->is_held) continue;
+        item->is_used = item->is_held = false;
+        item->is_for_whole_rows = (item->expr->flags & EXPR_NOT_DETERMINISTIC) != 0;
+    }
+    *node = filter_above(planner, *node, where, known);
+    return STATUS_OK;
+}
+
+/* ---- fences (BARRIER-3) ---- */
+
+/* Returns a leakproof form of a comparison whose one side reads only `known`, or NULL if it has
+ * none. That side is replaced by a slot, and the item that fills the slot is added to `keys`. */
+static struct expr *with_computed_side(struct planner *planner, const struct expr *comparison,
+                                       const uint64_t *known, struct plan_node *keys) {
+    for (uint32_t i = 0; i < 2 && comparison->kind == EXPR_COMPARE; i++) {
+        struct expr *side = comparison->args[i];
+        uint64_t *read = slots_new(planner);
+        expr_slots(side, read);
+        if (!slots_contain(planner, known, read) || planner->slot_count == planner->slot_words * 64)
+            continue;
+        struct expr *copy = expr_copy(planner->arena, comparison);
+        copy->args[i] = plan_group_order(planner, side, planner->slot_count).expr;
+        copy->args[i]->flags = EXPR_NULLABLE;
+        copy->flags = 0;
+        expr_inherit(copy);
+        if (!plan_is_leakproof(planner, copy)) continue;
+        struct bound_item *items = (struct bound_item *)(uintptr_t)keys->project.items;
+        items[keys->project.count++] =
+            (struct bound_item){.expr = side, .type = side->type, .slot = planner->slot_count++};
+        return copy;
+    }
+    return NULL;
+}
+
+/* Returns a copy of the view's block with the pending conditions that may pass its filter. */
+static const struct bound_select *block_of(struct planner *planner, const struct bound_select *view,
+                                           struct conditions *conditions, const uint64_t *known,
+                                           struct plan_node *keys) {
+    struct bound_select *block = arena_new(planner->arena, struct bound_select);
+    *block = *view;
+    block->where =
+        arena_array(planner->arena, struct expr *, view->where_count + conditions->count + 1);
+    for (uint32_t i = 0; i < view->where_count; i++) block->where[i] = view->where[i];
+    uint64_t *have = slots_new(planner);
+    slots_add(planner, have, known);
+    join_slots_of_from(planner, view->from, have);
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        struct condition_pending *item = &conditions->items[i];
+        if (item->is_used || item->is_for_whole_rows || !slots_contain(planner, have, item->slots))
+            continue;
+        struct expr *passed = plan_is_leakproof(planner, item->expr)
+                                  ? item->expr
+                                  : with_computed_side(planner, item->expr, known, keys);
+        item->is_used = passed != NULL;
+        if (passed != NULL) block->where[block->where_count++] = passed;
+    }
+    return block;
+}
+
+enum status plan_fenced(struct planner *planner, const struct bound_select *view,
+                        struct conditions *conditions, const uint64_t *known,
+                        struct plan_node **out) {
+    struct plan_node *keys = node_new(planner, PLAN_PROJECT, node_new(planner, PLAN_ONCE, NULL));
+    keys->rows = 1;
+    keys->project.items = arena_array(planner->arena, struct bound_item, conditions->count + 1);
+    const struct bound_select *block = block_of(planner, view, conditions, known, keys);
+    uint64_t *have = slots_new(planner);
+    for (uint32_t i = 0; i < keys->project.count; i++) slots_set(have, keys->project.items[i].slot);
+    node_set_slots(planner, keys, have);
+    slots_add(planner, have, known);
+    /* In an UPDATE or DELETE, the binder has given the view's subqueries to the outer block too. */
+    for (uint32_t i = 0; i < view->row_subquery_count; i++)
+        if (subquery_is_pending(planner, view->row_subqueries[i]))
+            subquery_place(planner, view->row_subqueries[i]);
+    const enum status status = plan_rows(planner, block, have, out);
+    if (status == STATUS_OK && keys->project.count > 0)
+        *out = join_lateral(planner, keys, *out, join_new(planner, JOIN_INNER));
+    return status;
+}
