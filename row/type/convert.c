@@ -129,6 +129,22 @@ static enum status to_decimal(const struct conversion *c, struct value *out) {
     return read == STATUS_TRUNCATED ? value_to_double(c->value, &number) : read;
 }
 
+/* Drops the fraction of a floating-point number. MySQL rounds only for the integer types. */
+static struct value without_real_fraction(const struct value *value) {
+    const bool is_real = value->kind == VALUE_FLOAT || value->kind == VALUE_DOUBLE;
+    return is_real ? value_of_double(trunc(value->d)) : *value;
+}
+
+/* Returns the number that selects members of an ENUM or SET. A DECIMAL loses its fraction too. */
+static enum status member_number(const struct value *value, uint64_t *out) {
+    struct value whole = without_real_fraction(value);
+    double real;
+    if (value->kind == VALUE_DECIMAL && value->scale > 0 &&
+        value_to_double(value, &real) == STATUS_OK && real != trunc(real))
+        whole = value_of_double(trunc(real));
+    return value_to_uint(&whole, out);
+}
+
 static enum status to_bit(const struct conversion *c, struct value *out) {
     uint64_t bits = 0, max = UINT64_MAX >> (64 - c->type->length);
     enum status status = STATUS_OK;
@@ -145,7 +161,8 @@ static enum status to_bit(const struct conversion *c, struct value *out) {
     } else if (c->value->kind == VALUE_INT) {
         bits = c->value->u; /* -1 becomes all ones */
     } else {
-        status = value_to_uint(c->value, &bits);
+        const struct value whole = without_real_fraction(c->value);
+        status = value_to_uint(&whole, &bits);
     }
     if (bits > max) {
         bits = max;
@@ -262,7 +279,7 @@ static uint32_t member_of(const struct conversion *c, struct slice name) {
 
 static enum status enum_of_number(const struct conversion *c, struct value *out) {
     uint64_t index;
-    enum status status = value_to_uint(c->value, &index);
+    enum status status = member_number(c->value, &index);
     bool legal = status == STATUS_OK && index >= 1 && index <= c->type->member_count;
     *out = (struct value){.kind = VALUE_ENUM, .u = legal ? index : 0};
     return legal ? STATUS_OK : STATUS_TRUNCATED;
@@ -313,7 +330,7 @@ static enum status to_set(const struct conversion *c, struct value *out) {
     uint64_t bits, known = UINT64_MAX >> (64 - c->type->member_count);
     enum status status;
     if (c->value->kind == VALUE_SET || value_is_number(c->value)) {
-        status = value_to_uint(c->value, &bits);
+        status = member_number(c->value, &bits);
         if (bits & ~known) status = STATUS_TRUNCATED;
         bits &= known;
     } else {
@@ -480,7 +497,8 @@ static enum status to_year(const struct conversion *c, struct value *out) {
             status = temporal_year_of(temporal_unpack(packed).year, YEAR_OF_NUMBER, &year);
         }
     } else {
-        status = value_to_int(c->value, &number);
+        const struct value whole = without_real_fraction(c->value);
+        status = value_to_int(&whole, &number);
         bool is_text = c->value->kind == VALUE_STRING;
         bool four_zeros = is_text && number == 0 && c->value->size >= 4;
         if (status == STATUS_OK || status == STATUS_TRUNCATED) {

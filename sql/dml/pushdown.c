@@ -81,6 +81,7 @@ static bool is_stored_alike(struct eval_context *eval, const struct expr *expr,
     const struct convert_options options = {.temporal_flags = eval->temporal_flags};
     struct value given, here, there;
     if (expr_eval(expr, eval, &given) != STATUS_OK) return false;
+    if (given.kind == VALUE_TIME && type->kind != COLUMN_TIME) return false; /* It needs today. */
     return value_convert(&given, type, &options, eval->arena, &here) == STATUS_OK &&
            value_convert(&given, type, NULL, eval->arena, &there) == STATUS_OK && here.i == there.i;
 }

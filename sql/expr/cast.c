@@ -383,6 +383,10 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     if (is_named && column_kind_is_temporal(expr->type.kind) && expr->type.kind != COLUMN_YEAR) {
         source = value_of_string(text_of(expr, context, value), COLLATION_UTF8MB4_BIN);
     }
+    /* A cast rounds to a year, while a column drops the fraction. */
+    if (expr->type.kind == COLUMN_YEAR &&
+        (value->kind == VALUE_FLOAT || value->kind == VALUE_DOUBLE))
+        source = value_of_int(operand_to_int_quiet(value));
     bool has_offset = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
                       (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
     /* Converting a string with a UTC offset needs the session's time zone. Constant folding has

@@ -421,7 +421,8 @@ static enum status extreme(const struct expr *expr, struct eval_context *context
         if (waiter_must_stop(context->waiter)) return expr_yield(context);
         int order = wanted;
         if (i > 0) order = value_compare_yielding(&arg, &best, expr->collation, context->waiter);
-        if (i == 0 || order * wanted > 0) best = arg;
+        /* Among equal strings, such as 'a' and 'A', MySQL's GREATEST takes the last. */
+        if (order * wanted > 0 || (order == 0 && wanted > 0)) best = arg;
     }
     *out = best;
     return STATUS_OK;
