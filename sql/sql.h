@@ -357,6 +357,7 @@ struct prepared_describe {
     uint32_t parameter_count, column_count;
     /* The result columns, as far as they are known before execution. */
     const struct result_column *columns;
+    const struct result_column *parameters; /* The type that each placeholder has in its place. */
     uint16_t warning_count;
 };
 /* (fiber) Prepares a statement and describes it in *describe_out. On failure, the error goes to the

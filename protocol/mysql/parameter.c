@@ -13,8 +13,8 @@
  *   (PARAMETER-1) No size in a packet is trusted. All reads go through a struct reader, and a count
  *       is bounded before memory is allocated for it.
  *   (PARAMETER-2) A date that has an offset from UTC, or is not in the calendar, is passed on as
- *       text. The SQL layer applies the session's time zone and SQL mode to a string, whereas it
- *       stores a temporal value unchecked.
+ *       text, to which the SQL layer applies the session's time zone and SQL mode. A month or day
+ *       of zero counts as part of the calendar here.
  *   (PARAMETER-3) Only the types that MySQL 8.4 accepts are read. The size of any other value is
  *       unknown, and a wrong guess would shift all later values.
  *   (PARAMETER-4) No NaN or infinity is passed on, because the SQL layer and the messages to the
@@ -155,9 +155,8 @@ static struct value date_time_as_text(const struct parameter_reader *from, enum 
 }
 
 static bool date_time_exists(const struct date_time *t) {
-    return t->month >= 1 && t->month <= 12 && t->day >= 1 &&
-           t->day <= temporal_days_in_month(t->year, t->month) && t->hour < 24 && t->minute < 60 &&
-           t->second < 60;
+    if (t->month > 12 || t->hour >= 24 || t->minute >= 60 || t->second >= 60) return false;
+    return t->day <= (t->month == 0 ? 31 : temporal_days_in_month(t->year, t->month));
 }
 
 /* Decodes a date or datetime of 0, 4, 7, 11 or 13 bytes. The longer forms add the time of day, the

@@ -115,16 +115,16 @@ static void reply_description(struct connection *connection,
                               const struct prepared_describe *describe) {
     struct protocol *protocol = connection->protocol;
     uint16_t flags = session_status_flags(connection->session);
-    const struct reply_column parameter = {.name = SLICE_LITERAL("?"),
-                                           .collation_id = COLLATION_BINARY,
-                                           .flags = DEFINITION_BINARY,
-                                           .type = MYSQL_TYPE_VAR_STRING};
     reply_prepared(protocol,
                    &(struct reply_prepared){.statement_id = describe->statement_id,
                                             .column_count = (uint16_t)describe->column_count,
                                             .parameter_count = (uint16_t)describe->parameter_count,
                                             .warning_count = describe->warning_count});
-    for (uint32_t i = 0; i < describe->parameter_count; i++) reply_column(protocol, &parameter);
+    for (uint32_t i = 0; i < describe->parameter_count; i++) {
+        struct reply_column parameter = result_definition(&describe->parameters[i]);
+        if (parameter.type == MYSQL_TYPE_BLOB) parameter.type = MYSQL_TYPE_LONG_BLOB;
+        reply_column(protocol, &parameter);
+    }
     if (describe->parameter_count > 0) reply_prepared_list_end(protocol, flags);
     for (uint32_t i = 0; i < describe->column_count; i++) {
         struct reply_column column = result_definition(&describe->columns[i]);

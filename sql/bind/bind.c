@@ -193,11 +193,6 @@ void binder_open(struct binder *binder, const struct bind_input *input) {
                               .statement = statement};
     statement->is_deterministic = 1;
     statement->parameter_count = input->literal_count + input->parameter_count;
-    statement->parameter_types =
-        arena_array(input->arena, struct column_type, statement->parameter_count);
-    for (uint32_t i = 0; i < statement->parameter_count; i++) {
-        statement->parameter_types[i].collation = COLLATION_BINARY;
-    }
 }
 
 static enum status bind_top_query(struct binder *binder, const struct ast_query *ast) {

@@ -3,6 +3,7 @@
 #define SQL_BIND_BIND_H
 
 #include "sql/bind/bound.h"
+#include "sql/bind/placeholder.h"
 #include "sql/parse/ast_expr.h"
 
 struct ast_column;
@@ -25,6 +26,7 @@ struct bind_view {
 struct bind_routine {
     struct slice name; /* the name that evaluation passes in struct routine_call */
     struct column_type returns;
+    const struct column_type *parameter_types; /* These live only until binding ends. */
     uint32_t parameter_count;
     uint8_t is_deterministic, may_use_tables;
 };
@@ -87,9 +89,13 @@ struct bind_input {
     const struct value *parameters; /* NULL during PREPARE */
     /* Literals that became parameters precede the ? placeholders. */
     uint32_t literal_count, parameter_count;
-    /* The declared types of the placeholders, if they stand for variables of a stored program.
-     * COLUMN_NULL means that the value decides the type. This is NULL for ordinary placeholders. */
+    /* The types of the placeholders, as a stored program declares its variables or as
+     * placeholders_convert returns them. If this is NULL, or a type is COLUMN_NULL, the value
+     * decides the type. */
     const struct column_type *parameter_types;
+    /* During PREPARE, this array receives the derived types of the placeholders. The caller zeroes
+     * it. It is NULL at all other times. */
+    struct placeholder *placeholders;
     /* The caller's fiber, which yields during long binding, or NULL to bind without yielding. Other
      * fibers cannot change the binder's data meanwhile: the statement keeps its version of the data
      * dictionary alive, the caller owns the syntax tree and the arena, and the plan is not in a

@@ -571,8 +571,6 @@ struct bound_statement {
     /* The number of parameters: first the literals that the plan cache replaced by parameters, then
      * the ? placeholders. */
     uint32_t parameter_count;
-    struct column_type
-        *parameter_types;          /* the type of each parameter, or COLUMN_NULL if it is unknown */
     struct bound_access *accesses; /* needed privileges; temporary tables have no entry */
     uint32_t access_count;
     struct bound_call *calls;

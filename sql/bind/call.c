@@ -300,6 +300,8 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
                                  ast->arg_count);
     bind_qualify_schema(binder, &ast->call.schema);
     struct expr *expr = expr_new(binder->arena, EXPR_ROUTINE, ast->arg_count);
+    for (uint32_t i = 0; i < ast->arg_count; i++)
+        bind_derive(binder, ast->args[i], &routine->parameter_types[i], PLACEHOLDER_STORED);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
     if (status != STATUS_OK) return status;
     bool is_text = column_kind_is_string(routine->returns.kind);

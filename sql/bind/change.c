@@ -57,6 +57,11 @@ static enum status check_inserted(struct binder *binder, const struct bound_tabl
     return STATUS_OK;
 }
 
+static void derive_stored(struct binder *binder, const struct ast_expr *ast,
+                          const struct bound_table *table, uint32_t column) {
+    bind_derive(binder, ast, &table->base->definition->columns[column].type, PLACEHOLDER_STORED);
+}
+
 static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
                               struct expr **out) {
     enum clause clause = binder->scope->clause;
@@ -74,6 +79,11 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
                                  uint32_t column, struct expr *value) {
     const uint8_t target = table->base->definition->columns[column].type.kind;
     const bool is_blob = column_kind_is_blob(target);
+    /* COALESCE(?, d) may pass on a zero date, and only text is checked against sql_mode. */
+    const bool is_date = value->type.kind == COLUMN_DATE || value->type.kind == COLUMN_DATETIME;
+    if (is_date && column_kind_is_temporal(target) && target != COLUMN_YEAR &&
+        value->arg_count > 0 && bind_has_placeholder(value))
+        return coerce_text(binder->arena, value, COLLATION_DEFAULT);
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();
@@ -186,6 +196,7 @@ static enum status bind_row(struct binder *binder, const struct ast_exprs *ast, 
     if (ast->count != insert->column_count) return report_value_count(binder, row + 1);
     struct expr **values = *out = arena_array(binder->arena, struct expr *, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
+        derive_stored(binder, ast->items[i], insert->table, insert->columns[i]);
         enum status status = bind_value(binder, ast->items[i], &values[i]);
         if (status != STATUS_OK) return status;
         status = check_inserted(binder, insert->table, insert->columns[i], values[i]);
@@ -293,9 +304,21 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
     }
 }
 
+/* Gives the placeholders in the select list of INSERT .. SELECT the types of their columns. After a
+ * star, the column of an item is not known yet. */
+static void derive_selected(struct binder *binder, const struct ast_body *body,
+                            const struct bound_insert *insert) {
+    if (body->kind != AST_BODY_SELECT) return;
+    const struct ast_select_items *list = &body->select->items;
+    for (uint32_t i = 0; i < MIN(list->count, insert->column_count) && list->items[i].expr != NULL;
+         i++)
+        derive_stored(binder, list->items[i].expr, insert->table, insert->columns[i]);
+}
+
 static enum status bind_source(struct binder *binder, const struct ast_insert *ast,
                                struct bound_insert *insert) {
     struct query_context context = {0};
+    derive_selected(binder, ast->query->body, insert);
     enum status status = bind_query(binder, ast->query, &context, &insert->query);
     if (status != STATUS_OK) return status;
     keep_places(binder, insert->query);
@@ -332,6 +355,7 @@ enum status bind_stored_text(struct binder *binder, struct slice text, struct ex
 
 enum status bind_assigned(struct binder *binder, const struct bound_table *table, uint32_t column,
                           const struct ast_expr *ast, struct expr **out) {
+    derive_stored(binder, ast, table, column);
     enum status status = bind_value(binder, ast, out);
     if (status == STATUS_OK) *out = written_form(binder, table, column, *out);
     if (status != STATUS_OK || (*out)->kind != EXPR_DEFAULT) return status;

@@ -108,6 +108,8 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
                            uint32_t *count) {
     struct expr *condition;
     if (ast == NULL) return STATUS_OK;
+    const struct column_type truth = column_type_bigint(0);
+    bind_derive(binder, ast, &truth, PLACEHOLDER_OPERAND);
     binder->predicate = ast;
     binder->is_predicate_negated = false;
     enum status status = bind_expr(binder, ast, &condition);

@@ -304,7 +304,10 @@ static enum status bind_node(struct binder *binder, const struct ast_expr *ast, 
 
 enum status bind_expr_or_row(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const uint64_t expanded_before = binder->expanded_count;
+    const bool is_preparing = binder->input->placeholders != NULL;
+    if (is_preparing && (*out = bind_take_early(binder, ast)) != NULL) return STATUS_OK;
     enum status status = bind_yield(binder);
+    if (status == STATUS_OK && is_preparing) status = bind_derive_operands(binder, ast);
     if (status == STATUS_OK) status = bind_node(binder, ast, out);
     return status == STATUS_OK ? bind_check_size(binder, *out, expanded_before) : status;
 }

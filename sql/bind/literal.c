@@ -77,7 +77,7 @@ struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, st
 static struct column_type type_of_number(const struct value *value) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct column_type type = column_type_bigint(value->kind == VALUE_UINT ? COLUMN_UNSIGNED : 0);
-    if (value->kind == VALUE_DOUBLE) return column_type_double();
+    if (value->kind == VALUE_FLOAT || value->kind == VALUE_DOUBLE) return column_type_double();
     if (value->kind == VALUE_DECIMAL) {
         struct decimal decimal = value_decimal(value);
         uint32_t digits = MAX(decimal_digits(&decimal), decimal.scale + 1u);
@@ -167,8 +167,7 @@ struct expr *bind_constant_text(struct binder *binder, const char *text) {
     return constant_of(binder, &value);
 }
 
-/* Returns the declared type of a parameter that stands for a stored program's variable, or NULL for
- * other parameters. Such a variable has the coercibility of a column. */
+/* Returns the type that the caller has given to a parameter, or NULL if its value decides. */
 static const struct column_type *declared_type(const struct bind_input *input, uint32_t ordinal) {
     if (input->parameter_types == NULL || ordinal < input->literal_count) return NULL;
     const struct column_type *type = &input->parameter_types[ordinal - input->literal_count];
@@ -188,12 +187,21 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
         if (!value_is_null(&input->parameters[ordinal])) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     }
     const struct column_type *declared = declared_type(input, ordinal);
-    if (declared != NULL) expr->type = *declared;
+    /* A string that is no valid number or date is cast, so it is reported only if it is read. */
+    const bool is_cast =
+        declared != NULL && coerce_is_text(expr) &&
+        (column_kind_is_numeric(declared->kind) || column_kind_is_temporal(declared->kind));
+    if (declared != NULL && !is_cast) expr->type = *declared;
+    if (input->placeholders != NULL)
+        expr->type = input->placeholders[ordinal - input->literal_count].type;
     set_literal(expr);
+    /* A stored program's variable has the coercibility of a column. */
     if (declared != NULL && expr->coercibility == COERCE_LITERAL)
         expr->coercibility = COERCE_IMPLICIT;
-    binder->statement->parameter_types[ordinal] = expr->type;
     *out = expr;
+    if (!is_cast) return STATUS_OK;
+    *out = coerce_cast(binder->arena, expr, declared);
+    (*out)->coercibility = COERCE_NUMERIC;
     return STATUS_OK;
 }
 

@@ -140,6 +140,12 @@ struct new_view {
     uint32_t table_count, mention_count;
 };
 
+/* An operand that was bound before its operator, to give its type to a placeholder. */
+struct early_operand {
+    const struct ast_expr *ast;
+    struct expr *expr; /* NULL once the operator has taken it */
+};
+
 struct binder {
     const struct bind_input *input;
     struct arena *arena;
@@ -180,6 +186,9 @@ struct binder {
     uint32_t virtual_owner_count;
     uint8_t has_hints;         /* Some query block has a hint comment. */
     struct new_view *new_view; /* NULL unless a view is being created */
+    struct early_operand *early;
+    uint32_t early_count;
+    struct hash_index early_index;
 };
 
 /* ---- bind.c ---- */
@@ -269,6 +278,40 @@ MUST_USE enum status bind_checks(struct binder *binder, struct bound_table *tabl
 /* Binds the CHECK constraints of an UPDATE's target, and puts first those that the UPDATE can
  * violate. */
 MUST_USE enum status bind_target_checks(struct binder *binder, struct bound_target *target);
+
+/* ---- the types of placeholders: placeholder.c, placeholder_signature.c ---- */
+
+/* The type that a function or operator gives to an argument that has none. */
+enum signature_letter {
+    SIGNATURE_STRING = 's',
+    SIGNATURE_INTEGER = 'i',
+    SIGNATURE_DIGITS = 'k', /* an integer, but the function reads it as text, in some base */
+    SIGNATURE_ROW_COUNT = 'r',
+    SIGNATURE_DECIMAL = 'n',
+    SIGNATURE_DOUBLE = 'f',
+    SIGNATURE_DATE = 'd',
+    SIGNATURE_TIME = 't',
+    SIGNATURE_DATETIME = 'm',
+    SIGNATURE_ANY_TIME = 'h', /* a DATETIME, but the function has its own rule for other text */
+    SIGNATURE_JSON = 'j',
+    SIGNATURE_GEOMETRY = 'g',
+    /* All arguments with one of the following letters get the type of the first typed one. */
+    SIGNATURE_COMPARED = 'c',       /* If none is typed, they are strings. */
+    SIGNATURE_DIVIDED = 'v',        /* If none is typed, they are integers. */
+    SIGNATURE_RESULT = 'x',         /* If none is typed, the place of the result decides. */
+    SIGNATURE_NUMERIC_RESULT = 'z', /* The same, but the default is DOUBLE. */
+};
+const char *bind_signature_of(const struct function *function);
+enum signature_letter bind_signature_letter(const char *signature, uint32_t argument);
+/* During PREPARE, gives the expression this type unless it has one. Call it before bind_expr. */
+void bind_derive(struct binder *binder, const struct ast_expr *ast, const struct column_type *type,
+                 enum placeholder_use use);
+/* Returns whether the expression reads a ? or a stored program's variable. */
+bool bind_has_placeholder(const struct expr *expr);
+/* Gives types to the node and its operands before they are bound. Only PREPARE may call it. */
+MUST_USE enum status bind_derive_operands(struct binder *binder, const struct ast_expr *ast);
+/* Returns the operand if bind_derive_operands has bound it already, and otherwise NULL. */
+struct expr *bind_take_early(struct binder *binder, const struct ast_expr *ast);
 
 /* ---- expressions: expr.c, literal.c, operator.c, call.c ---- */
 

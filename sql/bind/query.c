@@ -571,6 +571,8 @@ enum status bind_limit(struct binder *binder, const struct ast_expr *ast, struct
     if (ast == NULL) return STATUS_OK;
     bool is_legal = ast->kind == AST_EXPR_LITERAL || ast->kind == AST_EXPR_PARAMETER;
     if (!is_legal) return bind_report_unknown_column(binder, ast);
+    const struct column_type count = column_type_bigint(COLUMN_UNSIGNED);
+    bind_derive(binder, ast, &count, PLACEHOLDER_COUNT);
     return bind_expr(binder, ast, out);
 }
 

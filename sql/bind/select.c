@@ -118,6 +118,19 @@ static struct expr *shown(struct binder *binder, struct expr *expr) {
     return coerce_text(binder->arena, expr, COLLATION_BINARY);
 }
 
+/* A DECIMAL placeholder has a type with 30 decimal places. As in MySQL, a result that is computed
+ * from it shows all of them. */
+static struct expr *with_all_places(struct binder *binder, struct expr *expr) {
+    if (expr->type.kind != COLUMN_DECIMAL || expr->type.scale != DECIMAL_SCALE_MAX) return expr;
+    const bool is_computed = expr->kind == EXPR_ARITHMETIC || expr->kind == EXPR_NEGATE ||
+                             expr->kind == EXPR_COALESCE || expr_is_call_of(expr, "GREATEST") ||
+                             expr_is_call_of(expr, "LEAST");
+    if (!is_computed || !bind_has_placeholder(expr)) return expr;
+    struct expr *padded = expr_copy(binder->arena, expr);
+    expr_cut_places(padded);
+    return padded;
+}
+
 /* Returns the label of a select item. A column is labelled as the statement spells it, but MySQL
  * takes the spelling of a merged view or derived table from its definition. The labels inside a
  * view are fixed by its text. */
@@ -140,7 +153,7 @@ static enum status bind_item(struct binder *binder, const struct ast_select_item
     enum status status = bind_expr(binder, ast->expr, &expr);
     if (status != STATUS_OK) return status;
     struct bound_item *item = item_push(binder, select, &select->item_count);
-    item->expr = shown(binder, expr);
+    item->expr = shown(binder, with_all_places(binder, expr));
     item->name = item_label(binder, ast, expr);
     return STATUS_OK;
 }

@@ -133,6 +133,9 @@ static enum status bind_edge(struct binder *binder, const struct ast_bound *ast,
     edge->has_unit = ast->has_unit;
     edge->unit = (uint8_t)ast->unit;
     struct ast_expr *distance = ast->distance;
+    const struct column_type integer = column_type_bigint(0);
+    bind_derive(binder, distance, &integer,
+                window->unit == AST_FRAME_RANGE ? PLACEHOLDER_CAST : PLACEHOLDER_COUNT);
     enum status status = bind_exprs(binder, &distance, 1, &edge->distance);
     return status == STATUS_OK ? check_distance(binder, window, edge) : status;
 }

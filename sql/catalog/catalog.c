@@ -162,8 +162,13 @@ static enum status find_function(const struct bind_catalog *base, const struct a
     struct stored_routine stored;
     struct buffer type = buffer_of(arena);
     if (!routine_find(session, AST_FUNCTION, name, &stored, NULL)) return STATUS_NOT_FOUND;
+    struct column_type *parameter_types =
+        arena_array(session->frame->arena, struct column_type, stored.parameter_count);
+    for (uint32_t i = 0; i < stored.parameter_count; i++)
+        parameter_types[i] = stored.parameters[i].type;
     *out =
-        (struct bind_routine){.name = routine_full_key(arena, database, AST_FUNCTION, stored.name),
+        (struct bind_routine){.parameter_types = parameter_types,
+                              .name = routine_full_key(arena, database, AST_FUNCTION, stored.name),
                               .parameter_count = stored.parameter_count,
                               .is_deterministic = stored.is_deterministic,
                               .may_use_tables = may_use_tables(session, database, &stored)};

@@ -115,7 +115,8 @@ static enum status describe(struct session *session, const struct ast_create_tab
     const struct query query = {.ast = ast_make_query(frame->arena, create->query),
                                 .purpose = QUERY_TO_DEFINE_TABLE,
                                 .parameters = frame->parameters,
-                                .parameter_count = frame->parameter_count};
+                                .parameter_count = frame->parameter_count,
+                                .parameter_types = frame->parameter_types};
     return query_describe(session, &query, columns_out, count_out);
 }
 

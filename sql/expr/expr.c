@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "row/type/convert.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/function.h"
 
@@ -65,12 +66,20 @@ struct expr *expr_constant(struct arena *arena, struct value value,
     return expr;
 }
 
+static expr_eval_function *uncut_eval(const struct expr *expr) {
+    return expr->kind == EXPR_CALL ? expr->function->eval : evals[expr->kind];
+}
+
 static enum status eval_cut(const struct expr *expr, struct eval_context *context,
                             struct value *out) {
-    enum status status = evals[expr->kind](expr, context, out);
-    bool is_longer = out->kind == VALUE_DECIMAL && out->scale > expr->type.scale;
-    if (status != STATUS_OK || !is_longer) return status;
+    enum status status = uncut_eval(expr)(expr, context, out);
+    if (status != STATUS_OK || out->kind != VALUE_DECIMAL) return status;
+    /* A parameter has fewer places than its type. They are filled up if the digits suffice. */
     struct value value = *out;
+    if (value.scale < expr->type.scale && expr->type.scale == DECIMAL_SCALE_MAX &&
+        value_convert(&value, &expr->type, NULL, context->arena, out) != STATUS_OK)
+        *out = value;
+    if (value.scale <= expr->type.scale) return STATUS_OK;
     return value_round(&value, expr->type.scale, DECIMAL_HALF_AWAY, context->arena, out);
 }
 
@@ -84,7 +93,7 @@ struct expr *expr_all_places(struct arena *arena, struct expr *expr) {
     struct expr *all = arena_new(arena, struct expr);
     *all = *expr;
     all->places = PLACES_ALL;
-    all->eval = evals[expr->kind];
+    all->eval = uncut_eval(expr);
     return all;
 }
 

@@ -10,7 +10,7 @@
  *   (QUERY-ENTRY-1) The cache key contains everything that a plan depends on: the normalised text,
  *       the default database, the SQL mode, the collation and character set,
  *       div_precision_increment, the disabled planner rules, the kinds of the parameter values, and
- *       the types of a stored program's variables. The cache compares the dictionary version
+ *       the types that are given to parameters. The cache compares the dictionary version
  *       separately. If the values select ranges of a different size than the plan assumed, the size
  *       classes of those ranges are appended to the key (sql/plan/range.c).
  *   (QUERY-ENTRY-2) A plan is not cached if it depends on the value of a variable (SELECT @@x), or
@@ -187,6 +187,7 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
     input.literal_count = query->literal_count;
     input.parameter_count = query->parameter_count;
     input.parameter_types = query->parameter_types;
+    input.placeholders = query->placeholders;
     return input;
 }
 

@@ -35,9 +35,9 @@ struct query {
      */
     const struct value *parameters;
     uint32_t literal_count, parameter_count;
-    /* The declared type of each parameter, if the parameters are the variables of a stored program.
-     * May be NULL. */
+    /* Both may be NULL. They are as in struct bind_input. */
     const struct column_type *parameter_types;
+    struct placeholder *placeholders;
     enum explain_format explain;
     enum query_purpose purpose;
     uint8_t is_explained; /* EXPLAIN: the plan is printed and not executed. */

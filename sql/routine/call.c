@@ -187,14 +187,22 @@ static enum status report_missing(struct session *session, struct slice database
                              full_name(session, database, name));
 }
 
-enum status routine_call_check(struct session *session, const struct ast_statement *statement) {
+enum status routine_call_prepare(struct session *session, const struct ast_statement *statement,
+                                 struct placeholder *placeholders) {
+    const struct ast_exprs *args = &statement->call->args;
     const struct ast_name *name = &statement->call->name;
     struct stored_routine stored;
     struct slice database, bytes;
     enum status status = catalog_database(session, name->schema, &database);
-    if (status != STATUS_OK || routine_find(session, AST_PROCEDURE, name, &stored, &bytes))
-        return status;
-    return report_missing(session, database, name->object);
+    if (status != STATUS_OK) return status;
+    if (!routine_find(session, AST_PROCEDURE, name, &stored, &bytes))
+        return report_missing(session, database, name->object);
+    for (uint32_t i = 0; i < MIN(args->count, stored.parameter_count); i++)
+        if (args->items[i]->kind == AST_EXPR_PARAMETER)
+            placeholders[args->items[i]->parameter.ordinal] =
+                placeholder_like(&stored.parameters[i].type, PLACEHOLDER_STORED,
+                                 session->settings->connection_collation);
+    return STATUS_OK;
 }
 
 enum status routine_call_run(struct session *session, const struct ast_statement *statement) {

@@ -53,8 +53,11 @@ statement_handler routine_define_run;
 /* Runs SHOW CREATE PROCEDURE, FUNCTION, TRIGGER and EVENT. */
 MUST_USE enum status routine_show(struct session *session, const struct ast_show *show);
 
-/* Fails with ER_SP_DOES_NOT_EXIST (1305) unless the procedure of a CALL exists. */
-MUST_USE enum status routine_call_check(struct session *session,
-                                        const struct ast_statement *statement);
+/* Fails with ER_SP_DOES_NOT_EXIST (1305) unless the procedure of a CALL exists. Each
+ * placeholder that is a whole argument gets the type of the procedure's parameter. */
+struct placeholder;
+MUST_USE enum status routine_call_prepare(struct session *session,
+                                          const struct ast_statement *statement,
+                                          struct placeholder *placeholders);
 
 #endif

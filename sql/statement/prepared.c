@@ -12,7 +12,11 @@
  *       statement's usual budget, because drivers read large tables through cursors.
  *   (PREPARED-3) Unqualified names refer to the database that was selected when the statement was
  *       prepared, regardless of any later USE.
+ *   (PREPARED-4) The client's values are converted to the types that the placeholders have in their
+ *       places (sql/bind/placeholder.h). An execution derives those types again if a table may have
+ *       changed, because '007' must not become 7 for a column that is no longer a number.
  */
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
@@ -26,7 +30,7 @@ struct prepared_statement {
     /* Holds this struct and everything that it points to, except the cursor's rows. */
     struct arena arena;
     struct slice name; /* The name given to PREPARE, in lower case. */
-    uint32_t id;       /* The id in the binary protocol. */
+    uint32_t id;       /* The id in the binary protocol, or 0 for a named statement. */
     struct slice text;
     /* The default database at the time of PREPARE, which unqualified names keep (PREPARED-3). */
     struct slice database;
@@ -35,6 +39,10 @@ struct prepared_statement {
     /* The query's normalised text and the literals that were taken out of it, without the client's
      * parameter values (PREPARED-1). */
     struct query query;
+    /* The derived types, and the versions of the definitions that they rest on (PREPARED-4). */
+    struct placeholder *placeholders;
+    uint64_t schema_version;
+    uint32_t temp_tables_version;
     struct statement_digest *digest; /* It is NULL until the first COM_STMT_EXECUTE. */
     struct arena cursor_arena;
     struct recorder cursor;
@@ -127,6 +135,8 @@ static enum status prepared_parse(struct session *session, struct prepared_state
         prepared->ast->kind == AST_CREATE_VIEW || prepared->ast->kind == AST_ALTER_VIEW;
     if (makes_view && prepared->ast->parameter_count > 0)
         return diagnostics_error(session->frame->diagnostics, ER_VIEW_SELECT_VARIABLE);
+    prepared->placeholders =
+        arena_array(&prepared->arena, struct placeholder, prepared->ast->parameter_count);
     if (statement_is_query(prepared->ast->kind)) return prepared_normalise(session, prepared);
     return STATUS_OK;
 }
@@ -159,17 +169,33 @@ static enum status prepared_new(struct session *session, struct slice text,
     return STATUS_OK;
 }
 
+/* Returns a query that binds a part of the statement without values, and derives its types. */
+static struct query query_to_describe(const struct prepared_statement *prepared,
+                                      const struct ast_statement *ast) {
+    const uint32_t count = prepared->ast->parameter_count;
+    return (struct query){.text = prepared->text,
+                          .ast = ast,
+                          .parameter_count = count,
+                          .placeholders = count > 0 ? prepared->placeholders : NULL};
+}
+
 static enum status check_query(struct session *session, const struct prepared_statement *prepared,
                                const struct ast_statement *ast) {
-    const struct query query = {.ast = ast, .parameter_count = prepared->ast->parameter_count};
+    const struct query query = query_to_describe(prepared, ast);
     const struct result_column *columns;
     uint32_t count;
     return query_describe(session, &query, &columns, &count);
 }
 
+static bool has_placeholder(const struct ast_expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_placeholder(expr->args[i])) return true;
+    return expr->kind == AST_EXPR_PARAMETER;
+}
+
 static enum status check_expr(struct session *session, const struct prepared_statement *prepared,
                               struct ast_expr *expr) {
-    if (!query_is_needed(expr)) return STATUS_OK;
+    if (!query_is_needed(expr) && !has_placeholder(expr)) return STATUS_OK;
     struct arena *arena = session->frame->arena;
     const struct ast_exprs list = {.items = &expr, .count = 1, .capacity = 1};
     return check_query(session, prepared,
@@ -205,10 +231,47 @@ static enum status check_names(struct session *session, const struct prepared_st
         return check_query(session, prepared,
                            ast_make_query(session->frame->arena, ast->create_table->query));
     if (ast->kind != AST_DO && ast->kind != AST_CALL) return STATUS_OK;
-    enum status status = ast->kind == AST_CALL ? routine_call_check(session, ast) : STATUS_OK;
+    enum status status = ast->kind == AST_CALL
+                             ? routine_call_prepare(session, ast, prepared->placeholders)
+                             : STATUS_OK;
     for (uint32_t i = 0; i < ast->call->args.count && status == STATUS_OK; i++)
         status = check_expr(session, prepared, ast->call->args.items[i]);
     return status;
+}
+
+static bool has_current_types(const struct session *session,
+                              const struct prepared_statement *prepared) {
+    return prepared->ast->parameter_count == 0 ||
+           (prepared->schema_version == schema_version(session->schema) &&
+            prepared->temp_tables_version == session->temp_tables_version);
+}
+
+/* Resolves the statement's names, and derives the types of its placeholders and result columns. */
+static enum status prepared_resolve(struct session *session, struct prepared_statement *prepared,
+                                    struct prepared_describe *describe) {
+    const struct query query = query_to_describe(prepared, prepared->ast);
+    enum status status =
+        statement_is_query(prepared->ast->kind)
+            ? query_describe(session, &query, &describe->columns, &describe->column_count)
+            : check_names(session, prepared);
+    if (status != STATUS_OK) return status;
+    prepared->schema_version = schema_version(session->schema);
+    prepared->temp_tables_version = session->temp_tables_version;
+    return STATUS_OK;
+}
+
+/* Describes the placeholders. One that no rule has reached, as in SHOW .. WHERE, is a string. */
+static const struct result_column *parameters_of(struct session *session,
+                                                 const struct prepared_statement *prepared) {
+    const uint32_t count = prepared->ast->parameter_count;
+    struct result_column *columns = arena_array(session->frame->arena, struct result_column, count);
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i].name = SLICE_LITERAL("?");
+        columns[i].type = placeholder_like(&prepared->placeholders[i].type, PLACEHOLDER_OPERAND,
+                                           session->settings->connection_collation)
+                              .type;
+    }
+    return charset_sink_describe(session, columns, count, session->frame->arena);
 }
 
 /* Describes the statement's parameters and result columns, and reports errors in its names. */
@@ -216,16 +279,12 @@ static enum status prepared_describe(struct session *session, struct prepared_st
                                      struct prepared_describe *describe) {
     describe->parameter_count = prepared->ast->parameter_count;
     enum status status = statement_check_password(session, prepared->ast->kind);
+    if (status == STATUS_OK) status = prepared_resolve(session, prepared, describe);
     if (status != STATUS_OK) return status;
-    if (!statement_is_query(prepared->ast->kind)) return check_names(session, prepared);
-    const struct query query = {.text = prepared->text,
-                                .ast = prepared->ast,
-                                .parameter_count = prepared->ast->parameter_count};
-    status = query_describe(session, &query, &describe->columns, &describe->column_count);
-    if (status == STATUS_OK)
-        describe->columns = charset_sink_describe(session, describe->columns,
-                                                  describe->column_count, session->frame->arena);
-    return status;
+    describe->parameters = parameters_of(session, prepared);
+    describe->columns = charset_sink_describe(session, describe->columns, describe->column_count,
+                                              session->frame->arena);
+    return STATUS_OK;
 }
 
 enum status session_prepare(struct session *session, struct slice text, struct result_sink *sink,
@@ -269,9 +328,8 @@ static bool is_converted(uint8_t from, uint8_t to) {
 
 /* Returns the values for one execution: the literals of the text, and then the client's parameters.
  * String parameters are converted to the connection's collation, as literals are. */
-static const struct value *values_of(struct session *session,
-                                     const struct prepared_statement *prepared,
-                                     const struct value *given) {
+static struct value *values_of(struct session *session, const struct prepared_statement *prepared,
+                               const struct value *given) {
     uint32_t literals = prepared->query.literal_count, count = prepared->ast->parameter_count;
     struct arena *arena = session->frame->arena;
     struct value *values = arena_alloc(arena, ((size_t)literals + count) * sizeof *values);
@@ -294,26 +352,62 @@ static const struct value *values_of(struct session *session,
     return values;
 }
 
+/* Returns the query of one execution, with values in the types of their places (PREPARED-4). */
+static struct query query_of(struct session *session, const struct prepared_statement *prepared,
+                             const struct value *given) {
+    const struct placeholder_context context = {.arena = session->frame->arena,
+                                                .zone = session->settings->zone,
+                                                .has_variables = prepared->id == 0};
+    struct value *values = values_of(session, prepared, given);
+    struct query query = prepared->query;
+    query.parameters = values;
+    query.parameter_types =
+        placeholders_convert(prepared->placeholders, values + query.literal_count,
+                             prepared->ast->parameter_count, &context);
+    return query;
+}
+
+/* Derives the types again (PREPARED-4). It reports nothing, because the execution meets the same
+ * errors and warnings, and may outwait a missing table. The old types stay after an error. */
+static void refresh_types(struct session *session, struct prepared_statement *prepared) {
+    struct placeholder *kept = prepared->placeholders;
+    const uint32_t count = prepared->ast->parameter_count;
+    struct prepared_describe describe = {0};
+    struct frame *frame = frame_push(session);
+    frame->diagnostics = arena_new(frame->arena, struct diagnostics);
+    diagnostics_open(frame->diagnostics, frame->arena, 0);
+    prepared->placeholders = arena_array(frame->arena, struct placeholder, count);
+    if (prepared_resolve(session, prepared, &describe) == STATUS_OK)
+        memcpy(kept, prepared->placeholders, count * sizeof *kept);
+    prepared->placeholders = kept;
+    frame_pop(session);
+}
+
+static enum status run_in_frame(struct session *session, const struct prepared_statement *prepared,
+                                const struct value *given) {
+    struct frame *frame = session->frame;
+    struct query query = query_of(session, prepared, given);
+    frame->parameters = query.parameters;
+    frame->parameter_count = query.literal_count + prepared->ast->parameter_count;
+    frame->parameter_types = query.parameter_types;
+    if (statement_is_query(prepared->ast->kind)) {
+        query.may_overlap =
+            session->command->kind == COMMAND_EXECUTE && frame->below == &session->lowest;
+        return query_run(session, &query);
+    }
+    enum status status =
+        binlog_check_parse_mode(session, prepared->ast->kind, prepared->parse_mode);
+    return status == STATUS_OK ? statement_dispatch(session, prepared->ast) : status;
+}
+
 static enum status prepared_run(struct session *session, struct prepared_statement *prepared,
                                 const struct value *given) {
     struct frame *frame = frame_push(session);
-    enum status status;
     /* Names use the database of the time of PREPARE (PREPARED-3). */
     frame->database = frame->selected = prepared->database;
-    frame->parameters = values_of(session, prepared, given);
-    frame->parameter_count = prepared->query.literal_count + prepared->ast->parameter_count;
-    frame->parameter_types = NULL;
     prepared->is_executing = 1;
-    if (statement_is_query(prepared->ast->kind)) {
-        struct query query = prepared->query;
-        query.parameters = frame->parameters;
-        query.may_overlap =
-            session->command->kind == COMMAND_EXECUTE && frame->below == &session->lowest;
-        status = query_run(session, &query);
-    } else {
-        status = binlog_check_parse_mode(session, prepared->ast->kind, prepared->parse_mode);
-        if (status == STATUS_OK) status = statement_dispatch(session, prepared->ast);
-    }
+    if (!has_current_types(session, prepared)) refresh_types(session, prepared);
+    enum status status = run_in_frame(session, prepared, given);
     frame_pop(session);
     prepared->is_executing = 0;
     if (prepared->is_close_pending) prepared_free(prepared);
@@ -394,11 +488,10 @@ bool prepared_look_ahead(struct session *session, const struct pipelined_command
                          struct queued_read *read) {
     struct prepared_statement *prepared = command->prepared;
     if (prepared->ast->kind != AST_SELECT || prepared->query.key.size == 0) return false;
+    if (!has_current_types(session, prepared)) return false;
     read->prepared = prepared;
     read->database = prepared->database;
-    read->query = prepared->query;
-    read->query.parameters =
-        values_of(session, prepared, sent_values(session, prepared, command->values));
+    read->query = query_of(session, prepared, sent_values(session, prepared, command->values));
     return true;
 }
 

@@ -116,7 +116,7 @@ Test(parameter, dates_and_times_come_in_all_their_lengths) {
     const struct parameter *p = bench->list.items;
     struct date_time day = {.year = 2024, .month = 2, .day = 29};
     cr_assert(p[0].value.kind == VALUE_DATE && p[0].value.i == temporal_pack(&day));
-    cr_assert(slice_equal(value_slice(&p[1].value), SLICE_LITERAL("0000-00-00 00:00:00")));
+    cr_assert(p[1].value.kind == VALUE_DATETIME && p[1].value.i == 0);
     day.hour = 23, day.minute = 59, day.second = 58;
     cr_assert(p[2].value.kind == VALUE_DATETIME && p[2].value.i == temporal_pack(&day));
     day.microsecond = 999999;

@@ -267,8 +267,8 @@ Test(bind, lifted_literals_are_parameters) {
     cr_assert_eq(select->where_count, 2);
     cr_expect_eq(select->where[0]->args[1]->kind, EXPR_PARAMETER);
     cr_expect_eq(select->where[1]->args[1]->kind, EXPR_PARAMETER);
-    cr_expect_eq(world.bound->parameter_types[0].kind, COLUMN_BIGINT);
-    cr_expect_eq(world.bound->parameter_types[1].kind, COLUMN_VARCHAR);
+    cr_expect_eq(select->where[0]->args[1]->type.kind, COLUMN_BIGINT);
+    cr_expect_eq(select->where[1]->args[1]->type.kind, COLUMN_VARCHAR);
     bind_world_close(&world);
 }
 
