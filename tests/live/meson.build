@@ -169,6 +169,7 @@ live_tests = {
     'sql/grouping': [],
     'sql/index_lookups': [],
     'sql/manual': [],
+    'sql/parameters': [],
     'sql/pipelining': [],
     'sql/plan_cost': [],
     'sql/replicated_tables': [],

@@ -46,6 +46,7 @@ foreach script : [
     'moving_buckets.py',
     'online_alter.py',
     'package.py',
+    'parameters.sh',
     'plans.py',
     'privileges.sh',
     'redis_libraries.py',

@@ -12,7 +12,7 @@ DEPRECATE_EOF, OPTIONAL_METADATA, QUERY_ATTRIBUTES = 1 << 24, 1 << 25, 1 << 27
 USUAL_CAPABILITIES = 1 | 1 << 9 | 1 << 13 | 1 << 15 | 1 << 17 | 1 << 18 | 1 << 19
 COM_QUERY, COM_PING, COM_STMT_PREPARE, COM_STMT_EXECUTE = 3, 14, 22, 23
 COM_STMT_SEND_LONG_DATA, COM_STMT_CLOSE, COM_STMT_RESET, COM_STMT_FETCH = 24, 25, 26, 28
-CURSOR_EXISTS, LAST_ROW_SENT = 0x40, 0x80
+MORE_RESULTS, CURSOR_EXISTS, LAST_ROW_SENT = 0x08, 0x40, 0x80
 
 (DECIMAL, TINY, SHORT, LONG, FLOAT, DOUBLE, NULL, TIMESTAMP, LONGLONG, INT24, DATE, TIME, DATETIME, YEAR, NEWDATE,
  VARCHAR, BIT) = range(17)
@@ -83,7 +83,7 @@ class RawClient:
         greeting = self.read()
         low, high = struct.unpack_from("<H3xH", greeting, greeting.index(0, 1) + 14)
         self.capabilities = (USUAL_CAPABILITIES | capabilities) & (high << 16 | low)
-        self.columns, self.status, self.warning_count = [], 0, 0
+        self.columns, self.parameter_types, self.status, self.warning_count = [], [], 0, 0
         self.write(struct.pack("<IIB23x", self.capabilities, 1 << 24, 255) + b"root\0\0caching_sha2_password\0", 1)
         if self.read()[0] == 0xFE:  # The account uses another authentication plugin.
             self.write(b"", 3)
@@ -151,7 +151,7 @@ class RawClient:
     def prepare(self, text):
         self.write(bytes([COM_STMT_PREPARE]) + text.encode())
         statement, column_count, parameter_count = struct.unpack_from("<IHH", self.read(), 1)
-        self.read_definitions(parameter_count)
+        self.parameter_types = self.read_definitions(parameter_count)
         self.read_definitions(column_count)
         return statement
 

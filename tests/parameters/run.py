@@ -1,0 +1,31 @@
+#!/usr/bin/env python3
+"""Compares each wire type in each place of a placeholder on MySQL 8.4 and on Tessera. See README.md in this folder."""
+import argparse
+import sys
+
+from play import Server, faults, matrix, save_recording
+
+from live import import_from
+
+(launch,) = import_from("isolation", "launch")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--tessera", default="sharded", help="a deployment to start, or the ports of a running cluster (sharded)")
+    parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
+    parser.add_argument("--record", action="store_true", help="only write MySQL's answers to mysql.tsv")
+    options = parser.parse_args()
+    with launch.mysql(Server, options.mysql_port) as server:
+        expected = server.answers(matrix.PLACES, "plain")
+    if options.record:
+        save_recording(expected)
+        return True
+    with launch.tessera(Server, options.tessera) as server:
+        found = [f"{flags}: {fault}" for flags in matrix.FLAGS for fault in faults(expected, server.answers(matrix.PLACES, flags))]
+    print(*found, f"{len(expected) * len(matrix.FLAGS) - len(found)} passed, {len(found)} failed", sep="\n")
+    return not found
+
+
+if __name__ == "__main__":
+    sys.exit(0 if main() else 1)
