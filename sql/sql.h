@@ -48,8 +48,9 @@ struct sql_server_options {
      * datadir and hostname. */
     const struct slice *variable_names, *variable_values;
     uint32_t variable_count;
-    /* Reads the TZif file of a named time zone into the arena, or returns NOT_FOUND. If this
-     * pointer is NULL, only numeric offsets and UTC are available. */
+    /* Reads the TZif file of a named time zone into the arena, or returns NOT_FOUND. The name
+     * "tzdata.zi" gives the index of all zones. If this pointer is NULL, only numeric offsets and
+     * UTC are available. */
     enum status (*zone_bytes)(void *context, struct slice name, struct arena *arena,
                               struct slice *bytes_out);
     void *zone_context;

@@ -12,8 +12,6 @@ void ddl_note_difference(struct diagnostics *diagnostics, const char *text) {
     diagnostics_raise(diagnostics, &note);
 }
 
-#define ERROR_FK_CANNOT_CHANGE_ENGINE 3776
-
 /* Refuses to give a replaced engine to a table at either end of a foreign key (ENGINE-1). */
 static enum status check_no_foreign_keys(struct ddl_table *table) {
     const struct table_definition *before = table->before;
@@ -23,13 +21,7 @@ static enum status check_no_foreign_keys(struct ddl_table *table) {
         schema_child_keys(table->session->schema, before->database, before->name, table->arena,
                           &keys) == 0)
         return STATUS_OK;
-    const struct condition error = {
-        CONDITION_ERROR, ERROR_FK_CANNOT_CHANGE_ENGINE, "HY000",
-        SLICE_LITERAL("Cannot change table's storage engine because the table participates in a "
-                      "foreign key constraint."),
-        SLICE_EMPTY};
-    diagnostics_raise(table->diagnostics, &error);
-    return STATUS_INVALID;
+    return diagnostics_error(table->diagnostics, ER_FK_CANNOT_CHANGE_ENGINE);
 }
 
 enum status ddl_engine_option(struct ddl_table *table, struct slice name) {
