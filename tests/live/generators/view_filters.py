@@ -82,8 +82,9 @@ HINTS = ("", "", "/*+ JOIN_FIXED_ORDER() */", "/*+ NO_MERGE(v) */")
 
 
 def schema(rng):
-    owners = [rng.choice((1, 1, 2, "NULL")) for _ in range(rng.choice((6, 30, 2000)))]
-    cards = [f"({at}, {rng.randint(1, 4)}, {owner}, " + {1: "'ann', 0, '7')", 2: "'bob', 1, 'hidden')"}.get(owner, "NULL, 1, 'hidden')")
+    owners = [rng.choice((1, 1, 2, "NULL")) for _ in range(rng.choice((6, 30)))]
+    owners += [2] * rng.choice((0, 0, 1200))  # A large table gets other plans. Its further rows are hidden, so joins stay small.
+    cards = [f"({at}, {rng.randint(1, 4) if at <= 30 else at}, {owner}, " + {1: "'ann', 0, '7')", 2: "'bob', 1, 'hidden')"}.get(owner, "NULL, 1, 'hidden')")
              for at, owner in enumerate(owners, 1)]
     keys = "".join(f", KEY ({key})" for key in ("k", "n", "s", "owner", "k, owner") if rng.random() < 0.4)
     return ["DROP TABLE IF EXISTS card, person, own, number", "DROP FUNCTION IF EXISTS spy", "DROP FUNCTION IF EXISTS tenant",
