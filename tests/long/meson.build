@@ -20,6 +20,7 @@ foreach script : [
     'conversions.sh',
     'copies.sh',
     'differential.sh',
+    'drivers.py',
     'elastic.py',
     'ends.py',
     'eviction.sh',

@@ -10,7 +10,8 @@ import tempfile
 import pymysql
 import pytest
 
-from live import PROGRAMS, REPLICATED, Cluster, node_program, output_of
+from driver_steps import play
+from live import PROGRAMS, REPLICATED, Cluster, install_node_packages, node_program, output_of
 
 JAR = "/usr/share/java/mariadb-java-client.jar"
 ODBC = "/usr/lib/x86_64-linux-gnu/odbc/libmaodbc.so"
@@ -93,6 +94,11 @@ def test_php(cluster):
     assert "php done" in text, text
 
 
+@pytest.mark.parametrize("driver", ["pdo", "mysqli"])
+def test_php_parameters(cluster, driver):
+    assert play(["php", os.path.join(PROGRAMS, "steps.php"), driver, str(cluster.port)]) == []
+
+
 def test_go(cluster):
     env = dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode", GOCACHE=os.path.join(cluster.directory, "go"), GOFLAGS="")
     text = output_of(["go", "run", os.path.join(PROGRAMS, "client.go"), str(cluster.port)], env=env)
@@ -110,6 +116,12 @@ def test_java(cluster):
 def test_node(cluster, package):
     text = node_program("client.js", package, str(cluster.port))
     assert "node done" in text, text
+
+
+def test_mysql2_parameters(cluster):
+    install_node_packages()
+    types = ("LONGLONG", "NEWDECIMAL", "DOUBLE", "VAR_STRING", "LONGLONG")
+    assert play(["node", os.path.join(PROGRAMS, "steps.js"), str(cluster.port)], types) == []
 
 
 def test_odbc(cluster):
