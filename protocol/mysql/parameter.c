@@ -20,6 +20,7 @@
  *   (PARAMETER-4) No NaN or infinity is passed on, because the SQL layer and the messages to the
  *       shards rely on finite numbers.
  */
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -121,7 +122,11 @@ static struct value decode_real(struct parameter_reader *from, struct slice byte
     }
     if (isfinite(number)) return value_of_double(number);
     if (isnan(number)) reader_fail(from->reader);
-    return value_of_string(slice_of_text(number < 0 ? "-1e999" : "1e999"), from->collation);
+    /* The text has no exponent, because a conversion to an integer would stop before it. */
+    const size_t size = DBL_MAX_10_EXP + 2;
+    uint8_t *text = memset(arena_alloc(from->arena, size), '9', size);
+    if (number < 0) text[0] = '-';
+    return value_of_string(slice_of(text, size), from->collation);
 }
 
 /* Decodes a DECIMAL, which is sent as a string. An invalid one stays a string, so that the

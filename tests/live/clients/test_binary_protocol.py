@@ -88,6 +88,8 @@ def test_an_infinity_is_compared_but_not_stored(client):
     stored(client, "g", double("1e300"))
     statement = client.prepare("SELECT COUNT(*) FROM t WHERE g BETWEEN ? AND ?")
     assert client.execute(statement, [double("-inf"), double("inf")]) == [(1,)]
+    assert client.execute(client.prepare("SELECT COUNT(*) FROM t WHERE 1 = ?"), [double("inf")]) == [(0,)]
+    assert client.execute(client.prepare("SELECT CAST(? AS UNSIGNED) > 1"), [double("inf")]) == [(1,)]
 
 
 def test_nan_is_refused(client):
