@@ -62,7 +62,10 @@ static struct value parse_number(const struct value *value, const struct column_
     struct decimal exact;
     double real;
     if (type->kind == COLUMN_BIGINT && parse_integer(text, type, &integer)) return integer;
-    if (text_to_double(text, &real) != STATUS_OK) return *value;
+    /* '1e999' must be above every exact number, but a cast to an integer would read it as 1. */
+    const enum status read = text_to_double(text, &real);
+    if (read != STATUS_OK && (read != STATUS_OUT_OF_RANGE || type->kind == COLUMN_DOUBLE))
+        return *value;
     /* Rounding to 30 places keeps more digits than a DOUBLE has, unless the number is tiny. */
     const enum status status = decimal_from_text(text, &exact);
     const bool is_exact =
