@@ -216,6 +216,37 @@ static void path_take_array(struct access_path *path, const struct access_input 
     path_estimate(path, input);
 }
 
+static bool reads_no_slot(const struct access_path *path, const struct access_input *input) {
+    for (uint32_t i = 0; i < input->slot_words; i++)
+        if (path->slots[i] != 0) return false;
+    return true;
+}
+
+/* Returns whether an entry of the index is its key followed by the unchanged primary key. */
+static bool ends_with_primary(const struct table_definition *table,
+                              const struct index_definition *index) {
+    if (index->kind != INDEX_ORDERED || index->is_global) return false;
+    for (uint32_t i = 0; i < table->indexes[0].part_count; i++) {
+        const struct index_part *part = &table->indexes[0].parts[i];
+        if ((part->flags & INDEX_PART_DESCENDING) != 0) return false;
+        for (uint32_t k = 0; k < index->part_count; k++)
+            if (index->parts[k].column == part->column) return false;
+    }
+    return true;
+}
+
+/* Finds the bounds that `state = 1 AND id > 5` gives within the key 1 of KEY (state). MySQL calls
+ * this an index extension. A locking read takes none, so that it keeps its range locks. */
+static void path_find_primary(struct access_path *path, const struct access_input *input) {
+    const struct table_definition *table = input->base->definition;
+    const struct index_definition *index = &table->indexes[path->index];
+    if (input->locks || path->index == 0 || path->used_columns < index->part_count ||
+        !access_is_batched(path) || !ends_with_primary(table, index))
+        return;
+    const struct access_path *primary = access_from_part(input, 0, 0);
+    if (primary->kind == ACCESS_RANGE && reads_no_slot(primary, input)) path->primary = primary;
+}
+
 static struct access_path *path_of_parts(const struct access_input *input, uint32_t index) {
     struct access_path *path = access_from_part(input, index, 0);
     int32_t array_part = index_array_part(&input->base->definition->indexes[index]);
@@ -223,6 +254,7 @@ static struct access_path *path_of_parts(const struct access_input *input, uint3
         path_take_array(path, input, (uint32_t)array_part);
     else
         path_estimate(path, input);
+    path_find_primary(path, input);
     return path;
 }
 
@@ -330,12 +362,6 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
     path_slots(path, input);
     cost_set_cold(path, input);
     return path;
-}
-
-static bool reads_no_slot(const struct access_path *path, const struct access_input *input) {
-    for (uint32_t i = 0; i < input->slot_words; i++)
-        if (path->slots[i] != 0) return false;
-    return true;
 }
 
 /* Returns `path`, which reads no row that `best` would skip, in place of `best`. If its estimate is

@@ -133,6 +133,11 @@ struct access_path {
      * union of the arms and has no `parts`. */
     struct access_path **arms;
     uint32_t arm_count;
+    /* The entries of one index key are ordered by primary key. If the path has one whole key, this
+     * is the range of the primary key that the conditions allow, or NULL. It narrows the positions
+     * only if the outermost path has `takes_primary`, and it covers no condition. */
+    const struct access_path *primary;
+    uint8_t takes_primary;
     /* For a full-text search, `match` is the MATCH whose words are looked up in the inverted index.
      * If the condition is MATCH .. > x, `match_above` is that comparison, because a negative x also
      * admits rows without the words. */

@@ -44,6 +44,7 @@ struct maker {
     /* Ranges that only touch are not merged, because a GLOBAL index can route the keys 1 and 2 but
      * not the range from 1 to 2 (K3). */
     bool keeps_apart;
+    bool takes_primary; /* as in the outermost path */
 };
 
 /* All loops share one count, because many short loops in a product make a long one. */
@@ -581,6 +582,29 @@ static enum status find_matches(const struct access_path *path, struct eval_cont
     return STATUS_OK;
 }
 
+/* Adds the ranges of the primary key within the one index key that the path has. */
+static enum status make_with_primary(struct maker *maker) {
+    struct maker key = maker_beside(maker);
+    struct access_list ranges = {.count = 0};
+    enum status status = make_part(&key, 0, 0);
+    if (status == STATUS_OK && key.count > 0)
+        status = access_find(maker->path->primary, maker->context, maker->arena, &ranges);
+    for (uint32_t i = 0; i < ranges.count && status == STATUS_OK; i++) {
+        struct access_position position = key.positions[0];
+        struct buffer lower = buffer_of(maker->arena), upper = buffer_of(maker->arena);
+        buffer_append(&lower, position.lower);
+        buffer_append(&lower, ranges.items[i].lower);
+        buffer_append(&upper, position.lower);
+        buffer_append(&upper, ranges.items[i].upper);
+        position.lower = buffer_slice(&lower);
+        if (!ranges.items[i].has_no_upper)
+            position = (struct access_position){position.lower, buffer_slice(&upper), false};
+        maker_add(maker, &position);
+        status = maker_count_step(maker);
+    }
+    return status;
+}
+
 static enum status make_path(struct maker *maker, const struct access_path *path) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < path->arm_count && status == STATUS_OK; i++)
@@ -588,7 +612,11 @@ static enum status make_path(struct maker *maker, const struct access_path *path
     if (path->arm_count > 0 || status != STATUS_OK) return status;
     if (path->match == NULL) {
         maker->path = path;
-        return make_part(maker, 0, 0);
+        /* A loose scan copies the path and changes its parts, so the key is checked again. */
+        const uint32_t part_count = path->table->definition->indexes[path->index].part_count;
+        const bool has_primary = maker->takes_primary && path->primary != NULL &&
+                                 path->part_count == part_count && access_is_batched(path);
+        return has_primary ? make_with_primary(maker) : make_part(maker, 0, 0);
     }
     struct access_list words = {.count = 0}; /* stays empty after an error */
     status = find_matches(path, maker->context, maker->arena, &words);
@@ -629,6 +657,7 @@ enum status access_find(const struct access_path *path, struct eval_context *con
         maker.values =
             arena_array(arena, struct value, definition->indexes[path->index].part_count);
         maker.keeps_apart = definition->indexes[path->index].is_global;
+        maker.takes_primary = path->takes_primary;
         if (path->array != NULL) maker.keys = path->array->keys;
         enum status status = make_path(&maker, path);
         if (status != STATUS_OK) return status;

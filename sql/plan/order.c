@@ -199,6 +199,12 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
     if (is_sorted || !plan_path_has_order(planner, scan, query, select, &goes_back)) return false;
     scan->order = SCAN_INDEX_ORDER;
     scan->is_descending = goes_back;
+    if (scan->path->primary != NULL || scan->path->arm_count > 0) {
+        struct access_path *narrowed = arena_new(planner->arena, struct access_path);
+        *narrowed = *scan->path;
+        narrowed->takes_primary = 1;
+        scan->path = narrowed;
+    }
     return true;
 }
 

@@ -261,6 +261,9 @@ PAGES = (
     "UPDATE reply SET score = 0 WHERE post > {post} ORDER BY post LIMIT 5",
     "DELETE FROM reply WHERE (post, id) > ({post}, 0) ORDER BY post, id LIMIT 5",
     "CALL page({post})",
+    "SELECT name FROM usr WHERE country = 'c1' AND id > {post} ORDER BY id LIMIT 5",
+    "SELECT name FROM usr WHERE country = 'c1' AND id < {last} ORDER BY id DESC LIMIT 5",
+    "SELECT name FROM usr WHERE (country, id) > ('c1', {post}) ORDER BY country, id LIMIT 5",
 )
 
 
