@@ -15,6 +15,7 @@
  * know nothing of placeholders.
  */
 #include "base/hash.h"
+#include "sql/bind/placeholder_place.h"
 #include "sql/bind/private.h"
 #include "sql/function/function.h"
 
@@ -189,6 +190,12 @@ void bind_derive(struct binder *binder, const struct ast_expr *ast, const struct
     if (binder->input->placeholders != NULL) derive(binder, ast, like(binder, type, use));
 }
 
+void placeholder_place_derive(struct placeholder *placeholders, const struct ast_expr *ast,
+                              struct placeholder place, struct waiter *waiter) {
+    const struct bind_input input = {.placeholders = placeholders, .waiter = waiter};
+    derive(&(struct binder){.input = &input}, ast, place);
+}
+
 bool bind_has_placeholder(const struct expr *expr) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
         if (bind_has_placeholder(expr->args[i])) return true;
@@ -277,6 +284,28 @@ static enum status derive_columns(struct binder *binder, const struct ast_expr *
     return status;
 }
 
+/* Types the possible results of CASE, COALESCE and the like after the first typed one. If another
+ * one is a string, the whole result is too. COALESCE(number, name, ?) must then return 'none' as it
+ * is, and not as 0. */
+static enum status derive_results(struct binder *binder, const struct ast_expr **results,
+                                  uint32_t count, const struct ast_expr *first_typed,
+                                  const struct expr *typed) {
+    bool has_text = false;
+    for (uint32_t i = 0; i < count && !has_text; i++) {
+        if (results[i] == first_typed || needs_type(binder, results[i])) continue;
+        struct expr *other;
+        const enum status status = bind_early(binder, results[i], &other);
+        if (status != STATUS_OK) return status;
+        has_text = other->kind != EXPR_ROW && coerce_is_text(other);
+    }
+    for (uint32_t i = 0; i < count && typed->kind != EXPR_ROW; i++) {
+        struct placeholder derived = beside(binder, typed, SIGNATURE_RESULT);
+        if (has_text) derived.use = PLACEHOLDER_CAST;
+        derive(binder, results[i], derived);
+    }
+    return STATUS_OK;
+}
+
 /* Gives the untyped operands the type of the first typed one. */
 static enum status derive_common(struct binder *binder, const struct ast_expr **operands,
                                  uint32_t count, enum signature_letter letter) {
@@ -291,6 +320,8 @@ static enum status derive_common(struct binder *binder, const struct ast_expr **
     if (first_typed == NULL) return derive_columns(binder, operands, count, letter);
     struct expr *typed;
     enum status status = bind_early(binder, first_typed, &typed);
+    if (status == STATUS_OK && letter == SIGNATURE_RESULT && !coerce_is_text(typed))
+        return derive_results(binder, operands, count, first_typed, typed);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         derive_from(binder, operands[i], typed, letter);
     return status;

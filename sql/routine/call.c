@@ -7,6 +7,7 @@
  * An OUT argument is a user variable, a variable of the calling program, or a `?` of a prepared
  * CALL. The values of such `?` go to the client as an extra result set with one row.
  */
+#include "sql/bind/placeholder_place.h"
 #include "sql/catalog/privilege.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -198,10 +199,10 @@ enum status routine_call_prepare(struct session *session, const struct ast_state
     if (!routine_find(session, AST_PROCEDURE, name, &stored, &bytes))
         return report_missing(session, database, name->object);
     for (uint32_t i = 0; i < MIN(args->count, stored.parameter_count); i++)
-        if (args->items[i]->kind == AST_EXPR_PARAMETER)
-            placeholders[args->items[i]->parameter.ordinal] =
-                placeholder_like(&stored.parameters[i].type, PLACEHOLDER_STORED,
-                                 session->settings->connection_collation);
+        placeholder_place_derive(placeholders, args->items[i],
+                                 placeholder_like(&stored.parameters[i].type, PLACEHOLDER_STORED,
+                                                  session->settings->connection_collation),
+                                 session->waiter);
     return STATUS_OK;
 }
 

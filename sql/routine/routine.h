@@ -54,7 +54,7 @@ statement_handler routine_define_run;
 MUST_USE enum status routine_show(struct session *session, const struct ast_show *show);
 
 /* Fails with ER_SP_DOES_NOT_EXIST (1305) unless the procedure of a CALL exists. Each
- * placeholder that is a whole argument gets the type of the procedure's parameter. */
+ * argument without a type of its own gets the type of the procedure's parameter. */
 struct placeholder;
 MUST_USE enum status routine_call_prepare(struct session *session,
                                           const struct ast_statement *statement,

@@ -18,6 +18,7 @@
  */
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
+#include "sql/bind/placeholder_place.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
@@ -202,6 +203,18 @@ static enum status check_expr(struct session *session, const struct prepared_sta
                        ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
 }
 
+/* An integer variable refuses the DOUBLE that ? * ? would be by default. */
+static void derive_setting(struct session *session, const struct prepared_statement *prepared,
+                           const struct ast_setting *setting) {
+    if (setting->kind != AST_SET_SYSTEM || setting->value == NULL ||
+        variable_info(variable_find(setting->name))->type != VARIABLE_INT)
+        return;
+    const struct column_type integer = column_type_bigint(0);
+    placeholder_place_derive(prepared->placeholders, setting->value,
+                             placeholder_like(&integer, PLACEHOLDER_STORED, COLLATION_BINARY),
+                             session->waiter);
+}
+
 static enum status check_settings(struct session *session,
                                   const struct prepared_statement *prepared) {
     enum status status = STATUS_OK;
@@ -210,6 +223,7 @@ static enum status check_settings(struct session *session,
         if (setting->kind == AST_SET_SYSTEM && variable_find(setting->name) == VARIABLE_COUNT)
             return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_SYSTEM_VARIABLE,
                                      (int)setting->name.size, (const char *)setting->name.data);
+        derive_setting(session, prepared, setting);
         if (setting->value != NULL) status = check_expr(session, prepared, setting->value);
     }
     return status;
