@@ -66,13 +66,16 @@ static enum status evaluate_args(struct call *call, const struct stored_routine 
         if (gives_value(mode) && !is_target(arg))
             return diagnostics_error(diagnostics, ER_SP_NOT_VAR_ARG, (int)(i + 1), name);
         if (mode != AST_PARAMETER_OUT) status = read_arg(session, arg, &call->values[i]);
+        if (status == STATUS_OK && session->frame->run != NULL)
+            routine_number_copied(session->frame->run, arg, &stored->parameters[i].type,
+                                  &call->values[i]);
     }
     return status;
 }
 
 /* Stores an OUT value in a user variable or in a variable of the calling program. */
 static enum status assign_out(struct call *call, const struct ast_expr *arg,
-                              const struct value *value) {
+                              const struct value *value, const struct column_type *from) {
     struct session *session = call->session;
     struct routine_run *caller = session->frame->run;
     if (arg->kind == AST_EXPR_USER_VARIABLE)
@@ -82,8 +85,9 @@ static enum status assign_out(struct call *call, const struct ast_expr *arg,
     if (caller == NULL) return STATUS_OK;
     const struct ast_fragment *fragment = &routine_step_now(caller)->fragment;
     const uint32_t variable = fragment->variables.items[arg->parameter.ordinal];
-    const struct value given =
-        routine_assigned_form(arg, value, &caller->routine->variables[variable].type);
+    const struct column_type *to = &caller->routine->variables[variable].type;
+    struct value given = routine_assigned_form(arg, value, to);
+    routine_number_member(caller, from, to, &given);
     return routine_assign(caller, variable, &given);
 }
 
@@ -91,7 +95,8 @@ static enum status assign_outs(struct call *call, const struct compiled_routine 
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < call->args->count && status == STATUS_OK; i++)
         if (gives_value(routine->stored.parameters[i].mode))
-            status = assign_out(call, call->args->items[i], &call->values[i]);
+            status = assign_out(call, call->args->items[i], &call->values[i],
+                                &routine->variables[i].type);
     return status;
 }
 

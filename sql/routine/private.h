@@ -172,6 +172,13 @@ MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
  * the digits of a BIT value, but the bytes of a literal such as X'41'. */
 struct value routine_assigned_form(const struct ast_expr *expr, const struct value *value,
                                    const struct column_type *to);
+/* An ENUM or SET variable holds the names of its members. This replaces such a value by its number
+ * if it goes from the type `from` into a numeric type. */
+void routine_number_member(struct routine_run *run, const struct column_type *from,
+                           const struct column_type *to, struct value *value);
+/* Does the same for the value of an expression of the current step, if that is a variable. */
+void routine_number_copied(struct routine_run *run, const struct ast_expr *expr,
+                           const struct column_type *to, struct value *value);
 MUST_USE enum status routine_convert(struct session *session,
                                      const struct column_definition *column,
                                      const struct value *value, struct value *out);

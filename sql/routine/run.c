@@ -13,6 +13,7 @@
  *       procedure that runs for hours does not block schema changes.
  */
 #include "cluster/binlog/client.h"
+#include "row/type/convert.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/stack.h"
@@ -66,6 +67,25 @@ struct value routine_assigned_form(const struct ast_expr *expr, const struct val
                                                                    : value_of_uint(value->u);
 }
 
+void routine_number_member(struct routine_run *run, const struct column_type *from,
+                           const struct column_type *to, struct value *value) {
+    if (from->member_count == 0 || !column_kind_is_numeric(to->kind) || value_is_null(value))
+        return;
+    struct value member;
+    /* Only the empty string of an invalid ENUM value is no member. Its number is 0. */
+    const enum status status =
+        value_convert(value, from, NULL, run->session->frame->arena, &member);
+    *value = value_of_uint(status == STATUS_OK ? member.u : 0);
+}
+
+void routine_number_copied(struct routine_run *run, const struct ast_expr *expr,
+                           const struct column_type *to, struct value *value) {
+    if (expr == NULL || expr->kind != AST_EXPR_PARAMETER || expr->parameter.name.size == 0) return;
+    const uint32_t variable =
+        routine_step_now(run)->fragment.variables.items[expr->parameter.ordinal];
+    routine_number_member(run, &run->routine->variables[variable].type, to, value);
+}
+
 enum status routine_assign(struct routine_run *run, uint32_t variable, const struct value *value) {
     struct value converted;
     enum status status = routine_check_column(run, variable, PRIVILEGE(UPDATE));
@@ -116,6 +136,16 @@ static bool is_step_strict(const struct routine_run *run) {
            (run->is_inner && run->frame->below->is_strict);
 }
 
+/* Returns whether the current step reads the value of its expression as a number. */
+static bool takes_number(const struct routine_run *run) {
+    const struct ast_step *step = routine_step_now(run);
+    if (step->kind == AST_STEP_SET)
+        return column_kind_is_numeric(run->routine->variables[step->number].type.kind);
+    if (step->kind == AST_STEP_RETURN)
+        return column_kind_is_numeric(run->routine->stored.returns.kind);
+    return step->kind == AST_STEP_UNLESS;
+}
+
 /* Evaluates an expression that needs a plan, such as one with a subquery, as SELECT expr. */
 static enum status eval_query(struct routine_run *run, const struct query *query,
                               struct value *out) {
@@ -129,6 +159,9 @@ static enum status eval_query(struct routine_run *run, const struct query *query
     enum status status = query_run(session, query);
     frame_pop(session);
     *out = status == STATUS_OK && recorder.row_count == 1 ? recorder.rows[0][0] : value_null();
+    /* An ENUM or SET value holds only a number, and its names are in the type of the column. */
+    if (!value_is_null(out) && !takes_number(run))
+        *out = value_named(out, &recorder.columns[0].type, session->frame->arena);
     return status;
 }
 
@@ -221,8 +254,9 @@ static enum status run_set(struct routine_run *run) {
     transaction_span_defer(run->session, &span);
     enum status status = routine_eval(run, &step->fragment, query, &value);
     if (status == STATUS_OK) {
-        value = routine_assigned_form(step->fragment.expr, &value,
-                                      &run->routine->variables[step->number].type);
+        const struct column_type *to = &run->routine->variables[step->number].type;
+        value = routine_assigned_form(step->fragment.expr, &value, to);
+        routine_number_copied(run, step->fragment.expr, to, &value);
         status = routine_assign(run, step->number, &value);
     }
     return transaction_span_end(run->session, &span, status);
@@ -255,6 +289,7 @@ static enum status run_return(struct routine_run *run) {
         routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
     if (status != STATUS_OK) return status;
     value = routine_assigned_form(step->fragment.expr, &value, &result.type);
+    routine_number_copied(run, step->fragment.expr, &result.type, &value);
     status = routine_convert(run->session, &result, &value, &value);
     if (status != STATUS_OK) return status;
     kept_value_set(&run->result, run->arena, &value);
