@@ -204,6 +204,16 @@ static enum status add_float_key(struct binder *binder, struct expr **equality_i
     return STATUS_OK;
 }
 
+/* Lets the placeholder in `WHERE d <= ?` be a day such as February 31, as MySQL does. Applications
+ * use that for the end of any month. The operand is a cast only if it is no valid date. */
+static void allow_invalid_bound(struct expr *bound, const struct expr *column) {
+    const uint8_t kind = column->type.kind;
+    if (column->kind == EXPR_COLUMN && (kind == COLUMN_DATE || kind == COLUMN_DATETIME) &&
+        bound->kind == EXPR_CAST && bound->operation == CAST_WARNING && bound->type.kind == kind &&
+        bound->args[0]->kind == EXPR_PARAMETER)
+        bound->ordinal = kind;
+}
+
 static enum status bind_comparison(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out) {
     const enum ast_expr_kind unequal =
@@ -214,6 +224,10 @@ static enum status bind_comparison(struct binder *binder, const struct ast_expr 
     enum status status = bind_expr_or_row(binder, ast->args[0], &left);
     if (status == STATUS_OK) status = bind_expr_or_row(binder, ast->args[1], &right);
     if (status != STATUS_OK) return status;
+    if (is_search) {
+        allow_invalid_bound(left, right);
+        allow_invalid_bound(right, left);
+    }
     left = bind_indexed_for(binder, left, is_search ? right : NULL);
     right = bind_indexed_for(binder, right, is_search ? left : NULL);
     status = bind_compare(binder, bind_comparison_op(ast->kind), left, right, out);

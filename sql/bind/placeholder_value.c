@@ -91,6 +91,16 @@ static struct value time_of(enum value_kind kind, int64_t time) {
     return value_of_temporal(kind, time, kind == VALUE_DATE ? 0 : FSP_MAX);
 }
 
+/* Returns whether the text is one such as '10:11:12'. That is also a date of 2010, but HOUR(?) must
+ * not take it for one. It is therefore neither parsed nor cast, and acts as its literal does. */
+static bool is_time_of_day(const struct value *value) {
+    const struct slice text = value_slice(value);
+    struct temporal_parsed parsed;
+    return text.size > 0 && text.size <= PARSED_TEXT_BYTES_MAX &&
+           memchr(text.data, ':', text.size) != NULL &&
+           temporal_parse_date_time(text, FSP_MAX, 0, &parsed) == STATUS_OK && !parsed.has_time;
+}
+
 static struct value parse_date(const struct value *value, const struct time_zone *zone) {
     const struct slice text = value_slice(value);
     struct temporal_parsed parsed;
@@ -98,8 +108,7 @@ static struct value parse_date(const struct value *value, const struct time_zone
     if (temporal_parse_date_time(text, FSP_MAX, 0, &parsed) != STATUS_OK) return *value;
     if (timezone_text_has_offset(text))
         return timezone_of_text(zone, text, &local) ? time_of(VALUE_DATETIME, local.i) : *value;
-    /* '10:11:12' is also a date of 2010, but HOUR(?) must not take it for one. */
-    if (!parsed.has_time && memchr(text.data, ':', text.size) != NULL) return *value;
+    if (!parsed.has_time && is_time_of_day(value)) return *value;
     return time_of(parsed.has_time ? VALUE_DATETIME : VALUE_DATE, parsed.packed);
 }
 
@@ -205,6 +214,7 @@ static const struct column_type *widen_all(const struct placeholder *placeholder
         if (!needs_widening(&placeholders[i], &values[i])) continue;
         values[i] = widen(type, &values[i], arena);
         if (!value_is_null(&values[i]) && values[i].kind != VALUE_STRING) continue;
+        if (takes_times(type) && !value_is_null(&values[i]) && is_time_of_day(&values[i])) continue;
         if (types == NULL) types = arena_array(arena, struct column_type, count);
         types[i] =
             type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT ? column_type_bigint(0) : *type;

@@ -332,6 +332,9 @@ static enum status report_converted(const struct expr *expr, struct eval_context
 static uint32_t flags_of(const struct expr *expr, const struct eval_context *context,
                          const struct value *value) {
     const uint32_t flags = context->temporal_flags;
+    /* The binder names the other operand's kind if the value is a bound (allow_invalid_bound). */
+    if (mode_of(expr) == CAST_WARNING && expr->ordinal != 0)
+        return (flags & TEMPORAL_NO_ZERO_DATE) | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
     if (is_compared && value->kind == VALUE_STRING) return flags & TEMPORAL_NO_ZERO_DATE;
     if (mode_of(expr) != CAST_EXPLICIT) return 0;
