@@ -587,39 +587,18 @@ enum status bind_view_check(struct binder *binder, const struct bound_table *nam
 static bool reads_table(const struct expr *expr, const struct bound_table *table) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
         if (reads_table(expr->args[i], table)) return true;
-    if (expr->kind == EXPR_SLOT) return expr->subquery != NULL && expr->subquery->is_correlated;
-    return expr->kind == EXPR_COLUMN && expr->table == table;
+    if (expr->kind != EXPR_SLOT) return expr->kind == EXPR_COLUMN && expr->table == table;
+    const struct bound_subquery *subquery = expr->subquery;
+    if (subquery == NULL) return false;
+    for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
+        if (reads_table(subquery->operands[i], table)) return true;
+    return subquery->is_correlated;
 }
 
 static void block_add_conditions(struct binder *binder, struct bound_select *block,
                                  struct expr **conditions, uint32_t count) {
     for (uint32_t i = 0; i < count; i++)
         *BIND_PUSH(binder->arena, &block->where, &block->where_count) = conditions[i];
-}
-
-/* Adds the conditions and subqueries of the security barriers in `from` to `block`, the innermost
- * first, and their tables except the target. `around` is the barrier that has `from`, or NULL. */
-static void block_add_barriers(struct binder *binder, struct bound_select *block,
-                               struct bound_from *from, const struct bound_select *around) {
-    if (from->kind == FROM_JOIN) {
-        block_add_barriers(binder, block, from->left, around);
-        block_add_barriers(binder, block, from->right, around);
-        if (around != NULL)
-            block_add_conditions(binder, block, from->conditions, from->condition_count);
-    } else if (from->table->kind == BOUND_VIEW) {
-        const struct bound_select *view = from->table->view->select;
-        block_add_barriers(binder, block, view->from, view->is_barrier ? view : NULL);
-        if (!view->is_barrier) return;
-        block_add_conditions(binder, block, view->where, view->where_count);
-        for (uint32_t i = 0; around == NULL && i < view->row_subquery_count; i++)
-            *BIND_PUSH(binder->arena, &block->row_subqueries, &block->row_subquery_count) =
-                view->row_subqueries[i];
-    } else if (around != NULL && from->table != binder->statement->insert->table) {
-        *BIND_PUSH(binder->arena, &block->tables, &block->table_count) = from->table;
-        struct bound_from *join = arena_new(binder->arena, struct bound_from);
-        *join = (struct bound_from){.kind = FROM_JOIN, .left = block->from, .right = from};
-        block->from = block->from != NULL ? join : from;
-    }
 }
 
 /* Returns EXISTS (block) as a subquery of the INSERT that reads the columns of the stored row. */
@@ -655,20 +634,67 @@ static struct expr *exists_of(struct binder *binder, struct bound_insert *insert
     return result;
 }
 
+static struct bound_from *from_without_target(struct binder *binder, struct bound_from *from,
+                                              struct bound_select *block);
+
+/* Adds the check that a barrier shows the stored row, after those of the views below it. Returns
+ * the view without the target as a barrier for the views above it, or NULL if it has no other
+ * table. Their conditions must not meet its hidden rows, because the reader may have written them.
+ */
+static struct bound_from *filter_add_view(struct binder *binder, struct bound_from *from) {
+    struct bound_insert *insert = binder->statement->insert;
+    const struct bound_select *view = from->table->view->select;
+    struct bound_select *block = arena_new(binder->arena, struct bound_select);
+    for (uint32_t i = 0; i < view->table_count; i++)
+        if (view->tables[i] != insert->table)
+            *BIND_PUSH(binder->arena, &block->tables, &block->table_count) = view->tables[i];
+    if (block->table_count == view->table_count) return from;
+    block->from = from_without_target(binder, view->from, block);
+    if (!view->is_barrier) return NULL;
+    block->is_barrier = 1;
+    block->row_subqueries = view->row_subqueries;
+    block->row_subquery_count = view->row_subquery_count;
+    block_add_conditions(binder, block, view->where, view->where_count);
+    struct check_lists to = {.check = &insert->view_filter};
+    if (block->table_count + block->row_subquery_count == 0) {
+        for (uint32_t i = 0; i < block->where_count; i++)
+            add_condition(binder, block->where[i], &to);
+        return NULL;
+    }
+    struct expr *is_shown = exists_of(binder, insert, block);
+    add_condition(binder, is_shown, &to);
+    if (block->from == NULL) return NULL;
+    struct bound_from *rest = arena_new(binder->arena, struct bound_from);
+    rest->kind = FROM_TABLE;
+    rest->table = arena_new(binder->arena, struct bound_table);
+    *rest->table = *from->table;
+    rest->table->query = is_shown->subquery->query;
+    return rest;
+}
+
+/* Returns the tables of `from` except the INSERT's target, or NULL if there are none. The
+ * conditions of its joins, which are inner joins, move to `block`. */
+static struct bound_from *from_without_target(struct binder *binder, struct bound_from *from,
+                                              struct bound_select *block) {
+    if (from->kind == FROM_TABLE && from->table->kind == BOUND_VIEW)
+        return filter_add_view(binder, from);
+    if (from->kind == FROM_TABLE)
+        return from->table == binder->statement->insert->table ? NULL : from;
+    struct bound_from *left = from_without_target(binder, from->left, block);
+    struct bound_from *right = from_without_target(binder, from->right, block);
+    block_add_conditions(binder, block, from->conditions, from->condition_count);
+    if (left == NULL || right == NULL) return left != NULL ? left : right;
+    struct bound_from *join = arena_new(binder->arena, struct bound_from);
+    *join = (struct bound_from){.kind = FROM_JOIN, .left = left, .right = right};
+    return join;
+}
+
 void bind_view_filter(struct binder *binder, struct bound_insert *insert) {
     bool reads_row = false;
     for (uint32_t i = 0; i < insert->on_duplicate_count; i++)
         reads_row |= reads_table(insert->on_duplicate[i].value, insert->table);
     if (!reads_row || insert->named->kind != BOUND_VIEW) return;
-    struct bound_select *block = arena_new(binder->arena, struct bound_select);
-    struct bound_from named = {.kind = FROM_TABLE, .table = insert->named};
-    block_add_barriers(binder, block, &named, NULL);
     insert->view_filter =
         (struct bound_view_check){.schema = insert->named->schema, .view = insert->named->name};
-    struct check_lists to = {.check = &insert->view_filter};
-    if (block->table_count + block->row_subquery_count > 0)
-        add_condition(binder, exists_of(binder, insert, block), &to);
-    else
-        for (uint32_t i = 0; i < block->where_count; i++)
-            add_condition(binder, block->where[i], &to);
+    (void)filter_add_view(binder, &(struct bound_from){.kind = FROM_TABLE, .table = insert->named});
 }
