@@ -13,7 +13,8 @@
  *       takes keys from all conditions, because the bounds of a key read no row of the table.
  *   (BARRIER-2) A filter with joins, subqueries or nondeterministic parts is complete only above
  *       FROM. The view's tables join those of the block if everything else in FROM is leakproof.
- *       The other conditions of WHERE are held back until the filter is complete.
+ *       The other conditions of WHERE are held back until the filter is complete. So are those of
+ *       the views that are built on it, which then run from the innermost view outwards.
  *   (BARRIER-3) Otherwise the view is fenced. It is planned as a block of its own, which takes only
  *       leakproof conditions, and its rows are one relation of the join. In `v.id = f(outer.x)`,
  *       the right side is computed before the view is read, which leaves a leakproof key.
@@ -127,8 +128,52 @@ static bool all_are_leakproof(struct planner *planner, struct expr **conditions,
     return true;
 }
 
-/* Returns whether nothing in FROM can leak the rows that its `late_count` late filters hide. A
- * single view with such a filter need not be protected from its own conditions. */
+static bool is_indexed(const struct expr *expr) {
+    if (expr->kind != EXPR_COLUMN || expr->table == NULL || expr->table->kind != BOUND_BASE)
+        return false;
+    const struct table_definition *definition = expr->table->base->definition;
+    for (uint32_t i = 0; i < definition->index_count; i++)
+        if (definition->indexes[i].parts[0].column == expr->column) return true;
+    return false;
+}
+
+enum { COMPUTED_SIDES_MAX = 16 };
+
+static bool may_have_computed_sides(const struct expr *condition) {
+    return (condition->kind == EXPR_COMPARE || condition->kind == EXPR_BETWEEN ||
+            condition->kind == EXPR_IN) &&
+           condition->arg_count <= COMPUTED_SIDES_MAX;
+}
+
+/* Returns whether the condition limits an index to values that no row of the block affects. */
+static bool bounds_index(struct planner *planner, const struct bound_select *block,
+                         const struct expr *condition) {
+    if (!may_have_computed_sides(condition) || (condition->flags & EXPR_IS_NEGATED) != 0 ||
+        (condition->kind == EXPR_COMPARE && condition->operation == PROGRAM_NE))
+        return false;
+    const uint32_t key = condition->kind == EXPR_COMPARE && !is_indexed(condition->args[0]);
+    uint64_t *own = slots_new(planner), *read = slots_new(planner);
+    join_slots_of_from(planner, block->from, own);
+    for (uint32_t i = 0; i < condition->arg_count; i++)
+        if (i != key) expr_slots(condition->args[i], read);
+    return is_indexed(condition->args[key]) && !slots_intersect(planner, own, read);
+}
+
+/* Returns whether a condition can wait until FROM is complete. The rewrites would move a subquery
+ * into FROM, and a condition that may give the keys of a scan or a join is worth a fence. */
+static bool may_hold(struct planner *planner, const struct bound_select *block,
+                     const struct expr *condition) {
+    if ((condition->flags & EXPR_HAS_SUBQUERY) != 0) return false;
+    if ((condition->flags & EXPR_NOT_DETERMINISTIC) != 0) return true;
+    if (!join_is_equality(condition)) return !bounds_index(planner, block, condition);
+    const struct expr *left = condition->args[0], *right = condition->args[1];
+    if (left->kind == EXPR_COLUMN || right->kind == EXPR_COLUMN) return false;
+    return block->table_count == 1 || ((left->flags | right->flags) & EXPR_STATEMENT_CONSTANT) != 0;
+}
+
+/* Returns whether nothing in FROM can leak the rows that a late filter hides. `late_count` counts
+ * the block's late filters, except those of the views around `from`. A view's filter need not be
+ * protected from its own conditions, or from those of the views that it is built on. */
 static bool from_is_safe(struct planner *planner, const struct bound_from *from,
                          uint32_t late_count) {
     if (from->kind == FROM_JOIN)
@@ -137,34 +182,78 @@ static bool from_is_safe(struct planner *planner, const struct bound_from *from,
                from_is_safe(planner, from->right, late_count);
     const struct bound_select *view = view_of(planner, from);
     if (view == NULL) return plan_table_is_leakproof(planner, from->table);
-    if (late_count == 1 && filters_late(planner, view)) return true;
-    return all_are_leakproof(planner, view->where, view->where_count) &&
-           from_is_safe(planner, view->from, late_count);
+    late_count -= filters_late(planner, view);
+    if (late_count == 0) return true;
+    /* A held condition could reveal the rows of a view beside this one, if that held one too. */
+    const bool has_all_below = count_late_filters(planner, view->from) == late_count;
+    for (uint32_t i = 0; i < view->where_count; i++) {
+        struct expr *condition = plan_merged_expr(planner, view->where[i]);
+        if (plan_is_leakproof(planner, condition)) continue;
+        if (!has_all_below || !may_hold(planner, view, condition)) return false;
+    }
+    return from_is_safe(planner, view->from, late_count);
 }
 
-/* Returns whether a condition can wait until FROM is complete. The rewrites would move a subquery
- * into FROM, and an equality that may be the key of a lookup or a join is worth a fence. */
-static bool may_hold(const struct bound_select *block, const struct expr *condition) {
-    if ((condition->flags & EXPR_HAS_SUBQUERY) != 0) return false;
-    if (!join_is_equality(condition) || (condition->flags & EXPR_NOT_DETERMINISTIC) != 0)
-        return true;
-    const struct expr *left = condition->args[0], *right = condition->args[1];
-    if (left->kind == EXPR_COLUMN || right->kind == EXPR_COLUMN) return false;
-    return block->table_count == 1 || ((left->flags | right->flags) & EXPR_STATEMENT_CONSTANT) != 0;
+/* Returns a leakproof condition that the given one implies, or NULL if it finds none. For
+ * `id = 1 OR (id = 2 AND f(x))` that is `id = 1 OR id = 2`, which still gives keys. */
+static struct expr *leakproof_part(struct planner *planner, struct expr *condition) {
+    if (condition->kind != EXPR_AND && condition->kind != EXPR_OR) {
+        const bool may_repeat = (condition->flags & EXPR_HAS_SUBQUERY) == 0;
+        return may_repeat && plan_is_leakproof(planner, condition) ? condition : NULL;
+    }
+    struct expr **parts = arena_array(planner->arena, struct expr *, condition->arg_count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < condition->arg_count; i++) {
+        parts[count] = leakproof_part(planner, condition->args[i]);
+        if (parts[count] == NULL && condition->kind == EXPR_OR) return NULL;
+        count += parts[count] != NULL;
+    }
+    return count > 0 ? plan_make_logic(planner, condition->kind, parts, count) : NULL;
+}
+
+static void conditions_hold(struct planner *planner, struct conditions *where, uint32_t first,
+                            uint32_t layer) {
+    for (uint32_t i = first; i < where->count; i++) {
+        struct condition_pending *item = &where->items[i];
+        item->is_for_whole_rows = item->is_held = !plan_is_leakproof(planner, item->expr);
+        item->layer = layer;
+    }
 }
 
 void plan_barriers_open(struct planner *planner, struct conditions *where) {
     const struct bound_from *from = where->block->from;
     const uint32_t late_count = from != NULL ? count_late_filters(planner, from) : 0;
-    if (late_count == 0 || !from_is_safe(planner, from, late_count)) return;
-    bool *is_leaky = arena_array(planner->sets, bool, where->count + 1);
-    for (uint32_t i = 0; i < where->count; i++) {
-        is_leaky[i] = !plan_is_leakproof(planner, where->items[i].expr);
-        if (is_leaky[i] && !may_hold(where->block, where->items[i].expr)) return;
+    if (late_count == 0) return;
+    bool merges = from_is_safe(planner, from, late_count);
+    for (uint32_t i = 0, count = where->count; i < count; i++) {
+        struct expr *condition = where->items[i].expr;
+        if (plan_is_leakproof(planner, condition)) continue;
+        merges = merges && may_hold(planner, where->block, condition);
+        struct expr *part = condition->kind == EXPR_OR ? leakproof_part(planner, condition) : NULL;
+        if (part != NULL) conditions_add(planner, where, part);
     }
-    where->merges_barriers = true;
-    for (uint32_t i = 0; i < where->count; i++)
-        where->items[i].is_for_whole_rows = where->items[i].is_held = is_leaky[i];
+    where->merges_barriers = merges;
+    if (merges) conditions_hold(planner, where, 0, 0);
+}
+
+void plan_barrier_hold(struct planner *planner, const struct bound_select *view,
+                       struct conditions *conditions, uint32_t first) {
+    if (conditions->merges_barriers && count_late_filters(planner, view->from) > 0)
+        conditions_hold(planner, conditions, first, first + 1);
+}
+
+/* Releases the held conditions of the highest layer, which are the last ones, and returns that
+ * layer. The block's own conditions are layer 0. */
+static uint32_t conditions_release(struct conditions *where) {
+    uint32_t layer = 0;
+    for (uint32_t i = where->count; i-- > 0;) {
+        struct condition_pending *item = &where->items[i];
+        if (!item->is_held || item->layer < layer) continue;
+        layer = item->layer;
+        item->is_used = item->is_held = false;
+        item->is_for_whole_rows = (item->expr->flags & EXPR_NOT_DETERMINISTIC) != 0;
+    }
+    return layer;
 }
 
 enum status plan_barriers_close(struct planner *planner, struct conditions *where,
@@ -177,43 +266,45 @@ enum status plan_barriers_close(struct planner *planner, struct conditions *wher
         .place = APPLY_ROWS, .input = *node, .have = have, .conditions = where, .where = where};
     const enum status status = plan_apply_make(planner, &want, node);
     if (status != STATUS_OK) return status;
-    where->has_whole_rows = true;
-    *node = filter_above(planner, *node, where, known);
-    where->has_whole_rows = false;
-    for (uint32_t i = 0; i < where->count; i++) {
-        struct condition_pending *item = &where->items[i];
-        if (!item->is_held) continue;
-        item->is_used = item->is_held = false;
-        item->is_for_whole_rows = (item->expr->flags & EXPR_NOT_DETERMINISTIC) != 0;
-    }
+    /* A view's nondeterministic conditions belong to its filter. Those of the block still wait. */
+    do {
+        where->has_whole_rows = true;
+        *node = filter_above(planner, *node, where, known);
+        where->has_whole_rows = false;
+    } while (conditions_release(where) > 0);
     *node = filter_above(planner, *node, where, known);
     return STATUS_OK;
 }
 
 /* ---- fences (BARRIER-3) ---- */
 
-/* Returns a leakproof form of a comparison whose one side reads only `known`, or NULL if it has
- * none. That side is replaced by a slot, and the item that fills the slot is added to `keys`. */
-static struct expr *with_computed_side(struct planner *planner, const struct expr *comparison,
-                                       const uint64_t *known, struct plan_node *keys) {
-    for (uint32_t i = 0; i < 2 && comparison->kind == EXPR_COMPARE; i++) {
+/* Returns a leakproof form of a comparison, or NULL if it has none. The sides that read only
+ * `known` are replaced by slots, and the items that fill the slots are added to `keys`. */
+static struct expr *with_computed_sides(struct planner *planner, const struct expr *comparison,
+                                        const uint64_t *known, struct plan_node *keys) {
+    if (!may_have_computed_sides(comparison)) return NULL;
+    struct bound_item *items =
+        (struct bound_item *)(uintptr_t)keys->project.items + keys->project.count;
+    struct expr *copy = expr_copy(planner->arena, comparison);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < comparison->arg_count; i++) {
         struct expr *side = comparison->args[i];
+        const uint32_t slot = planner->slot_count + count;
         uint64_t *read = slots_new(planner);
         expr_slots(side, read);
-        if (!slots_contain(planner, known, read) || planner->slot_count == planner->slot_words * 64)
-            continue;
-        struct expr *copy = expr_copy(planner->arena, comparison);
-        copy->args[i] = plan_group_order(planner, side, planner->slot_count).expr;
+        if (!slots_contain(planner, known, read) || slot == planner->slot_words * 64) continue;
+        copy->args[i] = plan_group_order(planner, side, slot).expr;
         copy->args[i]->flags = EXPR_NULLABLE;
-        copy->flags = 0;
-        expr_inherit(copy);
-        if (!plan_is_leakproof(planner, copy)) continue;
-        struct bound_item *items = (struct bound_item *)(uintptr_t)keys->project.items;
-        items[keys->project.count++] =
-            (struct bound_item){.expr = side, .type = side->type, .slot = planner->slot_count++};
-        return copy;
+        items[count++] = (struct bound_item){.expr = side, .type = side->type, .slot = slot};
     }
-    return NULL;
+    if (count == 0) return NULL;
+    if (copy->kind == EXPR_IN) copy->ordinal = 0; /* Only a constant list has a hash set. */
+    copy->flags &= EXPR_IS_NEGATED;
+    expr_inherit(copy);
+    if (!plan_is_leakproof(planner, copy)) return NULL;
+    planner->slot_count += count;
+    keys->project.count += count;
+    return copy;
 }
 
 /* Returns a copy of the view's block with the pending conditions that may pass its filter. */
@@ -234,7 +325,7 @@ static const struct bound_select *block_of(struct planner *planner, const struct
             continue;
         struct expr *passed = plan_is_leakproof(planner, item->expr)
                                   ? item->expr
-                                  : with_computed_side(planner, item->expr, known, keys);
+                                  : with_computed_sides(planner, item->expr, known, keys);
         item->is_used = passed != NULL;
         if (passed != NULL) block->where[block->where_count++] = passed;
     }
@@ -246,7 +337,10 @@ enum status plan_fenced(struct planner *planner, const struct bound_select *view
                         struct plan_node **out) {
     struct plan_node *keys = node_new(planner, PLAN_PROJECT, node_new(planner, PLAN_ONCE, NULL));
     keys->rows = 1;
-    keys->project.items = arena_array(planner->arena, struct bound_item, conditions->count + 1);
+    /* Each key takes a free slot. */
+    const uint32_t key_count_max =
+        MIN(conditions->count * COMPUTED_SIDES_MAX, planner->slot_words * 64 - planner->slot_count);
+    keys->project.items = arena_array(planner->arena, struct bound_item, key_count_max + 1);
     const struct bound_select *block = block_of(planner, view, conditions, known, keys);
     uint64_t *have = slots_new(planner);
     for (uint32_t i = 0; i < keys->project.count; i++) slots_set(have, keys->project.items[i].slot);

@@ -85,9 +85,11 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
     while (from->kind == FROM_TABLE) {
         const struct bound_select *merged = plan_merged_select(planner, from->table);
         if (merged == NULL || !plan_barrier_admits(planner, merged, conditions)) break;
+        const uint32_t first = conditions->count;
         for (uint32_t i = 0; i < merged->where_count; i++)
             conditions_add(planner, conditions, merged->where[i]);
         plan_factor_ors(planner, merged, conditions);
+        plan_barrier_hold(planner, merged, conditions, first);
         subqueries_adopt(planner, merged);
         from = merged->from;
     }

@@ -3,13 +3,14 @@
  * An expression is leakproof if its result is its only effect: it raises no error or warning, calls
  * no stored function and assigns no variable (PostgreSQL manual, "Rules and Privileges"). Only the
  * forms that are listed here count, so a new function or cast is safe by default. They are the
- * forms that give index keys and join keys.
+ * forms that give index keys and join keys, and a few functions that filters often use.
  *
  * A constant such as the date in `day > '2020-01-01'` reads no row. But if it warns, the warning
  * shows that some row has reached it. So it is leakproof only for values that raise nothing.
  */
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
+#include "sql/expr/function.h"
 #include "sql/plan/private.h"
 
 static bool value_is_leakproof(struct planner *planner, struct expr *expr);
@@ -66,6 +67,20 @@ static bool cast_is_silent(const struct expr *cast) {
     return to == FAMILY_NUMBER ? from == to || has_members : to == FAMILY_DATE && from == to;
 }
 
+/* These functions accept every value of one family, even a zero date (DATE-ARGS-2). */
+static bool call_is_silent(const struct expr *call) {
+    static const struct {
+        const char *name;
+        enum family family;
+    } silent[] = {{"DATE", FAMILY_DATE},    {"DAY", FAMILY_DATE},  {"MONTH", FAMILY_DATE},
+                  {"QUARTER", FAMILY_DATE}, {"YEAR", FAMILY_DATE}, {"LOWER", FAMILY_STRING},
+                  {"UPPER", FAMILY_STRING}};
+    for (size_t i = 0; i < ARRAY_COUNT(silent); i++)
+        if (expr_is_call_of(call, silent[i].name))
+            return family_of(call->args[0]) == silent[i].family;
+    return false;
+}
+
 static bool subquery_is_leakproof(struct planner *planner, const struct bound_subquery *subquery) {
     if ((planner->filled[subquery->slot / 64] >> subquery->slot % 64 & 1) != 0) return true;
     /* A scalar subquery fails if it has several rows. */
@@ -93,7 +108,8 @@ static bool value_is_leakproof(struct planner *planner, struct expr *expr) {
     case EXPR_IS_TRUE:
     case EXPR_IS_FALSE:
     case EXPR_IN_ROWS: return args_are_leakproof(planner, expr, plan_is_leakproof);
-    case EXPR_IS_NULL: break;
+    case EXPR_IS_NULL:
+    case EXPR_COALESCE: break;
     case EXPR_LIKE:
         if (expr->arg_count > 2) return false; /* An ESCAPE that is no constant may be invalid. */
         break;
@@ -105,7 +121,8 @@ static bool value_is_leakproof(struct planner *planner, struct expr *expr) {
     case EXPR_CAST:
         if (!cast_is_silent(expr)) return false;
         break;
-    default: return expr_is_match(expr);
+    default:
+        if (!call_is_silent(expr)) return expr_is_match(expr);
     }
     return args_are_leakproof(planner, expr, value_is_leakproof);
 }

@@ -123,6 +123,7 @@ struct condition_pending {
     /* an equality whose sides both equal the same constant, so it removes no further rows */
     bool is_decided;
     bool is_probed; /* an IN whose subquery runs once for each outer row (rewrite/in_to_exists.c) */
+    uint32_t layer; /* Held conditions run in descending order of this number. */
 };
 struct conditions {
     struct condition_pending *items;
@@ -269,6 +270,10 @@ MUST_USE enum status plan_barriers_close(struct planner *planner, struct conditi
  * plan_guarded for them. Otherwise the view stays one relation, which plan_fenced plans. */
 bool plan_barrier_admits(struct planner *planner, const struct bound_select *view,
                          const struct conditions *conditions);
+/* Holds back the conditions from number `first` on, which a merged view has added, if they must
+ * follow the filters of the views below it. */
+void plan_barrier_hold(struct planner *planner, const struct bound_select *view,
+                       struct conditions *conditions, uint32_t first);
 MUST_USE enum status plan_fenced(struct planner *planner, const struct bound_select *view,
                                  struct conditions *conditions, const uint64_t *known,
                                  struct plan_node **out);

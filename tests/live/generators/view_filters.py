@@ -42,7 +42,8 @@ TRAPS = ("{v}.n * 9223372036854775807 + {v}.id > 0", "{v}.s = 7", "{v}.s", "{v}.
 # A shard gets the value of a constant before it reads a row. So these traps may spring, but then also without the hidden rows.
 CONSTANT_TRAPS = ("({v}.n = 0 OR {v}.id > 'x')", "({v}.n = 0 OR {v}.id > 9223372036854775807 + 1)")
 KEYS = ("TRUE", "TRUE", "v.id = 2", "v.id = '3'", "v.id IN (1, 2, 3)", "v.k = 2", "v.k > 1", "(v.id = 2 OR v.k = 3)", "v.n > 0",
-        "v.s LIKE 'h%'", "v.id = spy(0)")
+        "v.s LIKE 'h%'", "v.id = spy(0)", "v.id IN (spy(0), 3)", "v.id BETWEEN spy(0) AND 4", "(v.id = 2 OR v.k = 3 AND v.n + 1 > 0)",
+        "UPPER(v.s) <> 'x'", "COALESCE(v.n, 0) < 2")
 QUERY_FORMS = (
     "SELECT v.id FROM v WHERE {trap} AND {key}",
     "SELECT COUNT(*), MAX(v.k) FROM v WHERE {key} AND {trap}",
@@ -100,9 +101,9 @@ def schema(rng):
 
 def views(rng, text, trap):
     """Returns the statements that define v. The reader may put a view of its own, with the trap, on top."""
-    if rng.random() < 0.7:
+    if rng.random() < 0.6:
         return [f"CREATE OR REPLACE ALGORITHM = {rng.choice(('UNDEFINED',) * 5 + ('TEMPTABLE',))} VIEW v AS {text}"]
-    where = rng.choice(("", "WHERE w.id > 0", "" if "@" in trap else f"WHERE {trap.format(v='w')}"))
+    where = rng.choice(("", "WHERE w.id > 0", "WHERE w.id + 1 > 0", "" if "@" in trap else f"WHERE {trap.format(v='w')}"))
     return [f"CREATE OR REPLACE VIEW w AS {text}",
             f"CREATE OR REPLACE SQL SECURITY {rng.choice(('DEFINER', 'INVOKER'))} VIEW v AS SELECT * FROM w {where}"]
 

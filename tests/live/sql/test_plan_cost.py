@@ -40,6 +40,8 @@ CREATE VIEW vf AS SELECT id, usr, f(id) l FROM post;
 CREATE VIEW ve AS SELECT id, usr FROM post p WHERE EXISTS (SELECT 1 FROM reply r WHERE r.post=p.id);
 CREATE VIEW vo AS SELECT id, usr, made FROM post ORDER BY made DESC;
 CREATE VIEW vj AS SELECT p.id, p.made, u.name, CONCAT(u.name,p.title) t FROM post p JOIN usr u ON u.id=p.usr;
+CREATE VIEW vjj AS SELECT * FROM vj WHERE LENGTH(t) > 0;
+CREATE VIEW vpair AS SELECT id, title, made FROM post WHERE usr > 0 UNION ALL SELECT id, title, made FROM post WHERE usr < 9;
 CREATE VIEW vc AS SELECT id, CONCAT(name,'!') nm, id/3 q FROM usr;
 CREATE VIEW vu AS SELECT id FROM post WHERE usr > 0 UNION SELECT id FROM reply WHERE score > 0;
 CREATE FUNCTION same(x INT) RETURNS INT DETERMINISTIC RETURN x;
@@ -258,6 +260,7 @@ PAGES = (
     "SELECT u.name FROM reply r JOIN usr u ON u.id = r.usr WHERE r.post > {post} ORDER BY r.post LIMIT 5",
     "SELECT post, SUM(score) FROM reply WHERE post > {post} GROUP BY post ORDER BY post LIMIT 5",
     "SELECT t FROM vj WHERE id > {post} AND LENGTH(t) > 0 ORDER BY id LIMIT 5",
+    "SELECT t FROM vjj WHERE id > {post} AND id + 1 > 0 ORDER BY id LIMIT 5",
     "UPDATE reply SET score = 0 WHERE post > {post} ORDER BY post LIMIT 5",
     "DELETE FROM reply WHERE (post, id) > ({post}, 0) ORDER BY post, id LIMIT 5",
     "CALL page({post})",
@@ -292,7 +295,12 @@ def test_explain_shows_the_cached_plan(one_shard):
 @pytest.mark.parametrize("statement", (
     "SELECT * FROM vj WHERE id = '7' AND LENGTH(t) > 0",
     "SELECT * FROM vj WHERE id = same(7)",
+    "SELECT * FROM vj WHERE id IN (same(7), 9)",
+    "SELECT * FROM vj WHERE id BETWEEN same(7) AND 9",
+    "SELECT * FROM ve WHERE id = 7 OR (id = 9 AND usr + 1 > 0)",
+    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4",
     "SELECT * FROM ve WHERE id = 7 AND usr + 1 > 0",
+    "SELECT * FROM vpair WHERE id = 7 OR (id = 9 AND LOWER(title) <> '' AND COALESCE(YEAR(made), 0) > 0)",
     "SELECT * FROM vu WHERE id = '7' AND id + 1 > 0",
     "SELECT * FROM vj WHERE id IN (SELECT post FROM reply WHERE id + 0 = id AND id < 4)",
     "SELECT v.t FROM reply r JOIN vj v ON v.id = r.post WHERE r.id < 4 AND LENGTH(v.t) > 0",
