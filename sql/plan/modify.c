@@ -135,6 +135,9 @@ static enum status change_program(struct planner *planner, const struct bound_mo
     plan_emit_filter(&program, &(struct plan_scan){.pushed = pushed, .pushed_count = pushed_count});
     enum status status = emit_assignments(&program, &bound->targets[0]);
     if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < bound->targets[0].assignment_count; i++)
+        if (plan_has_raising_branch(planner, bound->targets[0].assignments[i].value))
+            return STATUS_UNSUPPORTED;
     change->parameters = program.parameters;
     change->parameter_count = program.parameter_count;
     if (pushed_count == 0 && bound->targets[0].assignment_count == 0) return STATUS_OK;

@@ -578,6 +578,10 @@ struct scan_push {
 MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *scan,
                                     const struct scan_push *push);
 
+/* Returns whether a statement that writes has a constant in a branch of the expression, such as
+ * the last operand of IF, that raises an error or a warning with the present values. The constants
+ * of a pushed-down program are all evaluated first, so a branch that no row takes would fail it. */
+bool plan_has_raising_branch(struct planner *planner, const struct expr *expr);
 /* Returns whether the shards can compute the value of an expression over the table's rows. */
 bool plan_is_computable(struct planner *planner, const struct bound_table *table,
                         struct expr *expr);

@@ -20,7 +20,8 @@
  *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
  *       execution.
  *   (RANGE-4) A constant that may run before a view's filter has a class, which says whether it
- *       raises an error or a warning (plan/leakproof.c). */
+ *       raises an error or a warning (plan/leakproof.c). So has a constant in a branch that a
+ *       statement which writes would push down (plan_has_raising_branch). */
 #include <math.h>
 
 #include "base/grow.h"

@@ -68,6 +68,30 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
+static bool is_known_constant(const struct expr *expr) {
+    const uint8_t acts = EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY;
+    return (expr->flags & (EXPR_STATEMENT_CONSTANT | acts)) == EXPR_STATEMENT_CONSTANT;
+}
+
+static bool has_raising_constant(struct planner *planner, const struct expr *expr) {
+    if (is_known_constant(expr))
+        return expr->arg_count > 0 && !plan_constant_is_quiet(planner, expr);
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_raising_constant(planner, expr->args[i])) return true;
+    return false;
+}
+
+bool plan_has_raising_branch(struct planner *planner, const struct expr *expr) {
+    if (planner->input->bound->kind == BOUND_QUERY || is_known_constant(expr)) return false;
+    const bool chooses = expr->kind == EXPR_CASE || expr->kind == EXPR_COALESCE ||
+                         expr->kind == EXPR_AND || expr->kind == EXPR_OR;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (chooses && i > 0 ? has_raising_constant(planner, expr->args[i])
+                             : plan_has_raising_branch(planner, expr->args[i]))
+            return true;
+    return false;
+}
+
 /* Returns whether `compile` accepts the expression. It is compiled into a throwaway program, so
  * that a rejected one leaves no instructions in the scan's real program. */
 static bool compiles(struct planner *planner, const struct bound_table *table, struct expr *expr,
@@ -84,7 +108,8 @@ static bool compiles(struct planner *planner, const struct bound_table *table, s
                                    .guards = &planner->guards};
     if (planner->joins_program != NULL) program.joined = planner->joins_program->joined;
     program_operand operand;
-    return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large;
+    return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large &&
+           !plan_has_raising_branch(planner, expr);
 }
 
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
