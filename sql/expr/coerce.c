@@ -698,6 +698,16 @@ static bool has_bit_literal(struct expr *const *args, uint32_t count) {
     return false;
 }
 
+/* Returns whether a plain cast to the collation could replace a part of the operand with '?'. That
+ * happens to invalid bytes (COERCE-COLLATION-1), and to characters that a small set lacks. */
+static bool may_lose_characters(const struct expr *arg, uint16_t collation) {
+    if (collation == COLLATION_BINARY) return false;
+    if (coerce_is_bytes(arg)) return true;
+    const struct charset *to = collation_charset(collation);
+    return coerce_is_text(arg) && arg->type.member_count == 0 && to->bytes_per_char_max < 4 &&
+           collation_charset(arg->type.collation)->id != to->id;
+}
+
 enum status coerce_common(struct function_call *call, struct expr **args, uint32_t count) {
     struct expr *expr = call->expr;
     struct type_mix mix = {.type = {.kind = COLUMN_NULL, .collation = COLLATION_BINARY}};
@@ -727,8 +737,7 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     bool is_real = column_kind_is_real(target.kind);
     if (is_real) target.length = 0; /* The length is only metadata, so do not clamp values to it. */
     for (uint32_t i = 0; i < count && mix.count > 0; i++) {
-        /* A plain cast would replace invalid bytes with '?' (COERCE-COLLATION-1). */
-        if (is_text && target.collation != COLLATION_BINARY && coerce_is_bytes(args[i]))
+        if (is_text && may_lose_characters(args[i], target.collation))
             args[i] =
                 coerce_text_checked(call->arena, args[i], target.collation, coerce_operation(expr));
         args[i] = coerce_cast(call->arena, args[i], &target);
