@@ -63,6 +63,7 @@ static struct placeholder of_letter(const struct binder *binder, enum signature_
     case SIGNATURE_STRING:
     case SIGNATURE_COMPARED:
     case SIGNATURE_RESULT: return of_kind(binder, COLUMN_NULL, PLACEHOLDER_OPERAND);
+    case SIGNATURE_BYTES: return of_kind(binder, COLUMN_NULL, PLACEHOLDER_CAST);
     case SIGNATURE_DOUBLE:
     case SIGNATURE_NUMERIC_RESULT: return of_kind(binder, COLUMN_DOUBLE, PLACEHOLDER_OPERAND);
     case SIGNATURE_INTEGER:
@@ -117,7 +118,10 @@ static const char *signature_of(const struct ast_expr *ast) {
     case AST_EXPR_CASE: return ast->branches.has_operand ? "c|cx" : "|cx";
     case AST_EXPR_INTEGER_DIVIDE: return "|v";
     case AST_EXPR_SHIFT_LEFT:
-    case AST_EXPR_SHIFT_RIGHT: return "si";
+    case AST_EXPR_SHIFT_RIGHT: return "bi";
+    case AST_EXPR_BIT_NOT:
+    case AST_EXPR_BINARY:
+    case AST_EXPR_CONVERT_USING: return "b";
     case AST_EXPR_ADD_INTERVAL:
     case AST_EXPR_SUBTRACT_INTERVAL:
     case AST_EXPR_TIMESTAMP_ADD: return interval_signature(ast);

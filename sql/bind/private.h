@@ -284,6 +284,7 @@ MUST_USE enum status bind_target_checks(struct binder *binder, struct bound_targ
 /* The type that a function or operator gives to an argument that has none. */
 enum signature_letter {
     SIGNATURE_STRING = 's',
+    SIGNATURE_BYTES = 'b', /* a string, but a value that is sent as a BLOB stays binary */
     SIGNATURE_INTEGER = 'i',
     SIGNATURE_DIGITS = 'k', /* an integer, but the function reads it as text, in some base */
     SIGNATURE_ROW_COUNT = 'r',

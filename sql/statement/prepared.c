@@ -340,6 +340,18 @@ static bool is_converted(uint8_t from, uint8_t to) {
     return !is_left;
 }
 
+/* Takes a BLOB for text if its place expects text and its bytes are valid there, as MySQL does.
+ * Connector/ODBC sends ordinary strings with that type. */
+static void blob_as_text(struct session *session, const struct placeholder *placeholder,
+                         struct value *blob) {
+    if (placeholder->use != PLACEHOLDER_OPERAND || !column_kind_is_text(placeholder->type.kind))
+        return;
+    const uint8_t charset = collation_charset(placeholder->type.collation)->id;
+    if (!charset_is_recoded(charset) &&
+        charset_check_yielding(charset, value_slice(blob), session->waiter) == blob->size)
+        blob->collation = placeholder->type.collation;
+}
+
 /* Returns the values for one execution: the literals of the text, and then the client's parameters.
  * String parameters are converted to the connection's collation, as literals are. */
 static struct value *values_of(struct session *session, const struct prepared_statement *prepared,
@@ -351,7 +363,11 @@ static struct value *values_of(struct session *session, const struct prepared_st
     for (uint32_t i = 0; i < count; i++) {
         struct value *value = &values[literals + i];
         *value = given[i];
-        if (value->kind != VALUE_STRING || value->collation == COLLATION_BINARY) continue;
+        if (value->kind != VALUE_STRING) continue;
+        if (value->collation == COLLATION_BINARY) {
+            blob_as_text(session, &prepared->placeholders[i], value);
+            continue;
+        }
         uint8_t from = collation_charset(value->collation)->id;
         uint16_t collation = session->settings->connection_collation;
         struct slice text = value_slice(value);

@@ -118,7 +118,7 @@ EXPRESSIONS = [
             "? IN (SELECT @ FROM t)", "(SELECT MAX(@) FROM t) > ?", "(@, word) >= (?, 'abc')"),
     "?", "? IS NULL", "NOT ?", "? AND id", "IF(?, 1, 0)", "? = ?", "? + ?", "? / ?", "-?", "? + 1", "? * 0.5", "10 * ?", "? + 1e0", "? = 95",
     "? > '100'", "whole + exact + ?", "? + ? + whole", "COALESCE(?, ?)", "COALESCE(?, ?) + whole", "GREATEST(?, whole, ?)", "whole & ?",
-    "whole << ?", "word LIKE ?", "? LIKE '%3%'", "word REGEXP ?", "? COLLATE utf8mb4_bin = word", "(?, ?) IN ((3, 'abc'), (7, '7'))",
+    "whole << ?", "word LIKE ?", "? LIKE '%3%'", "? = 'abc'", "LOWER(?)", "word REGEXP ?", "? COLLATE utf8mb4_bin = word", "(?, ?) IN ((3, 'abc'), (7, '7'))",
     "(?, ?) = (SELECT whole, word FROM t WHERE id = 1)", "(whole, ?) = (?, word)", "? <=> whole", "@v := ?", "twice(?)", "day_of(?)",
     *(f"CAST(? AS {target})" for target in "SIGNED UNSIGNED DECIMAL(30,4) DOUBLE CHAR BINARY DATE DATETIME(3) TIME JSON".split()),
     *calls("ABS CEIL FLOOR ROUND SIGN SQRT HEX LENGTH CHAR_LENGTH UPPER QUOTE MD5 CHAR BIN"),
