@@ -20,6 +20,7 @@
  *       the right side is computed before the view is read, which leaves a leakproof key.
  *
  * A view that is not merged takes only leakproof conditions too (rewrite/derived_pushdown.c).
+ * In `v.id = f(7)`, the right side is computed first there as well.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/join.h"
@@ -278,6 +279,33 @@ enum status plan_barriers_close(struct planner *planner, struct conditions *wher
 
 /* ---- fences (BARRIER-3) ---- */
 
+/* Returns a node that computes keys before a view is read. It has no items yet. */
+static struct plan_node *keys_new(struct planner *planner, const struct conditions *conditions) {
+    struct plan_node *keys = node_new(planner, PLAN_PROJECT, node_new(planner, PLAN_ONCE, NULL));
+    keys->rows = 1;
+    /* Each key takes a free slot. */
+    const uint32_t key_count_max =
+        MIN(conditions->count * COMPUTED_SIDES_MAX, planner->slot_words * 64 - planner->slot_count);
+    keys->project.items = arena_array(planner->arena, struct bound_item, key_count_max + 1);
+    return keys;
+}
+
+/* Completes `keys`, and returns the slots that it fills together with those of `known`. */
+static const uint64_t *keys_finish(struct planner *planner, struct plan_node *keys,
+                                   const uint64_t *known) {
+    uint64_t *have = slots_new(planner);
+    for (uint32_t i = 0; i < keys->project.count; i++) slots_set(have, keys->project.items[i].slot);
+    node_set_slots(planner, keys, have);
+    slots_add(planner, have, known);
+    return have;
+}
+
+static struct plan_node *keys_before(struct planner *planner, struct plan_node *keys,
+                                     struct plan_node *view) {
+    if (keys->project.count == 0) return view;
+    return join_lateral(planner, keys, view, join_new(planner, JOIN_INNER));
+}
+
 /* Returns a leakproof form of a comparison, or NULL if it has none. The sides that read only
  * `known` are replaced by slots, and the items that fill the slots are added to `keys`. */
 static struct expr *with_computed_sides(struct planner *planner, const struct expr *comparison,
@@ -335,23 +363,44 @@ static const struct bound_select *block_of(struct planner *planner, const struct
 enum status plan_fenced(struct planner *planner, const struct bound_select *view,
                         struct conditions *conditions, const uint64_t *known,
                         struct plan_node **out) {
-    struct plan_node *keys = node_new(planner, PLAN_PROJECT, node_new(planner, PLAN_ONCE, NULL));
-    keys->rows = 1;
-    /* Each key takes a free slot. */
-    const uint32_t key_count_max =
-        MIN(conditions->count * COMPUTED_SIDES_MAX, planner->slot_words * 64 - planner->slot_count);
-    keys->project.items = arena_array(planner->arena, struct bound_item, key_count_max + 1);
+    struct plan_node *keys = keys_new(planner, conditions);
     const struct bound_select *block = block_of(planner, view, conditions, known, keys);
-    uint64_t *have = slots_new(planner);
-    for (uint32_t i = 0; i < keys->project.count; i++) slots_set(have, keys->project.items[i].slot);
-    node_set_slots(planner, keys, have);
-    slots_add(planner, have, known);
     /* In an UPDATE or DELETE, the binder has given the view's subqueries to the outer block too. */
     for (uint32_t i = 0; i < view->row_subquery_count; i++)
         if (subquery_is_pending(planner, view->row_subqueries[i]))
             subquery_place(planner, view->row_subqueries[i]);
-    const enum status status = plan_rows(planner, block, have, out);
-    if (status == STATUS_OK && keys->project.count > 0)
-        *out = join_lateral(planner, keys, *out, join_new(planner, JOIN_INNER));
+    const enum status status = plan_rows(planner, block, keys_finish(planner, keys, known), out);
+    if (status == STATUS_OK) *out = keys_before(planner, keys, *out);
+    return status;
+}
+
+/* ---- views that are not merged ---- */
+
+bool plan_has_barrier(const struct bound_query *query) {
+    for (uint32_t i = 0; i < query->arm_count; i++) {
+        const struct bound_arm *arm = &query->arms[i];
+        if (arm->select != NULL && arm->select->is_barrier) return true;
+        if (arm->query != NULL && plan_has_barrier(arm->query)) return true;
+    }
+    return false;
+}
+
+enum status plan_materialized_barrier(struct planner *planner, struct bound_table *table,
+                                      struct conditions *conditions, const uint64_t *known,
+                                      struct plan_node **out) {
+    struct plan_node *keys = keys_new(planner, conditions);
+    /* The view's rows are kept for the whole statement, so a key must not read an outer row. */
+    uint64_t *own = slots_new(planner), *none = slots_new(planner);
+    slots_of_table(table, own);
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        struct condition_pending *item = &conditions->items[i];
+        if (!condition_is_about(planner, item, own) || plan_is_leakproof(planner, item->expr))
+            continue;
+        struct expr *passed = with_computed_sides(planner, item->expr, none, keys);
+        if (passed != NULL) item->expr = passed;
+    }
+    const enum status status =
+        plan_unmerged(planner, table, conditions, keys_finish(planner, keys, known), out);
+    if (status == STATUS_OK) *out = keys_before(planner, keys, *out);
     return status;
 }

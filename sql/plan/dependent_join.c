@@ -23,13 +23,13 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
 
 /* Returns whether the nested join on the inner side of a LEFT JOIN may be planned to run once for
  * each outer row. It must have no subquery, because planning marks subqueries as placed, and that
- * cannot be undone if this plan is rejected. */
+ * cannot be undone if this plan is rejected. A fenced view places its subqueries anew each time. */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
     if (relation->kind != JOIN_LEFT || relation->reads_outer_row) return false;
-    const bool is_nested = relation->from->kind == FROM_JOIN ||
-                           plan_merged_select(planner, relation->from->table) != NULL;
-    return is_nested && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
-           !plan_locks_rows(planner, relation->from) && !has_subquery(planner, relation->from);
+    if (!rule_is_on(planner, RULE_DEPENDENT_JOINS)) return false;
+    if (relation->from->kind == FROM_TABLE)
+        return plan_merged_select(planner, relation->from->table) != NULL;
+    return !plan_locks_rows(planner, relation->from) && !has_subquery(planner, relation->from);
 }
 
 /* A plan of a relation's rows, which has taken its conditions from a copy of the pending ones. */
@@ -43,9 +43,7 @@ static enum status attempt_plan(struct planner *planner, const struct bound_from
                                 const struct conditions *conditions, const uint64_t *have,
                                 struct attempt *attempt) {
     struct conditions *own = &attempt->conditions;
-    *own = *conditions;
-    own->items = arena_array(planner->arena, struct condition_pending, own->capacity + 1);
-    for (uint32_t i = 0; i < own->count; i++) own->items[i] = conditions->items[i];
+    *own = conditions_clone(planner, conditions);
     const uint32_t scan_count = planner->scan_count;
     struct gathering gathering;
     /* The NULL input makes the planner count one run and not one per outer row. That keeps it from
@@ -126,7 +124,11 @@ enum status join_consider_dependent_view(struct planner *planner,
     enum status status = attempt_plan(planner, view->from, side->where, side->known, &once);
     if (status == STATUS_OK) status = attempt_plan(planner, view->from, side->where, have, &each);
     planner->rules_used = rules_used;
-    if (status != STATUS_OK || runs * each.cost * COST_MARGIN >= once.cost) return status;
+    if (status != STATUS_OK) return status;
+    /* Rows that the keys would skip cost more if reading them locks them (JOIN-ORDER-3). */
+    if (plan_locks_rows(planner, view->from) && each.node->cost * COST_MARGIN < once.node->cost)
+        once.cost *= COST_LOCKED;
+    if (runs * each.cost * COST_MARGIN >= once.cost) return STATUS_OK;
     view->reads_outer_row = true;
     view->after |= joined;
     rule_fired(planner, RULE_DEPENDENT_JOINS);

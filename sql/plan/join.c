@@ -568,6 +568,8 @@ static enum status relations_plan(struct planner *planner, struct join_relations
             continue;
         enum status status = join_consider_dependent_view(planner, &side, i);
         if (status == STATUS_OK && !relation->reads_outer_row)
+            status = plan_first_rows_view(planner, where, known, relation);
+        if (status == STATUS_OK && !relation->reads_outer_row)
             status = plan_table(planner, relation->from->table, where, known, &relation->node);
         if (status != STATUS_OK) return status;
     }
@@ -654,6 +656,9 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
         !planner->input->bound->is_deterministic)
         join_order_for_variables(conditions->block, &relations);
     join_order_find(planner, &relations, conditions, known, steps);
+    struct join_relation *first = &relations.items[steps[0].relation];
+    if (conditions->has_leader && first->leading_node != NULL) first->node = first->leading_node;
+    plan_first_rows_note_leader(planner, conditions);
     struct joining joining = {.planner = planner, .where = conditions, .known = known};
     status = join_steps(&joining, &relations, steps, relations.count);
     if (status == STATUS_OK)

@@ -19,6 +19,8 @@ struct join_relation {
     /* The plan of a derived table, virtual table or IN subquery if it is already made, or else
      * NULL. */
     struct plan_node *node;
+    /* The plan that replaces `node` if a fenced view drives the join (FIRST-ROWS-6), or NULL. */
+    struct plan_node *leading_node;
     enum plan_join_kind kind;
     struct conditions *on; /* the join conditions; NULL for an inner join */
     uint64_t *slots;
@@ -125,6 +127,11 @@ void join_apply_order_hints(struct planner *planner, const struct bound_select *
  * (rewrite/first_rows.c). */
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
                                struct join_relations *relations);
+/* Sets view->leading_node if the relation is a fenced view that can drive the join. */
+MUST_USE enum status plan_first_rows_view(struct planner *planner, const struct conditions *where,
+                                          const uint64_t *known, struct join_relation *view);
+/* Tells plan_first_rows_view whether the block that it is planning has got a driving table. */
+void plan_first_rows_note_leader(struct planner *planner, const struct conditions *where);
 /* Returns the relations that could drive the join in the order of ORDER BY, so that under a LIMIT
  * only their first rows need to be read. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,

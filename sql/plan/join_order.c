@@ -802,13 +802,15 @@ static void search_for_shards(struct search *search, struct join_step *steps) {
 void join_order_find(struct planner *planner, const struct join_relations *relations,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out) {
     steps_out[0] = (struct join_step){0};
-    if (relations->count == 1) return;
+    if (relations->count == 1 && relations->items[0].leading_node == NULL) return;
     struct plan_mark mark = plan_mark(planner);
     struct search search = search_open(planner, relations, where, known);
     const struct join_path whole = search_best(&search, steps_out);
     search.needs_leader = plan_locks_first_rows(planner, where, relations);
-    bool is_much = (whole.cost > LEADER_COST_MIN || search.needs_leader) &&
-                   (BIT(relations->count) - 1 - relations->late) != BIT(steps_out[0].relation);
+    const uint32_t first = steps_out[0].relation;
+    const bool has_early_join = (BIT(relations->count) - 1 - relations->late) != BIT(first) ||
+                                relations->items[first].leading_node != NULL;
+    bool is_much = (whole.cost > LEADER_COST_MIN || search.needs_leader) && has_early_join;
     uint64_t leaders = is_much ? plan_first_rows_leaders(planner, where, known, relations) : 0;
     where->has_leader = leaders != 0 && search_with_leader(&search, leaders, &whole, steps_out);
     if (where->has_leader) rule_fired(planner, RULE_EARLY_LIMIT);

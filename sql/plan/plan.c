@@ -137,6 +137,19 @@ void conditions_add(struct planner *planner, struct conditions *conditions, stru
     expr_slots(expr, item->slots);
 }
 
+bool condition_is_about(const struct planner *planner, const struct condition_pending *item,
+                        const uint64_t *own) {
+    return !item->is_used && !item->is_for_whole_rows && slots_contain(planner, own, item->slots) &&
+           slots_intersect(planner, own, item->slots);
+}
+
+struct conditions conditions_clone(struct planner *planner, const struct conditions *conditions) {
+    struct conditions own = *conditions;
+    own.items = arena_array(planner->arena, struct condition_pending, own.capacity + 1);
+    for (uint32_t i = 0; i < own.count; i++) own.items[i] = conditions->items[i];
+    return own;
+}
+
 void conditions_take(struct planner *planner, struct conditions *conditions, const uint64_t *have,
                      struct expr ***list_out, uint32_t *count_out) {
     struct expr **list = arena_array(planner->arena, struct expr *, conditions->count + 1);
@@ -240,18 +253,10 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     return STATUS_OK;
 }
 
-enum status plan_table(struct planner *planner, struct bound_table *table,
-                       struct conditions *conditions, const uint64_t *known,
-                       struct plan_node **out) {
-    enum status status = plan_yield(planner);
-    if (status != STATUS_OK) return status;
-    if (table->kind == BOUND_BASE) return plan_base(planner, table, conditions, known, out);
-    const struct bound_select *fenced = plan_merged_select(planner, table);
-    if (fenced != NULL) {
-        status = plan_fenced(planner, fenced, conditions, known, out);
-        if (status == STATUS_OK) *out = filter_above(planner, *out, conditions, known);
-        return status;
-    }
+enum status plan_unmerged(struct planner *planner, struct bound_table *table,
+                          struct conditions *conditions, const uint64_t *known,
+                          struct plan_node **out) {
+    enum status status = STATUS_OK;
     if (table->kind == BOUND_VIRTUAL || table->kind == BOUND_JSON) {
         enum plan_kind kind = table->kind == BOUND_JSON ? PLAN_JSON : PLAN_VIRTUAL;
         struct plan_node *node = node_new(planner, kind, NULL);
@@ -272,6 +277,23 @@ enum status plan_table(struct planner *planner, struct bound_table *table,
     if (own->kind == PLAN_VIRTUAL) own->above = *out;
     *out = plan_automatic_index_of_kept(planner, *out, known);
     return STATUS_OK;
+}
+
+enum status plan_table(struct planner *planner, struct bound_table *table,
+                       struct conditions *conditions, const uint64_t *known,
+                       struct plan_node **out) {
+    enum status status = plan_yield(planner);
+    if (status != STATUS_OK) return status;
+    if (table->kind == BOUND_BASE) return plan_base(planner, table, conditions, known, out);
+    const struct bound_select *fenced = plan_merged_select(planner, table);
+    if (fenced != NULL) {
+        status = plan_fenced(planner, fenced, conditions, known, out);
+        if (status == STATUS_OK) *out = filter_above(planner, *out, conditions, known);
+        return status;
+    }
+    if (table->kind == BOUND_DERIVED && plan_has_barrier(table->query))
+        return plan_materialized_barrier(planner, table, conditions, known, out);
+    return plan_unmerged(planner, table, conditions, known, out);
 }
 
 /* ---- query blocks ---- */

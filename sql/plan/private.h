@@ -54,6 +54,7 @@ struct planner {
     bool has_limit;        /* the current query, or one that encloses it, has a LIMIT */
     /* the current query if its LIMIT may be applied early, or NULL */
     const struct bound_query *limited;
+    struct leading_view *leading_view; /* set while planning a fenced view for that LIMIT */
     struct first_groups *first_groups; /* set while planning a block that groups under a LIMIT */
     uint32_t alternative_count; /* subqueries and joins that were planned twice to compare costs */
     /* The choice of an access path depended on the estimated size of a key range, so other literals
@@ -97,6 +98,12 @@ static inline bool plan_may_try_alternative(struct planner *planner) {
  * add to the statement's own, for example for partial aggregates. When they run out, less work is
  * pushed to the shards. */
 #define PLAN_SLOTS_MORE 64
+
+/* A fenced view that is being planned as the driving table of a join (FIRST-ROWS-6). */
+struct leading_view {
+    const struct bound_from *from;
+    bool has_leader; /* One of its own tables can drive it. */
+};
 
 struct cte_open {
     const struct bound_cte *cte;
@@ -220,6 +227,11 @@ uint64_t *node_slots(struct planner *planner, const struct plan_node *node);
 
 /* Appends a conjunct to the pending conditions, with the columns of merged views replaced. */
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr);
+/* Returns whether the condition is pending and reads the slots `own`, but no others. */
+bool condition_is_about(const struct planner *planner, const struct condition_pending *item,
+                        const uint64_t *own);
+/* Returns a copy from which a plan that may be discarded can take its conditions. */
+struct conditions conditions_clone(struct planner *planner, const struct conditions *conditions);
 /* Returns the conditions that are not yet placed and that read only values in the set `have`, and
  * marks them as used. */
 void conditions_take(struct planner *planner, struct conditions *conditions, const uint64_t *have,
@@ -277,6 +289,12 @@ void plan_barrier_hold(struct planner *planner, const struct bound_select *view,
 MUST_USE enum status plan_fenced(struct planner *planner, const struct bound_select *view,
                                  struct conditions *conditions, const uint64_t *known,
                                  struct plan_node **out);
+/* Returns whether a SELECT of the query is a security barrier. */
+bool plan_has_barrier(const struct bound_query *query);
+/* Calls plan_unmerged for such a query, after computing the constant sides of its conditions. */
+MUST_USE enum status plan_materialized_barrier(struct planner *planner, struct bound_table *table,
+                                               struct conditions *conditions, const uint64_t *known,
+                                               struct plan_node **out);
 /* Returns the form in which a scan of the table may evaluate the condition (BARRIER-1). */
 struct expr *plan_guarded(struct planner *planner, const struct bound_table *table,
                           struct expr *condition);
@@ -327,6 +345,10 @@ MUST_USE enum status plan_from(struct planner *planner, const struct bound_from 
 MUST_USE enum status plan_table(struct planner *planner, struct bound_table *table,
                                 struct conditions *conditions, const uint64_t *known,
                                 struct plan_node **out);
+/* Does the same for a table that is neither a base table nor a merged view. */
+MUST_USE enum status plan_unmerged(struct planner *planner, struct bound_table *table,
+                                   struct conditions *conditions, const uint64_t *known,
+                                   struct plan_node **out);
 
 /* Plans the rows of a block before any grouping: FROM, WHERE and their subqueries. */
 MUST_USE enum status plan_rows(struct planner *planner, const struct bound_select *select,

@@ -42,13 +42,6 @@ static bool takes_conditions(const struct planner *planner, const struct bound_t
            rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
 }
 
-/* Returns whether the condition is pending and reads the slots `own`, but no others. */
-static bool is_about(const struct planner *planner, const struct condition_pending *item,
-                     const uint64_t *own) {
-    return !item->is_used && !item->is_for_whole_rows && slots_contain(planner, own, item->slots) &&
-           slots_intersect(planner, own, item->slots);
-}
-
 void plan_pushdown_take(struct planner *planner, const struct bound_table *table,
                         struct conditions *conditions, struct pushdown *pushdown) {
     *pushdown = (struct pushdown){0};
@@ -58,7 +51,7 @@ void plan_pushdown_take(struct planner *planner, const struct bound_table *table
     pushdown->conditions = arena_array(planner->arena, struct expr *, conditions->count + 1);
     for (uint32_t i = 0; i < conditions->count; i++) {
         struct condition_pending *item = &conditions->items[i];
-        if (!is_about(planner, item, own)) continue;
+        if (!condition_is_about(planner, item, own)) continue;
         item->is_used = true;
         pushdown->conditions[pushdown->count++] = item->expr;
     }
@@ -271,7 +264,7 @@ static struct pushdown conditions_copy(struct planner *planner, const struct bou
     slots_of_table(table, slots);
     for (uint32_t i = 0; i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
-        if (is_about(planner, item, slots) && (item->expr->flags & EXPR_WAITS) == 0)
+        if (condition_is_about(planner, item, slots) && (item->expr->flags & EXPR_WAITS) == 0)
             own.conditions[own.count++] = item->expr;
     }
     return own;

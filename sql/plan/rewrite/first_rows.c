@@ -27,6 +27,9 @@
  *   (FIRST-ROWS-5) A join that locks rows begins with the ordered table whatever that costs,
  *       because it must lock nothing beyond its last row. It runs no trials, and its lookup joins
  *       keep the order instead.
+ *   (FIRST-ROWS-6) A fenced view (BARRIER-3) can drive the join if one of its tables can drive the
+ *       view. It gets a second plan for that case. That plan has no limit of its own, because the
+ *       joins above it remove rows too. The trials limit its first scan.
  */
 #include <math.h>
 
@@ -117,6 +120,16 @@ static bool is_of_limited(const struct planner *planner, const struct conditions
     return planner->limited != NULL && where->block == planner->limited->arms[0].select;
 }
 
+static bool is_of_leading_view(const struct planner *planner, const struct conditions *where) {
+    return planner->limited != NULL && planner->leading_view != NULL && where->block != NULL &&
+           where->block->from == planner->leading_view->from;
+}
+
+/* Returns whether the block's joins should be planned for the first rows of planner->limited. */
+static bool feeds_limited(const struct planner *planner, const struct conditions *where) {
+    return is_of_limited(planner, where) || is_of_leading_view(planner, where);
+}
+
 static bool is_awaited(struct planner *planner, const struct join_relation *relation,
                        const struct conditions *where) {
     for (uint32_t i = 0; i < where->count; i++)
@@ -176,7 +189,7 @@ bool plan_may_run_trials(const struct planner *planner, const struct conditions 
 
 static bool gives_order(struct planner *planner, const struct conditions *where,
                         const uint64_t *known, struct bound_table *table) {
-    const bool is_plain = is_of_limited(planner, where);
+    const bool is_plain = feeds_limited(planner, where);
     if (is_plain && planner->limited->order_count == 0) return true;
     const struct plan_mark mark = plan_mark(planner);
     struct scan_goal want;
@@ -193,17 +206,19 @@ static uint64_t relations_in_order(struct planner *planner, const struct conditi
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct join_relation *relation = &relations->items[i];
         struct bound_table *table = join_relation_table(relation);
-        if (table == NULL || relation->on != NULL || relation->after != 0) continue;
-        if (gives_order(planner, where, known, table)) leaders |= BIT(i);
+        if (relation->on != NULL || relation->after != 0) continue;
+        if (table != NULL ? gives_order(planner, where, known, table)
+                          : relation->leading_node != NULL)
+            leaders |= BIT(i);
     }
     return leaders;
 }
 
 double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known) {
-    bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
+    bool is_limited = feeds_limited(planner, where) || plan_wants_first_groups(planner, where);
     if (!is_limited || relations_in_order(planner, where, known, relations) == 0) return INFINITY;
-    return plan_limit_rows(planner, is_of_limited(planner, where) ? planner->limited
+    return plan_limit_rows(planner, feeds_limited(planner, where) ? planner->limited
                                                                   : planner->first_groups->query);
 }
 
@@ -218,7 +233,7 @@ bool plan_locks_first_rows(const struct planner *planner, const struct condition
 
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_relations *relations) {
-    bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
+    bool is_limited = feeds_limited(planner, where) || plan_wants_first_groups(planner, where);
     if (!is_limited) return 0;
     if (!plan_may_run_trials(planner, where, relations) &&
         !plan_locks_first_rows(planner, where, relations))
@@ -226,8 +241,32 @@ uint64_t plan_first_rows_leaders(struct planner *planner, const struct condition
     return relations_in_order(planner, where, known, relations);
 }
 
+enum status plan_first_rows_view(struct planner *planner, const struct conditions *where,
+                                 const uint64_t *known, struct join_relation *view) {
+    const struct bound_select *fenced = plan_merged_select(planner, view->from->table);
+    if (fenced == NULL || !feeds_limited(planner, where) || plan_locks_rows(planner, view->from) ||
+        !plan_may_try_alternative(planner))
+        return STATUS_OK;
+    struct leading_view own = {.from = fenced->from}, *outer = planner->leading_view;
+    struct conditions conditions = conditions_clone(planner, where);
+    const uint64_t rules_used = planner->rules_used;
+    struct plan_node *node;
+    planner->leading_view = &own;
+    const enum status status = plan_table(planner, view->from->table, &conditions, known, &node);
+    planner->leading_view = outer;
+    planner->rules_used = rules_used;
+    if (status == STATUS_OK && own.has_leader && plan_leading_scan(node) != NULL)
+        view->leading_node = node;
+    return status;
+}
+
+void plan_first_rows_note_leader(struct planner *planner, const struct conditions *where) {
+    if (is_of_leading_view(planner, where)) planner->leading_view->has_leader = where->has_leader;
+}
+
 struct plan_node *plan_leading_scan(struct plan_node *node) {
-    while (node->kind == PLAN_FILTER || node->kind == PLAN_APPLY || node->inner != NULL)
+    while (node->kind == PLAN_FILTER || node->kind == PLAN_PROJECT || node->kind == PLAN_APPLY ||
+           node->inner != NULL)
         node = node->input;
     return node->kind == PLAN_SCAN && !node->scan->is_gathered ? node : NULL;
 }

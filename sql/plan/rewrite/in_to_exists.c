@@ -15,8 +15,16 @@
 
 enum truth_use { TRUE_OR_NOT, THREE_VALUED };
 
-static bool may_narrow(const struct planner *planner, const struct bound_subquery *subquery,
-                       enum truth_use use) {
+/* Returns whether the rule is off because `from` is read with locks. A fenced view (BARRIER-3) of
+ * an UPDATE or DELETE is the exception. It may run once for each key, and must not compute and lock
+ * all values of the subquery each time. */
+static bool keeps_locks(const struct planner *planner, const struct conditions *where,
+                        const struct bound_from *from) {
+    return plan_locks_rows(planner, from) && !(planner->modify != NULL && where->block->is_barrier);
+}
+
+static bool may_narrow(const struct planner *planner, const struct conditions *where,
+                       const struct bound_subquery *subquery, enum truth_use use) {
     const struct bound_query *query = subquery->query;
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->from == NULL || query->limit != NULL || query->offset != NULL)
@@ -32,7 +40,7 @@ static bool may_narrow(const struct planner *planner, const struct bound_subquer
         subquery->column_count == 1 && (subquery->operands[0]->flags & EXPR_NULLABLE) == 0;
     return (use == TRUE_OR_NOT || has_value) && rule_is_on(planner, RULE_IN_TO_EXISTS) &&
            (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0 &&
-           !plan_locks_rows(planner, select->from);
+           !keeps_locks(planner, where, select->from);
 }
 
 static struct expr *condition_of(struct planner *planner, const struct bound_subquery *subquery,
@@ -101,8 +109,8 @@ enum status join_consider_probe(struct planner *planner, const struct join_outer
                                 const struct plan_query *whole,
                                 struct condition_pending *condition) {
     const struct bound_subquery *subquery = condition->expr->subquery;
-    if (!is_large(whole, 1) || !may_narrow(planner, subquery, TRUE_OR_NOT) ||
-        plan_locks_rows(planner, side->where->block->from))
+    if (!is_large(whole, 1) || !may_narrow(planner, side->where, subquery, TRUE_OR_NOT) ||
+        keeps_locks(planner, side->where, side->where->block->from))
         return STATUS_OK;
     double runs = join_estimate(planner, side->relations, side->where, side->known).rows;
     double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
@@ -146,7 +154,7 @@ enum status plan_in_item(struct planner *planner, const struct apply_want *want,
                          const uint64_t *known, struct plan_apply *item) {
     const struct condition_pending *alone = condition_alone(want->where, item->subquery);
     const enum truth_use use = alone != NULL ? TRUE_OR_NOT : THREE_VALUED;
-    const bool is_possible = may_narrow(planner, item->subquery, use);
+    const bool is_possible = may_narrow(planner, want->where, item->subquery, use);
     if (is_possible && alone != NULL && (alone->is_probed || item->subquery->is_correlated)) {
         item->subquery = narrowed(planner, item->subquery, use);
         rule_fired(planner, RULE_IN_TO_EXISTS);

@@ -57,6 +57,7 @@ QUERY_FORMS = (
     "SELECT {hint} v.id FROM v, own o WHERE o.id = v.id + (({trap}) IS TRUE) AND {key}",
     "SELECT {hint} v.id FROM v JOIN own o ON o.id = v.n + 1 WHERE {key} AND (o.id = 1 OR {trap})",
     "SELECT {hint} v.id, o.id FROM own o JOIN v ON v.id = o.id + 1 AND {trap} WHERE o.id < 3 AND {key}",
+    "SELECT {hint} v.id FROM v JOIN own o ON o.id = v.k + 1 AND {trap} WHERE {key} ORDER BY v.id LIMIT 2",
     "SELECT o.id, (SELECT v.k FROM v WHERE v.id = o.id + 1 AND {trap}) FROM own o",
     "SELECT v.id, o.id FROM own o LEFT JOIN v ON {trap} AND v.id = o.id AND {key}",
     "SELECT v.id, o.id FROM v LEFT JOIN own o ON {trap} AND v.k = o.id WHERE {key}",
@@ -76,6 +77,8 @@ CHANGE_FORMS = (
     "DELETE FROM v WHERE {key} ORDER BY ({trap}) IS TRUE, v.id LIMIT 2",
     "UPDATE own o JOIN v ON {trap} AND v.id = o.id SET v.k = 9 WHERE {key}",
     "UPDATE own o LEFT JOIN v ON {trap} AND v.id = o.id AND {key} SET o.m = v.k",
+    "UPDATE own o JOIN v ON {trap} AND v.id = o.id + 1 SET v.k = 9 WHERE o.id < 3 AND {key}",
+    "UPDATE own o LEFT JOIN v ON {trap} AND v.id = o.id + 1 AND {key} SET v.k = 9 WHERE o.id = 2",
     "INSERT INTO own SELECT 100 + v.id, v.k FROM v WHERE {trap} AND {key}",
     "INSERT INTO v (id) VALUES (1), (2), (3) ON DUPLICATE KEY UPDATE k = v.n + (({trap}) IS TRUE)",
 )

@@ -44,6 +44,9 @@ CREATE VIEW vjj AS SELECT * FROM vj WHERE LENGTH(t) > 0;
 CREATE VIEW vpair AS SELECT id, title, made FROM post WHERE usr > 0 UNION ALL SELECT id, title, made FROM post WHERE usr < 9;
 CREATE VIEW vc AS SELECT id, CONCAT(name,'!') nm, id/3 q FROM usr;
 CREATE VIEW vu AS SELECT id FROM post WHERE usr > 0 UNION SELECT id FROM reply WHERE score > 0;
+CREATE VIEW vk AS SELECT p.id, p.usr, p.title FROM post p JOIN usr u ON u.id=p.usr;
+CREATE VIEW vs AS SELECT id, usr, title FROM post WHERE usr IN (SELECT id FROM usr WHERE country <> 'c6');
+CREATE VIEW vg AS SELECT post, SUM(score) total FROM reply GROUP BY post;
 CREATE FUNCTION same(x INT) RETURNS INT DETERMINISTIC RETURN x;
 CREATE PROCEDURE page(start INT) SELECT score FROM reply WHERE post > start ORDER BY post LIMIT 5;
 ANALYZE TABLE usr, post, reply, label, quote, sym;
@@ -154,6 +157,12 @@ STATEMENTS = {
          "0,2 1,2 2,2"),
         ("SELECT DISTINCT p.id, COUNT(*) FROM post p JOIN reply r ON r.post=p.id GROUP BY p.id ORDER BY p.id LIMIT 3",
          "0,2 1,2 2,2"),
+    ),
+    "a fenced view drives a join under LIMIT": (
+        ("SELECT v.id FROM vk v JOIN usr u ON u.id=v.usr+1 ORDER BY v.id LIMIT 3", "0 1 2"),
+        ("SELECT v.id FROM vk v JOIN usr u ON u.id=v.usr+1 ORDER BY v.id DESC LIMIT 2 OFFSET 1", "19997 19996"),
+        ("SELECT v.id FROM vk v JOIN usr u ON u.id=v.usr-40 ORDER BY v.id LIMIT 3", "40 41 42"),
+        ("SELECT v.id FROM vs v JOIN usr u ON u.id=v.usr-5 ORDER BY v.id LIMIT 3", "5 7 8"),
     ),
     "loose index scans": (
         ("SELECT symbol, MAX(id) FROM quote GROUP BY symbol ORDER BY symbol", "s0,39995 s1,39996 s2,39997 s3,39998 s4,39999"),
@@ -308,6 +317,11 @@ def test_explain_shows_the_cached_plan(one_shard):
     "SELECT v.t FROM reply r LEFT JOIN vj v ON v.id = r.post AND LENGTH(v.t) > 0 WHERE r.id < 4",
     "SELECT r.id FROM reply r WHERE r.id < 4 AND EXISTS (SELECT 1 FROM vj v WHERE v.id = r.post AND LENGTH(v.t) > 0)",
     "UPDATE vj SET made = NULL WHERE id = 7 AND LENGTH(t) > 0",
+    "UPDATE vs v JOIN n ON v.id = n.i + 1 SET v.title = '' WHERE n.i < 3",
+    "UPDATE n LEFT JOIN vs v ON v.id = n.i + 1 SET v.title = '' WHERE n.i < 3",
+    "DELETE v FROM vs v JOIN n ON v.id = n.i + 1 WHERE n.i < 3",
+    "SELECT * FROM vg WHERE post = same(7)",
+    "SELECT * FROM vu WHERE id IN (same(7), 9)",
 ))
 def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement):
     assert rows_examined(one_shard, statement) < 50
