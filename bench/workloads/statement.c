@@ -136,8 +136,10 @@ bool bench_sql_connect(struct client *client) {
     const struct bench *bench = client->bench;
     struct sql_link *link = &client->link;
     if (!client_is_ok(client) || sql_link_is_open(link)) return client_is_ok(client);
-    const enum status status =
+    enum status status =
         sql_link_open(link, &bench->servers, client->address_index, bench->timeout_s);
+    /* The other interfaces of a benchmark fire triggers too, so their results are comparable. */
+    if (status == STATUS_OK) status = sql_link_allow_code(link, "triggers");
     if (status != STATUS_OK) {
         const bool may_pass = status == STATUS_UNAVAILABLE ||
                               error_ends_connection(link->error_number) ||

@@ -202,12 +202,16 @@ def test_a_csv_file_only_fires_triggers(cluster, eve, kind):
 
 
 @pytest.mark.parametrize("kind", [*VIEWS, "trigger"])
-def test_a_benchmark_runs_no_stored_code(cluster, eve, kind):
+def test_a_benchmark_runs_no_code_with_its_own_rights(cluster, eve, kind):
     bench = "bench", "sysbench", "--database", "planted", "--scale", "0.001"
     assert tool(cluster, *bench, "--load-only")[0]
     for table in [f"sbtest{number}" for number in range(1, 5)] if kind == "trigger" else ["tessera_bench"]:
         plant(eve, f"planted.{table}", kind)
-    expect_refusal(eve, tool(cluster, *bench, "--run-only", "--operations", "1"))
+    outcome = tool(cluster, *bench, "--run-only", "--operations", "1")
+    if kind == "trigger":
+        assert outcome[0] and callers(eve) == {"eve@%"}, outcome
+    else:
+        expect_refusal(eve, outcome)
 
 
 def test_a_backup_a_comparison_and_a_restore_run_no_stored_code(cluster, root, eve, tmp_path):
