@@ -408,6 +408,19 @@ static inline void entry_identify(struct session *session, const struct query *q
     statement_record_identify(session, entry->digest);
 }
 
+/* Returns whether the plan reads only a range of one primary key. Any values give that plan, so
+ * EXPLAIN can plan again, which shows the estimate for its own values. */
+static bool is_plain_key_range(const struct plan *plan) {
+    if (plan->class_count > 0 || plan->kind != BOUND_QUERY || plan->bound->table_count != 1)
+        return false;
+    const struct plan_node *node = plan->query->root;
+    while (node->kind != PLAN_SCAN && node->kind != PLAN_FILTER && node->input != NULL)
+        node = node->input;
+    const struct plan_scan *scan = node->kind == PLAN_SCAN ? node->scan : NULL;
+    return scan != NULL && scan->path->index == 0 && scan->path->kind == ACCESS_RANGE &&
+           scan->pushed_count + scan->filter_count == 0;
+}
+
 static enum status entry_acquire(struct session *session, const struct query *query,
                                  struct plan_entry **entry_out) {
     struct plan_cache *cache = session->server->plans;
@@ -424,7 +437,10 @@ static enum status entry_acquire(struct session *session, const struct query *qu
         }
         if (*entry_out != NULL && (*entry_out)->plan->class_count > 0)
             *entry_out = entry_for_values(session, query, *entry_out, &key);
-        if (*entry_out != NULL) return STATUS_OK;
+        if (*entry_out != NULL && query->is_explained && is_plain_key_range((*entry_out)->plan))
+            plan_cache_release(cache, *entry_out);
+        else if (*entry_out != NULL)
+            return STATUS_OK;
     }
     struct plan_entry *entry = plan_entry_new(session_source(session)),
                       *outer = session->frame->entry;
