@@ -29,11 +29,12 @@
 struct queued_read {
     struct list_link link;
     struct arena arena; /* Holds this struct, the statement and its early scan. */
-    /* The `look_ahead` function of the group sets the following five fields. */
+    /* The `look_ahead` function of the group sets the following six fields. */
     struct query query;
     struct slice database;               /* The database of unqualified names. */
     struct slice sent_text;              /* The text for the process list. */
     struct prepared_statement *prepared; /* The statement to execute, or NULL for SQL text. */
+    const struct value *sent_values;     /* Its values before their conversion, for the logs. */
     size_t rest_size; /* The bytes that follow the statement in a text of several statements. */
     struct plan_entry *entry;
     struct early_scan early;

@@ -101,8 +101,8 @@ void session_run_queued(struct session *session, struct result_sink *sink) {
     const struct query *query = &read->query;
     if (read->prepared != NULL) {
         prepared_begin_execution(session, read->prepared, sink);
-        statement_record_set_parameters(session, query->parameters + query->literal_count,
-                                        query->parameter_count, query->parse_mode);
+        statement_record_set_parameters(session, read->sent_values, query->parameter_count,
+                                        query->parse_mode);
     } else {
         statement_begin(session, sink, read->sent_text, COMMAND_QUERY);
         statement_record_describe(session, STATEMENT_QUERY, query->text);

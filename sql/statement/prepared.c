@@ -521,7 +521,8 @@ bool prepared_look_ahead(struct session *session, const struct pipelined_command
     if (!has_current_types(session, prepared)) return false;
     read->prepared = prepared;
     read->database = prepared->database;
-    read->query = query_of(session, prepared, sent_values(session, prepared, command->values));
+    read->sent_values = sent_values(session, prepared, command->values);
+    read->query = query_of(session, prepared, read->sent_values);
     return true;
 }
 
