@@ -140,7 +140,14 @@ static struct value parse(const struct placeholder *placeholder, const struct va
     const struct column_type *type = &placeholder->type;
     const bool is_text = value->kind == VALUE_STRING;
     if (is_text && value->size > PARSED_TEXT_BYTES_MAX) return *value;
-    if (takes_times(type)) return parse_time(value, type, context);
+    if (takes_times(type)) {
+        const struct value time = parse_time(value, type, context);
+        /* In `created + ?`, 0.25 is an amount, and must not lose its digits as a zero date. */
+        const bool is_amount = placeholder->use == PLACEHOLDER_CAST && !is_text &&
+                               value_is_number(value) && value_truth(value) > 0 &&
+                               time.kind == VALUE_DATE && time.i == 0;
+        return is_amount ? *value : time;
+    }
     /* A YEAR reads '0' as 2000, and a BIT takes the bytes of a string, so their text stays. */
     if (!is_text || !column_kind_is_numeric(type->kind)) return *value;
     if (placeholder->use != PLACEHOLDER_COUNT) return parse_number(value, type, context->arena);
