@@ -213,7 +213,8 @@ static enum http_code parse_one(struct rest_request *request, struct slice path,
     struct slice segments[HTTP_PARAMETERS_MAX];
     enum rest_verb verb;
     struct parser parser;
-    if (!match_verb(slice_part(path, strlen(VERSION), path.size), segments, &verb)) {
+    if (!slice_has_prefix(path, SLICE_LITERAL(VERSION)) ||
+        !match_verb(slice_part(path, strlen(VERSION), path.size), segments, &verb)) {
         request->reason = "not found";
         return HTTP_NOT_FOUND;
     }
