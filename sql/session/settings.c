@@ -637,6 +637,9 @@ enum status settings_check_global(struct session *session, enum variable variabl
     if (status != STATUS_OK) return status;
     if (variable == VARIABLE_time_zone) {
         const struct time_zone *zone;
+        if (value_is_null(value_out))
+            return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR,
+                                     variable_info(variable)->name, "NULL");
         struct slice name = value_slice(value_out);
         if (settings_zone(server, name, session->frame->arena, &zone) != STATUS_OK)
             return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TIME_ZONE,
