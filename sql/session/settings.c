@@ -427,6 +427,7 @@ static bool put_own(struct session *session, enum variable variable, const struc
 
 static bool is_tracked(const struct session *session, const char *name) {
     struct value list = setting(session, VARIABLE_session_track_system_variables);
+    if (value_is_null(&list)) return false;
     struct slice text = value_slice(&list);
     if (slice_equal(text, SLICE_LITERAL("*"))) return true;
     const char *words = arena_text(((struct session *)session)->frame->arena, text);
@@ -635,17 +636,17 @@ enum status settings_check_global(struct session *session, enum variable variabl
     if (status != STATUS_OK) return status;
     status = check_text(session, variable, settings_global(server, variable), value_out);
     if (status != STATUS_OK) return status;
+    bool is_named = is_charset_variable(variable) || is_collation_variable(variable);
+    if ((is_named || variable == VARIABLE_time_zone) && value_is_null(value_out))
+        return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR,
+                                 variable_info(variable)->name, "NULL");
     if (variable == VARIABLE_time_zone) {
         const struct time_zone *zone;
-        if (value_is_null(value_out))
-            return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR,
-                                     variable_info(variable)->name, "NULL");
         struct slice name = value_slice(value_out);
         if (settings_zone(server, name, session->frame->arena, &zone) != STATUS_OK)
             return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TIME_ZONE,
                                      arena_text(session->frame->arena, name));
     }
-    bool is_named = is_charset_variable(variable) || is_collation_variable(variable);
     return is_named ? check_charset(session, variable, value_out, &partner) : STATUS_OK;
 }
 
