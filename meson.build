@@ -1,6 +1,6 @@
 # Each directory builds static libraries, which are linked in the dependency order of
 # docs/internals/modules.md. A directory's meson.build lists its sources and the directories that it
-# depends on. tests/<dir>/meson.build lists its tests.
+# depends on. tests/unit/<dir>/meson.build lists its tests.
 project('tessera', 'c',
     version: '0.9.0',
     meson_version: '>= 1.0.0',

@@ -4,7 +4,7 @@
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
 # libtessera with a model server in place of its transport, and with allocations that can fail.
-scripted_client_dep = declare_dependency(sources: files('client/scripted_server.c'),
+scripted_client_dep = declare_dependency(sources: files('unit/client/scripted_server.c'),
     link_with: static_library('scripted_client', client_sources, dependencies: client_below, build_by_default: false,
         c_args: ['-Dmalloc=scripted_malloc', '-Dcalloc=scripted_calloc', '-Drealloc=scripted_realloc']),
     dependencies: [client_below, base_dep])
@@ -24,8 +24,7 @@ if criterion_dep.found()
     # measure a daemon's resident size.
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
-    foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'protocol',
-                   'io', 'client', 'server', 'tool', 'sim', 'lint', 'newer', 'live', 'copies', 'long']
+    foreach dir : ['unit', 'lint', 'newer', 'live', 'copies', 'long']
         subdir(dir)
     endforeach
 endif

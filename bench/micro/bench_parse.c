@@ -11,7 +11,7 @@
 #include "bench/micro/bench_options.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 enum { ROUNDS = 11, KEY_MAX = 1 << 16, LITERAL_MAX = 1024 };
 

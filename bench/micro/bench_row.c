@@ -11,7 +11,7 @@
 #include "bench/micro/bench_options.h"
 #include "row/program/program.h"
 #include "row/text/collation.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 #define ROUNDS 3000000u
 

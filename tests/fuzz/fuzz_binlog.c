@@ -1,8 +1,8 @@
 /* fuzz_binlog.c: fuzzes the decoders of binlog events, row images and GTID sets. No input may crash
  * them, and what they accept must mean the same after it is encoded and decoded again. */
 #include "binlog/format/rows.h"
-#include "tests/base/chunks.h"
-#include "tests/binlog/format/gtid_equal.h"
+#include "tests/unit/base/chunks.h"
+#include "tests/unit/binlog/format/gtid_equal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* fuzz_client.c: fuzzes libtessera. One script chooses the application's batches and the faults of
- * a model server (tests/client/scripted_server.h).
+ * a model server (tests/unit/client/scripted_server.h).
  *
  * No reply may crash the library or make it wait forever. As long as the server has damaged no
  * reply, the library must also tell the truth. Each read has its own row. A write that is reported
@@ -7,7 +7,7 @@
  */
 #include "base/limits.h"
 #include "client/tessera.h"
-#include "tests/client/scripted_server.h"
+#include "tests/unit/client/scripted_server.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,7 +6,7 @@
  */
 #include "sql/expr/geometry/measure.h"
 #include "sql/expr/geometry/relate.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 /* Spatial relations take cubic time for a self-intersecting geometry, so their input is limited. */
 #define RELATED_BYTES_MAX 2048

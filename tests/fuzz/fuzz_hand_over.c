@@ -4,7 +4,7 @@
  * The restored transactions are then used and ended. The shard must keep serving throughout.
  */
 #include "storage/txn/carry.h"
-#include "tests/storage/shard_world.h"
+#include "tests/unit/storage/shard_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

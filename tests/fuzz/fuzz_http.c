@@ -6,7 +6,7 @@
  */
 #include "protocol/http/rest.h"
 #include "row/json/json.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* fuzz_json.c: fuzzes the JSON parser. No input may crash it, and an accepted document must be
  * unchanged after it is printed and parsed again. */
 #include "row/json/json.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

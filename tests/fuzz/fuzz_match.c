@@ -8,7 +8,7 @@
 #include "sql/expr/full_text.h"
 #include "sql/expr/node.h"
 #include "sql/function/function.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

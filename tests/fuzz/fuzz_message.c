@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/codec/crc32c.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 #include "wire/configuration.h"
 #include "wire/join.h"
 #include "wire/message.h"

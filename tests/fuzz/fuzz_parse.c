@@ -13,7 +13,7 @@
 #include "sql/parse/parse.h"
 #include "sql/parse/secrets.h"
 #include "sql/parse/statement_digest.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

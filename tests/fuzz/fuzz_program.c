@@ -3,7 +3,7 @@
  * size, a program of that size, and its joins. */
 #include "base/work_budget.h"
 #include "row/program/pushed_join.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include "protocol/mysql/lenenc.h"
 #include "protocol/mysql/protocol.h"
 #include "row/text/collation.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

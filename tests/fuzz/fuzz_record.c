@@ -4,7 +4,7 @@
 #include "base/codec/crc32c.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_batch.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,8 +6,8 @@
  */
 #include "protocol/redis/resp.h"
 #include "sql/session/session.h"
-#include "tests/base/chunks.h"
-#include "tests/sql/session_world.h"
+#include "tests/unit/base/chunks.h"
+#include "tests/unit/sql/session_world.h"
 
 #define WORD_BYTES_MAX 65536
 /* The simulated cluster keeps its logs in memory, so it is replaced after this many inputs. */

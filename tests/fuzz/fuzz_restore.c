@@ -6,8 +6,8 @@
  */
 #include "row/table/backup_item.h"
 #include "sql/session/session.h"
-#include "tests/base/chunks.h"
-#include "tests/sql/session_world.h"
+#include "tests/unit/base/chunks.h"
+#include "tests/unit/sql/session_world.h"
 
 /* The simulated cluster keeps its logs in memory, so it is replaced after this many inputs. */
 #define WORLD_INPUTS_MAX 200

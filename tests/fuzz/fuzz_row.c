@@ -1,7 +1,7 @@
 /* fuzz_row.c: fuzzes row_verify, table_decode and value_decode. No input may crash them, and
  * accepted input must survive a round trip. The first byte chooses the decoder. */
 #include "row/format/key.h"
-#include "tests/base/chunks.h"
+#include "tests/unit/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * because a fuzzer cannot guess them. */
 #include "base/codec/crc32c.h"
 #include "storage/lsm/sorted_block.h"
-#include "tests/storage/lsm/file_world.h"
+#include "tests/unit/storage/lsm/file_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """tidy.py: the style rules that a compiler does not check. CONTRIBUTING.md explains them.
 
-    tests/lint/tidy.py [DIR]...      checks the tree, or the given directories (row, tests/row, ...)
+    tests/lint/tidy.py [DIR]...      checks the tree, or the given directories (row, tests/unit/row, ...)
     tests/lint/tidy.py --self-test   checks that each rule finds its fixture in tests/lint/fixtures/
 
 The C rules use a scanner instead of a parser. It blanks comments and strings, and then finds each function by

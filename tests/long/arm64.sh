@@ -3,7 +3,7 @@
 #
 # After the unit tests, the live tests start clusters on the data directories and backups that x86-64 has written.
 # qemu keeps the page size and the strong memory order of its host. Only a real processor can therefore show a
-# missing barrier, or a fault with pages of 64 KiB. tests/io/meson.build names the tests that qemu cannot run.
+# missing barrier, or a fault with pages of 64 KiB. tests/unit/io/meson.build names the tests that qemu cannot run.
 set -euo pipefail
 self=$(readlink -f "$0")
 cd "$(dirname "$self")/../.."

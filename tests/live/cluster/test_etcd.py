@@ -16,7 +16,7 @@ from live import BUILD, TOOL, Cluster, free_port, wait_until
 
 pytestmark = needs_etcd
 
-SUITE = os.path.join(BUILD, "tests", "server", "test_driver_config_store")
+SUITE = os.path.join(BUILD, "tests", "unit", "server", "test_driver_config_store")
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ RULE = re.compile(r"^(\w+)(?:\(\w+\))? ::=([^.]*)\.", re.MULTILINE)
 
 
 def statements():
-    with open(os.path.join(ROOT, "tests", "sql", "statements_good.def"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "tests", "unit", "sql", "statements_good.def"), encoding="utf-8") as file:
         text = file.read()
     for case in re.finditer(r'^S\(((?:\s*"(?:[^"\\]|\\.)*")+)\)', text, re.MULTILINE):
         joined = "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', case[1]))

@@ -1,4 +1,4 @@
-"""Sends every statement of tests/sql/statements_good.def to a live server.
+"""Sends every statement of tests/unit/sql/statements_good.def to a live server.
 
 The server may run the statement or reject it with one of MySQL's errors. It must not report a
 syntax error or ER_UNKNOWN_ERROR (1105), and it must not drop the connection.

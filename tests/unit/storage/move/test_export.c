@@ -1,0 +1,236 @@
+/* test_export.c: tests for the copy of buckets, the changes that follow it, and the purge (E4). */
+#include "tests/unit/storage/move/move_world.h"
+
+Test(export, the_rows_move_and_the_source_purges_them) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    move_order(&test, SOURCE, TARGET, SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    for (int32_t i = 0; i < ROWS; i++) cr_assert_eq(move_read(&test, TARGET, (uint32_t)i, 0), i);
+    cr_assert_eq(move_read(&test, SOURCE, 1, 0), WORLD_REFUSED);
+    cr_assert(test.report.is_settled && test.report.bytes_sent > 0 && test.report.bytes_owned == 0);
+    cr_assert_eq(test.report.ownership_version, 1);
+    world_close(test.world);
+}
+
+Test(export, an_old_snapshot_delays_the_cut_over_and_a_newer_one_reads_in_the_target) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    move_copy_only(&test);
+    cr_assert_eq(test.report.obstacle, MOVE_OBSTACLE_SNAPSHOT);
+    cr_assert_eq(move_read(&test, TARGET, 1, 0), WORLD_REFUSED);
+    uint64_t newer = world_snapshot(test.world);
+    move_write(&test, SOURCE, WRITE_PUT, test.ids[1], 100);
+    move_write(&test, SOURCE, WRITE_DELETE, test.ids[2], 0);
+    move_write(&test, SOURCE, WRITE_PUT, test.ids[ROWS], 200);
+    test.snapshot = newer;
+    move_run_for(&test, SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    cr_assert_eq(move_read(&test, TARGET, 1, newer), 1);
+    cr_assert_eq(move_read(&test, TARGET, 2, newer), 2);
+    cr_assert_eq(move_read(&test, TARGET, ROWS, newer), WORLD_ABSENT);
+    cr_assert_eq(move_read(&test, TARGET, 1, 0), 100);
+    cr_assert_eq(move_read(&test, TARGET, 2, 0), WORLD_ABSENT);
+    cr_assert_eq(move_read(&test, TARGET, ROWS, 0), 200);
+    world_close(test.world);
+}
+
+/* No snapshot is taken between the changes, so they have one timestamp. The lost step makes them
+ * collect in one record, where they have one log position too (T5). */
+Test(export, the_last_of_several_changes_with_one_timestamp_wins) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    move_copy_only(&test);
+    test.dropped_kind = MESSAGE_IMPORT;
+    test.dropped_step = IMPORT_ROWS;
+    for (int32_t k = 100; k <= 104; k++) move_write(&test, SOURCE, WRITE_PUT, test.ids[1], k);
+    move_write(&test, SOURCE, WRITE_DELETE, test.ids[2], 0);
+    move_write(&test, SOURCE, WRITE_PUT, test.ids[2], 200);
+    move_write(&test, SOURCE, WRITE_PUT, test.ids[3], 300);
+    move_write(&test, SOURCE, WRITE_DELETE, test.ids[3], 0);
+    cr_assert_geq(move_primary(&test, SOURCE)->move->export.stream.row_count, 8);
+    test.dropped_kind = 0;
+    test.snapshot = 0;
+    move_run_for(&test, SECOND_US);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        move_assert_done(&test, SOURCE, TARGET, ROWS - 1);
+        cr_assert_eq(move_read(&test, TARGET, 1, 0), 104);
+        cr_assert_eq(move_read(&test, TARGET, 2, 0), 200);
+        cr_assert_eq(move_read(&test, TARGET, 3, 0), WORLD_ABSENT);
+        move_restart_all(&test, RESTART_FROM_LOG);
+    }
+    world_close(test.world);
+}
+
+/* The live snapshot keeps the source's old rows in its garbage queue, so the purge cannot remove
+ * them. The replay after the restart imports the buckets before it has purged anything. */
+Test(export, a_bucket_returns_without_the_rows_that_were_deleted_meanwhile) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    move_copy_only(&test);
+    test.snapshot = world_snapshot(test.world);
+    for (uint32_t i = 1; i <= 2; i++) move_write(&test, SOURCE, WRITE_PUT, test.ids[i], 100);
+    move_run_for(&test, SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    cr_assert(!fragment_is_empty(move_fragment(&test, 1, SOURCE)));
+    for (uint32_t i = 2; i <= 3; i++) move_write(&test, TARGET, WRITE_DELETE, test.ids[i], 0);
+    move_order(&test, TARGET, SOURCE, SECOND_US / 2);
+    test.snapshot = 0;
+    move_run_for(&test, SECOND_US);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        move_assert_done(&test, TARGET, SOURCE, ROWS - 2);
+        cr_assert_eq(move_read(&test, SOURCE, 1, 0), 100);
+        cr_assert_eq(move_read(&test, SOURCE, 2, 0), WORLD_ABSENT);
+        cr_assert_eq(move_read(&test, SOURCE, 3, 0), WORLD_ABSENT);
+        move_restart_all(&test, RESTART_FROM_LOG);
+    }
+    world_close(test.world);
+}
+
+Test(export, a_bucket_returns_only_when_the_backup_has_purged_it) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct shard *backup = world_shard(test.world, 0, SOURCE);
+    for (int i = 0; i < 20 && !move_has_stale_rows(backup); i++)
+        move_order(&test, SOURCE, TARGET, TICK_US);
+    cr_assert(!shard_leads(backup) && move_has_stale_rows(backup));
+    backup->move->purge.resume_us = test.world->now_us + 3 * SECOND_US;
+    move_run_for(&test, SECOND_US);
+    cr_assert(!move_has_stale_rows(move_primary(&test, SOURCE)));
+    move_order(&test, TARGET, SOURCE, SECOND_US);
+    cr_assert(move_has_stale_rows(backup) && !move_is_importing(move_primary(&test, SOURCE)));
+    cr_assert_eq(move_owned_count(&test, SOURCE), 0);
+    move_run_for(&test, 3 * SECOND_US); /* The idle shard must find out without a commit. */
+    move_assert_done(&test, TARGET, SOURCE, ROWS);
+    world_close(test.world);
+}
+
+Test(export, the_target_purges_the_rows_of_an_order_that_has_lapsed) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    move_copy_only(&test);
+    move_assert_rows(&test, TARGET, ROWS);
+    test.dropped_kind = MESSAGE_IMPORT;
+    test.dropped_step = IMPORT_END;
+    move_order(&test, 0, 0, MOVE_ORDER_US + MOVE_SILENCE_US + SECOND_US);
+    move_assert_done(&test, TARGET, SOURCE, ROWS);
+    world_close(test.world);
+}
+
+static void write_long_rows(struct move_world *test, uint32_t count) {
+    for (uint32_t id = 1000; count > 0; id++) {
+        if (!bucket_set_has(&test->buckets, move_bucket_of(test, id))) continue;
+        const struct world_write write = {.shard = SOURCE,
+                                          .statement = 1,
+                                          .kind = WRITE_PUT,
+                                          .id = id,
+                                          .note_bytes = 15000,
+                                          .mode = COMMIT_AFTER};
+        cr_assert_eq(world_write(test->world, &write), STATUS_OK);
+        count--;
+    }
+}
+
+Test(export, a_portion_takes_at_most_its_share_of_the_memory) {
+    enum { LONG_ROWS = 150 };
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    write_long_rows(&test, LONG_ROWS);
+    move_copy_only(&test);
+    uint64_t bytes = fragment_used_bytes(move_fragment(&test, 0, TARGET));
+    cr_assert(bytes > WORLD_MEMORY / MOVE_MEMORY_SHARE / 4, "%zu", (size_t)bytes);
+    cr_assert(bytes < WORLD_MEMORY / MOVE_MEMORY_SHARE * 9 / 8, "%zu", (size_t)bytes);
+    test.snapshot = 0;
+    move_run_for(&test, 3 * SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS + LONG_ROWS);
+    world_close(test.world);
+}
+
+Test(export, a_full_target_refuses_until_it_has_room) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct memory *memory = &test.world->nodes[0].store->common.memory;
+    uint32_t pages[WORLD_MEMORY / MEMORY_PAGE_BYTES], count = 0;
+    for (uint32_t round = 0; round < 3; round++) { /* Eviction frees some pages in between. */
+        move_run_for(&test, SECOND_US / 2);
+        while (memory_take(memory, MEMORY_PAGE_BYTES, MEMORY_GROW, &pages[count]) == STATUS_OK)
+            count++;
+    }
+    move_order(&test, SOURCE, TARGET, SECOND_US / 2);
+    cr_assert_eq(test.report.obstacle, MOVE_OBSTACLE_MEMORY);
+    move_assert_rows(&test, TARGET, 0);
+    while (count > 0) memory_give(memory, pages[--count], MEMORY_PAGE_BYTES);
+    move_run_for(&test, 2 * SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    world_close(test.world);
+}
+
+static void drop_table(struct move_world *test, uint16_t shard) {
+    struct message *message = world_request(test->world, MESSAGE_SCHEMA, shard);
+    message->put_schema =
+        (struct put_schema){.schema_change = SCHEMA_DROP, .table_id = WORLD_TABLE, .version = 2};
+    cr_assert_eq(world_ask(test->world, message)->done.status, STATUS_OK);
+}
+
+Test(export, rows_of_a_table_that_the_target_lacks_wait_until_the_source_drops_it) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    drop_table(&test, TARGET);
+    move_order(&test, SOURCE, TARGET, SECOND_US);
+    cr_assert_eq(move_owned_count(&test, TARGET), 0);
+    uint64_t move_id = move_primary(&test, SOURCE)->move->export.move_id;
+    drop_table(&test, SOURCE);
+    move_run_for(&test, SECOND_US / 2);
+    cr_assert_eq(move_owned_count(&test, TARGET), bucket_set_count(&test.buckets));
+    cr_assert_eq(move_primary(&test, SOURCE)->move->export.move_id, move_id);
+    world_close(test.world);
+}
+
+Test(export, a_target_ends_a_move_whose_rows_are_malformed) {
+    for (int flaw = 0; flaw < 3; flaw++) {
+        struct move_world test;
+        move_world_open(&test, DURABILITY_SYNC);
+        move_copy_only(&test);
+        struct shard_world *world = test.world;
+        const struct move_import *import = &move_primary(&test, TARGET)->move->import;
+        uint32_t foreign = 1;
+        while (bucket_set_has(&test.buckets, move_bucket_of(&test, foreign))) foreign++;
+        const struct record_row row = {
+            WORLD_TABLE, 1, world_key(world, flaw == 0 ? foreign : test.ids[ROWS]),
+            world_row(world, flaw == 2 ? test.ids[ROWS] : foreign, 0, 0)};
+        struct buffer rows = buffer_of(&world->arena);
+        record_row_append(&rows, &row);
+        rows.size -= flaw == 2;
+        struct message *message = world_request(world, MESSAGE_IMPORT, TARGET);
+        message->import = (struct import){.from_shard = SOURCE,
+                                          .move_id = import->move_id,
+                                          .sequence = import->accepted + 1,
+                                          .step = IMPORT_ROWS,
+                                          .rows = buffer_slice(&rows)};
+        (void)world_ask(world, message);
+        cr_assert(!import->is_open);
+        test.snapshot = 0;
+        move_run_for(&test, SECOND_US);
+        move_assert_done(&test, SOURCE, TARGET, ROWS);
+        world_close(world);
+    }
+}
+
+Test(export, the_copy_pauses_only_if_a_node_has_clients) {
+    for (uint32_t has_clients = 0; has_clients < 2; has_clients++) {
+        struct move_world test;
+        move_world_open(&test, DURABILITY_SYNC);
+        struct store_common *source = move_primary(&test, SOURCE)->store;
+        struct store_common *target = move_primary(&test, TARGET)->store;
+        cr_assert_neq(source, target);
+        source->options.step_rows = 4;
+        source->pacer.period_us = ROWS / 2;
+        move_run_for(&test, SECOND_US);
+        source->pacer.paused_us = 0;
+        if (has_clients) target->pacer.clients_until_us = UINT64_MAX;
+        move_order(&test, SOURCE, TARGET, SECOND_US);
+        move_assert_done(&test, SOURCE, TARGET, ROWS);
+        cr_assert_eq(source->pacer.paused_us > 0, has_clients);
+        world_close(test.world);
+    }
+}

@@ -1,0 +1,483 @@
+/* test_participant_load.c: tests for requests, log records and failovers that meet cold rows (L2,
+ * L7). The table has the even ids, and k equals id. It is much larger than the block cache.
+ */
+#include <criterion/criterion.h>
+
+#include "storage/lsm/cursor.h"
+#include "storage/rows/fragment_private.h"
+#include "tests/unit/storage/txn/two_shards.h"
+
+#define SECOND_US ((uint64_t)1000000)
+
+enum { ROW_COUNT = 1200, ID_END = 2 * ROW_COUNT, NOTE_BYTES = 1000, ANN = 5, BOB = 6 };
+
+static struct fragment *fragment_on(struct shard_world *world, uint32_t node) {
+    return fragments_find(world_shard(world, node, 1)->fragments, WORLD_TABLE);
+}
+
+/* Repeats the write for `count` ids that lie `stride` apart. Each k is write.k plus the id. */
+static struct message *write_many(struct shard_world *world, struct world_write write,
+                                  uint32_t count, uint32_t stride) {
+    write.shard = 1;
+    write.request = write.statement = MAX(write.request, 1u);
+    struct message *message = world_write_message(world, &write);
+    struct buffer ops = buffer_of(&world->arena);
+    for (uint32_t i = 0, id = write.id; i < count; i++, id += stride) {
+        const struct slice row = world_row(world, id, write.k + (int32_t)id, write.note_bytes);
+        pack_op(&ops,
+                &(struct pack_op){.kind = write.kind, .key = world_key(world, id), .row = row});
+    }
+    message->write.op_count = count;
+    message->write.ops = buffer_slice(&ops);
+    return message;
+}
+
+static enum status status_of(const struct message *answer) {
+    if (answer == NULL) return STATUS_TIMEOUT;
+    if (answer->header.kind == MESSAGE_ROWS) return answer->rows.status;
+    if (answer->header.kind == MESSAGE_PREPARED) return answer->prepared.status;
+    return answer->header.kind == MESSAGE_WRITTEN ? answer->written.status : answer->done.status;
+}
+
+static void ask_ok(struct shard_world *world, struct message *request) {
+    const enum status status = status_of(world_ask(world, request));
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+}
+
+static struct shard_world *world_with_rows(uint32_t node_count, uint32_t shard_count) {
+    struct shard_world *world = world_open(node_count, shard_count);
+    world_create_table(world);
+    struct world_write write = {
+        .kind = WRITE_INSERT, .note_bytes = NOTE_BYTES, .mode = COMMIT_AFTER};
+    for (; write.id < ID_END; write.id += 200) ask_ok(world, write_many(world, write, 100, 2));
+    return world;
+}
+
+/* From now on, the node evicts every row after each step. */
+static void evict_always(struct shard_world *world, uint32_t node) {
+    world->nodes[node].store->common.options.eviction_mode = EVICT_ALWAYS;
+    world_shard(world, node, 1)->fragments->checks_loads = true;
+    world_run_for(world, SECOND_US / 2);
+    cr_assert_eq(fragment_resident_count(fragment_on(world, node)), 0);
+}
+
+static void hold_reads(struct shard_world *world, uint32_t node) {
+    world->nodes[node].disk->holds_reads = true;
+}
+
+static void release_reads(struct shard_world *world, uint32_t node) {
+    world->nodes[node].disk->holds_reads = false;
+    world_run(world);
+}
+
+/* Completes the reads that are queued, and returns their number. Later ones are held. */
+static uint32_t complete_reads(struct shard_world *world, uint32_t node) {
+    const uint32_t count = world->nodes[node].disk->passed_read_count =
+        world->nodes[node].disk->op_count;
+    world_run_for(world, 100);
+    return count;
+}
+
+/* Completes all reads, and returns how often the node has had to wait for the disk's latency. */
+static uint32_t count_rounds(struct shard_world *world, uint32_t node) {
+    uint32_t count = 0;
+    while (complete_reads(world, node) > 0) count++;
+    release_reads(world, node);
+    return count;
+}
+
+/* Damages the first block of each large sorted file. */
+static void damage_files(struct shard_world *world, uint32_t node) {
+    struct fake_file *files = world->nodes[node].disk->files;
+    for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
+        if (!files[i].is_visible || files[i].file.kind != DISK_SORTED ||
+            files[i].now_bytes < 16 * KIB)
+            continue;
+        fake_disk_rot(&files[i], 0);
+    }
+}
+
+static struct message *locking_read(struct shard_world *world, uint64_t txn, uint32_t id) {
+    struct message *message = world_read_message(world, 1, id, 0);
+    message->read.txn_number = txn;
+    message->read.request_number = message->read.statement_number = 1;
+    message->read.lock_mode = LOCK_EXCLUSIVE;
+    return message;
+}
+
+static struct message *with_range(struct shard_world *world, struct message *read, uint32_t first,
+                                  uint32_t last) {
+    struct buffer ranges = buffer_of(&world->arena);
+    pack_range(&ranges, &(struct pack_range){0, world_key(world, first), world_key(world, last)});
+    read->read.position_kind = POSITION_RANGES;
+    read->read.positions = buffer_slice(&ranges);
+    return read;
+}
+
+static struct message *roll_back(struct shard_world *world, uint32_t request, uint32_t statement) {
+    struct message *message = world_request(world, MESSAGE_ROLL_BACK, 1);
+    message->roll_back = (struct roll_back){WORLD_INCARNATION, ANN, request, statement};
+    return message;
+}
+
+static void defer_update(struct shard_world *world, uint32_t request, uint32_t id) {
+    const struct world_write write = {
+        .txn = ANN, .request = request, .kind = WRITE_UPDATE, .id = id, .k = (int32_t)request};
+    struct message *message = write_many(world, write, 1, 0);
+    message->write.is_deferred = 1;
+    world_send(world, message);
+}
+
+static bool failure_mentions(struct shard_world *world, const char *word) {
+    const struct world_message *item = world->answers;
+    while (item != NULL && item->message->header.kind != MESSAGE_READ_FAILED) item = item->next;
+    if (item == NULL) return false;
+    const struct slice text = item->message->read_failed.text;
+    return strstr(arena_printf(&world->arena, "%.*s", (int)text.size, (const char *)text.data),
+                  word) != NULL;
+}
+
+/* ---- requests ---- */
+
+Test(participant_load, a_disk_wait_is_named_and_is_no_lock_conflict) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    struct message *reads[5];
+    for (uint32_t i = 0; i < ARRAY_COUNT(reads); i++)
+        reads[i] = locking_read(world, 10 + i, 100 * i);
+    reads[0]->read.lock_wait_ms = 1;
+    reads[1]->read.wait_policy = reads[2]->read.wait_policy = WAIT_NOWAIT;
+    reads[2]->read.lock_round = 1;
+    with_range(world, reads[3], 300, 310)->read.wait_policy = WAIT_SKIP_LOCKED;
+    reads[4] = with_range(world, world_read_message(world, 1, 0, 0), 400, 440); /* T8 */
+    for (uint32_t i = 0; i < ARRAY_COUNT(reads); i++) cr_assert_null(world_ask(world, reads[i]));
+    world_run_for(world, SECOND_US);
+    cr_assert_eq(lock_count(world_shard(world, 0, 1)->locks), 0);
+    release_reads(world, 0);
+    for (int32_t i = 0; i < (int32_t)ARRAY_COUNT(reads); i++) {
+        cr_assert_eq(world_read_result(world, reads[i]), 100 * i);
+        cr_assert_eq(world_answer(world, reads[i])->rows.more, ROWS_MORE_NONE);
+        cr_assert_eq(world_answer(world, reads[i])->rows.waits.data[0], LISTED_WAIT_DISK);
+    }
+    const struct world_write insert = {.shard = 1, .kind = WRITE_INSERT, .id = 2000};
+    cr_assert_eq(world_write(world, &insert), STATUS_DUPLICATE);
+    world_close(world);
+}
+
+Test(participant_load, a_disk_wait_can_be_cancelled_and_is_bounded) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    struct message *write =
+        write_many(world, (struct world_write){.txn = ANN, .kind = WRITE_PUT}, 9, 2);
+    struct message *read = world_read_message(world, 1, 8, 0);
+    cr_assert_null(world_ask(world, write));
+    cr_assert_null(world_ask(world, read));
+    ask_ok(world, roll_back(world, 2, 1));
+    cr_assert_eq(status_of(world_answer(world, write)), STATUS_CANCELLED);
+    cr_assert_eq(world_shard(world, 0, 1)->fragments->pin_counts.count, 0);
+    world_run_for(world, 61 * SECOND_US);
+    cr_assert_eq(status_of(world_answer(world, read)), STATUS_DAMAGED);
+    cr_assert(failure_mentions(world, "has not completed a read"));
+    world_close(world);
+}
+
+Test(participant_load, a_write_larger_than_the_block_cache_loads_each_row_once) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    const struct world_write update = {.txn = ANN, .kind = WRITE_UPDATE, .k = 1};
+    struct message *write = write_many(world, update, ROW_COUNT / 4, 8);
+    cr_assert_null(world_ask(world, write));
+    cr_assert_lt(count_rounds(world, 0), 30);
+    cr_assert_eq(status_of(world_answer(world, write)), STATUS_OK);
+    cr_assert_eq(fragments_cache_totals(world_shard(world, 0, 1)->fragments).miss_count,
+                 ROW_COUNT / 4);
+    world_close(world);
+}
+
+static struct message *send_scattered_read(struct shard_world *world, uint32_t number) {
+    struct buffer positions = buffer_of(&world->arena);
+    for (uint32_t key = 0; key < 12; key++)
+        pack_point(&positions, world_key(world, (number * 34 + key * 200) % ID_END));
+    struct message *read = world_read_message(world, 1, 0, 0);
+    read->read.positions = buffer_slice(&positions);
+    world_send(world, read);
+    return read;
+}
+
+/* The disk completes one read at a time, so the tickets alone would reorder the waiting requests.
+ * Each client sends its next request as soon as it has an answer. */
+Test(participant_load, no_request_starves_at_a_full_block_cache) {
+    enum { CLIENT_COUNT = 40, READ_COUNT = 400 };
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    struct message *reads[CLIENT_COUNT] = {0};
+    uint32_t numbers[CLIENT_COUNT] = {0}, sent_count = 0, age_max = 0;
+    while (sent_count < READ_COUNT) {
+        for (uint32_t i = 0; i < CLIENT_COUNT; i++) {
+            if (reads[i] == NULL || world_answer(world, reads[i]) != NULL)
+                reads[i] = send_scattered_read(world, numbers[i] = sent_count++);
+            age_max = MAX(age_max, sent_count - numbers[i]);
+        }
+        world->nodes[0].disk->passed_read_count = 1;
+        world_run_for(world, 100);
+    }
+    cr_assert_leq(age_max, 4 * CLIENT_COUNT, "A request saw %u later ones", age_max);
+    release_reads(world, 0);
+    world_close(world);
+}
+
+Test(participant_load, the_keys_and_the_ranges_of_a_read_are_requested_together) {
+    for (uint8_t kind = POSITION_POINTS; kind <= POSITION_RANGES; kind++) {
+        struct shard_world *world = world_with_rows(1, 1);
+        evict_always(world, 0);
+        hold_reads(world, 0);
+        struct buffer positions = buffer_of(&world->arena);
+        for (uint32_t id = 0; id < ID_END; id += ID_END / 12) {
+            const struct slice key = world_key(world, id);
+            if (kind == POSITION_POINTS) pack_point(&positions, key);
+            if (kind == POSITION_RANGES) pack_range(&positions, &(struct pack_range){0, key, key});
+        }
+        struct message *read = world_read_message(world, 1, 0, 0);
+        read->read.position_kind = kind;
+        read->read.positions = buffer_slice(&positions);
+        cr_assert_null(world_ask(world, read));
+        cr_assert_leq(count_rounds(world, 0), 5);
+        cr_assert_eq(world_answer(world, read)->rows.row_count, 12);
+        world_close(world);
+    }
+}
+
+Test(participant_load, a_scan_that_stops_for_the_disk_locks_only_what_it_has_passed) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    struct message *read = with_range(world, locking_read(world, ANN, 0), 0, ID_END);
+    read->read.flags = READ_LOCK_RANGES;
+    const struct rows *rows = &world_ask(world, read)->rows;
+    cr_assert_eq(rows->more, ROWS_MORE_DISK);
+    uint32_t count = rows->row_count;
+    struct world_write insert = {
+        .shard = 1, .kind = WRITE_INSERT, .id = 2 * count - 1, .mode = COMMIT_AFTER};
+    cr_assert_eq(world_write(world, &insert), STATUS_OK);
+    insert.id -= 2;
+    cr_assert_eq(world_write(world, &insert), STATUS_TIMEOUT);
+    for (; rows->more != ROWS_MORE_NONE; count += rows->row_count) {
+        read->header.request_id = ++world->request_id;
+        read->read.request_number++;
+        read->read.resume = rows->resume;
+        rows = &world_ask(world, read)->rows;
+    }
+    cr_assert_eq(count, ROW_COUNT + 1);
+    cr_assert_lt(read->read.request_number, 100);
+    world_close(world);
+}
+
+Test(participant_load, a_granted_lock_stays_while_its_row_is_loaded) {
+    struct shard_world *world = world_with_rows(1, 1);
+    ask_ok(world, locking_read(world, ANN, 8));
+    struct message *first = with_range(world, locking_read(world, BOB, 0), 8, 8);
+    struct message *second = locking_read(world, BOB + 1, 8);
+    cr_assert_null(world_ask(world, first));
+    cr_assert_null(world_ask(world, second));
+    evict_always(world, 0);
+    cr_assert_eq(world_commit(world, 1, ANN, 1), STATUS_OK);
+    cr_assert_eq(world_read_result(world, first), 8);
+    cr_assert_null(world_answer(world, second));
+    world_close(world);
+}
+
+Test(participant_load, a_write_that_waits_for_a_lock_pins_no_row) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    ask_ok(world, locking_read(world, ANN, 80));
+    struct message *write =
+        write_many(world, (struct world_write){.txn = BOB, .kind = WRITE_UPDATE}, 100, 8);
+    cr_assert_null(world_ask(world, write));
+    ask_ok(world, world_read_message(world, 1, 2, 0));
+    cr_assert_eq(fragment_resident_count(fragment_on(world, 0)), 0);
+    cr_assert_eq(world_commit(world, 1, ANN, 1), STATUS_OK);
+    cr_assert_eq(status_of(world_answer(world, write)), STATUS_OK);
+    world_close(world);
+}
+
+Test(participant_load, inserts_load_no_row_after_their_first_duplicate) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    const struct world_write insert = {.txn = ANN, .kind = WRITE_INSERT, .id = 1};
+    const struct message *answer = world_ask(world, write_many(world, insert, 300, 7));
+    cr_assert_eq(status_of(answer), STATUS_DUPLICATE);
+    cr_assert_eq(answer->written.error_detail, 1);
+    cr_assert_lt(fragments_cache_totals(world_shard(world, 0, 1)->fragments).miss_count, 10);
+    world_close(world);
+}
+
+Test(participant_load, reads_rollbacks_and_commits_queue_after_a_deferred_write) {
+    struct shard_world *world = world_with_rows(1, 1);
+    ask_ok(world, locking_read(world, ANN, 8));
+    evict_always(world, 0);
+    hold_reads(world, 0);
+    defer_update(world, 2, 8);
+    struct message *read = locking_read(world, ANN, 8);
+    read->read.lock_mode = LOCK_NONE;
+    read->read.request_number = 2;
+    cr_assert_null(world_ask(world, read));
+    for (uint32_t request = 3; request <= 5; request++) defer_update(world, request, 8);
+    defer_update(world, 3, 8); /* a duplicate */
+    struct message *undo = roll_back(world, 6, 5);
+    cr_assert_null(world_ask(world, undo));
+    cr_assert_eq(world_commit(world, 1, ANN, 6), STATUS_TIMEOUT);
+    release_reads(world, 0);
+    cr_assert_eq(world_read_result(world, read), 8 + 2);
+    cr_assert_eq(status_of(world_answer(world, undo)), STATUS_OK);
+    cr_assert_eq(world_read(world, 1, 8, 0), 8 + 4);
+    world_close(world);
+}
+
+Test(participant_load, a_damaged_block_fails_only_its_keys_and_names_its_file) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    damage_files(world, 0);
+    uint32_t failed_count = 0;
+    for (uint32_t id = 0; id < ID_END; id += 10) {
+        const int32_t k = world_read(world, 1, id, 0);
+        failed_count += k == WORLD_REFUSED;
+        cr_assert(k == WORLD_REFUSED || k == (int32_t)id);
+    }
+    cr_assert(failed_count > 0 && failed_count < ID_END / 10 / 2);
+    cr_assert(failure_mentions(world, ".sorted of store") && failure_mentions(world, "backup"));
+    cr_assert_eq(world_put(world, 1, ANN, 0, 1), STATUS_DAMAGED);
+    struct message *scan = with_range(world, world_read_message(world, 1, 0, 0), 0, 100);
+    cr_assert_eq(status_of(world_ask(world, scan)), STATUS_DAMAGED);
+    cr_assert_null(world->nodes[0].stopped);
+    world_close(world);
+}
+
+/* PARTICIPANT-END-4 */
+Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and_no_others) {
+    struct shard_world *world = world_open(1, 1);
+    world_create_table(world);
+    evict_always(world, 0);
+    struct world_write write = {.txn = BOB, .kind = WRITE_INSERT, .note_bytes = NOTE_BYTES};
+    for (write.request = 1; write.id < ID_END; write.id += 200, write.request++)
+        ask_ok(world, write_many(world, write, 100, 2));
+    world_run_for(world, SECOND_US);
+    damage_files(world, 0);
+    struct message *abort = world_request(world, MESSAGE_ABORT, 1);
+    abort->abort = (struct abort){.incarnation = WORLD_INCARNATION, .txn_number = BOB};
+    ask_ok(world, abort);
+    for (uint64_t txn = 10; txn < 12; txn++) {
+        struct message *waiter = locking_read(world, txn, ID_END - 2);
+        world_send(world, waiter);
+        world_run_for(world, 3 * SECOND_US / 2);
+        cr_assert_eq(status_of(world_answer(world, waiter)), STATUS_DAMAGED);
+    }
+    cr_assert(failure_mentions(world, "its locks") && failure_mentions(world, "restart"));
+    write = (struct world_write){.kind = WRITE_INSERT, .id = ID_END, .mode = COMMIT_AFTER};
+    ask_ok(world, write_many(world, write, 1, 0));
+
+    world_kill(world, 0);
+    world_start(world, 0);
+    world_run_for(world, 3 * SECOND_US);
+    write.id = 0;
+    ask_ok(world, write_many(world, write, ROW_COUNT, 2));
+    world_close(world);
+}
+
+/* ---- the log ---- */
+
+Test(participant_load, a_backup_reads_the_rows_of_many_records_together) {
+    struct shard_world *world = world_with_rows(2, 1);
+    evict_always(world, 1);
+    hold_reads(world, 1);
+    struct world_write update = {.kind = WRITE_UPDATE, .k = 1, .mode = COMMIT_AFTER};
+    for (; update.id < ID_END; update.id += ID_END / 20)
+        ask_ok(world, write_many(world, update, 1, 0));
+    const struct shard_log *log = &world_shard(world, 1, 1)->log;
+    cr_assert_lt(log->applied, log->confirmed);
+    cr_assert_leq(count_rounds(world, 1), 8);
+    cr_assert_eq(log->applied, log->confirmed);
+    update.id = 2;
+    ask_ok(world, write_many(world, update, ROW_COUNT / 2, 4)); /* a chain of PART records */
+    world_run_for(world, SECOND_US / 4);
+    cr_assert_eq(fragment_row_count(fragment_on(world, 1)), ROW_COUNT);
+    struct message *read = world_read_message(world, 1, 6, world_snapshot(world));
+    read->read.flags = READ_AT_BACKUP;
+    read->header.to_node = WORLD_NODE_FIRST + 1;
+    read->header.to_incarnation = 0;
+    ask_ok(world, read);
+    cr_assert_eq(world_read_result(world, read), 7);
+    world_close(world);
+}
+
+Test(participant_load, a_new_primary_restores_a_prepared_transaction_on_cold_rows) {
+    struct shard_world *world = world_with_rows(2, 2);
+    evict_always(world, 1);
+    const struct world_write update = {.txn = ANN, .kind = WRITE_UPDATE, .k = 1};
+    ask_ok(world, write_many(world, update, ROW_COUNT / 4, 8));
+    cr_assert_eq(world_put(world, 2, ANN, 1, 1), STATUS_OK);
+    ask_ok(world, world_prepare_message(world, 1, ANN));
+    ask_ok(world, world_prepare_message(world, 2, ANN));
+    world_kill(world, 0);
+    world_run_for(world, SECOND_US);
+    for (int32_t id = 0; id < ID_END; id += 200)
+        cr_assert_eq(world_read(world, 1, (uint32_t)id, 0), id + 1);
+    cr_assert_eq(fragment_row_count(fragment_on(world, 1)), ROW_COUNT);
+    world_close(world);
+}
+
+Test(participant_load, a_slow_disk_of_the_successor_aborts_no_transaction) {
+    struct shard_world *world = world_with_rows(2, 1);
+    evict_always(world, 1);
+    hold_reads(world, 1);
+    const struct world_write update = {.txn = ANN, .kind = WRITE_UPDATE, .k = 1};
+    ask_ok(world, write_many(world, update, 20, 100));
+    struct message *message = world_request(world, MESSAGE_HAND_OVER, 1);
+    message->header.from_node = WORLD_META;
+    message->hand_over = (struct hand_over){WORLD_NODE_FIRST + 1, world->nodes[1].incarnation, 0};
+    cr_assert_null(world_ask(world, message));
+    cr_assert_gt(world->nodes[1].disk->op_count, 1);
+    cr_assert_eq(world_primary(world, 1), 0);
+    cr_assert_eq(world_read(world, 1, 2, 0), 2); /* The successor loads before the pause. */
+    world_run_for(world, SECOND_US / 2);
+    cr_assert_eq(world_shard(world, 1, 1)->role.state, SHARD_RESTORING);
+    cr_assert_leq(count_rounds(world, 1), 8);
+    cr_assert_eq(world_commit(world, 1, ANN, 1), STATUS_OK);
+    cr_assert_eq(world_read(world, 1, 1900, 0), 1901);
+    cr_assert_eq(fragment_row_count(fragment_on(world, 1)), ROW_COUNT);
+    world_close(world);
+}
+
+Test(participant_load, a_backup_that_needs_a_damaged_block_leaves_the_in_sync_set) {
+    struct shard_world *world = world_with_rows(2, 1);
+    evict_always(world, 1);
+    damage_files(world, 1);
+    const struct world_write update = {.kind = WRITE_UPDATE, .k = 1, .mode = COMMIT_AFTER};
+    ask_ok(world, write_many(world, update, 1, 0));
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert_eq(world->shards[0].replica_count, 1);
+    cr_assert_eq(world_read(world, 1, 0, 0), 1);
+    world_close(world);
+}
+
+/* DISK-WATCH-5 */
+Test(participant_load, a_primary_whose_reads_hang_is_replaced_only_by_one_whose_reads_work) {
+    struct shard_world *world = world_with_rows(2, 1);
+    for (uint32_t node = 0; node < 2; node++) evict_always(world, node);
+    for (uint32_t node = 0; node < 2; node++) hold_reads(world, node);
+    cr_assert_eq(world_read(world, 1, 2, 0), WORLD_NO_ANSWER);
+    world_run_for(world, 2 * SECOND_US);
+    fragment_prefetch(fragment_on(world, 1), world_key(world, 2));
+    world_run_for(world, 8 * SECOND_US);
+    cr_assert(world_primary(world, 1) == 0 && world->shards[0].replica_count == 2);
+    release_reads(world, 1);
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert(world_primary(world, 1) == 1 && world->shards[0].replica_count == 1);
+    cr_assert_eq(world_read(world, 1, 2, 0), 2);
+    release_reads(world, 0);
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert_eq(world->shards[0].replica_count, 2);
+    world_close(world);
+}
