@@ -6,7 +6,7 @@
 meson knows only whole programs and files, so this program also looks inside them. These are the names:
 
     unit test      tests/unit/base/test_arena.c::arena/NAME, where Test(arena, NAME) is in that file
-    SQL file       tests/suite/queries/window.test
+    SQL file       tests/sql/queries/window.test
     live test      tests/live/transactions/test_kill.py::test_NAME[PARAMETERS]
     other tests    lint/tidy, simulator/seeds/wide-1-100, simulator/fault/skip-sync, copies/scenes
 

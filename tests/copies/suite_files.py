@@ -10,7 +10,7 @@ import re
 from live import ROOT
 from scene import Scene, Step
 
-FILES = sorted(pathlib.Path(ROOT).glob("tests/suite/*/*.test"))
+FILES = sorted(pathlib.Path(ROOT).glob("tests/sql/*/*.test"))
 ACTS = 3
 # These would act on the other scenes of the batch, end a connection, or keep changes out of the binlog on purpose.
 NOT_PLAYED = re.compile(r"^SET\b.*\b(GLOBAL|PERSIST|PERSIST_ONLY|sql_log_bin|gtid_next|completion_type)\b|^(RESET|KILL|SHUTDOWN)\b|\bRELEASE$"

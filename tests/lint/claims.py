@@ -47,7 +47,7 @@ def check(page, tests):
 
 
 def check_self():
-    tests = ["tests/a/test_x.py::test_one", "tests/a/test_x.py::test_two", "tests/b/test_y.py::test_two", "tests/suite/z.test"]
+    tests = ["tests/a/test_x.py::test_one", "tests/a/test_x.py::test_two", "tests/b/test_y.py::test_two", "tests/sql/z.test"]
     for ending, count in (("  Tests: `test_one`,\n  `test_y.py::test_two`, `z.test`.\n", 0), ("", 1), ("  Tests: none yet.\n", 1),
                           ("  Tests: `test_gone`, `one`, `test_two`.\n", 3), ("- Another.\n  Tests: `z.test`.\n", 1)):
         if len(list(check(f"# Title\n## Promises\n\n- **A claim.**\n{ending}", tests))) != count:

@@ -19,7 +19,7 @@ def main(build):
 
     files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*.sh")]
     missing = [path.relative_to(TESTS.parent) for path in files if path not in known]
-    missing += [f"tests/suite/{path.name}" for path in TESTS.glob("suite/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
+    missing += [f"tests/sql/{path.name}" for path in TESTS.glob("sql/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
     for name in missing:
         print(f"{name} is not registered in a meson.build below tests/")
     return not missing

@@ -24,7 +24,7 @@ def pytest_collection_modifyitems(config, items):
     A slow test runs only with --slow, or if a pattern names it."""
     def matches(item, pattern):
         is_sql_file = item.path.name == "test_suite.py"
-        return pattern in f"tests/live/{item.nodeid}" or (is_sql_file and pattern in f"tests/suite/{item.callspec.id}")
+        return pattern in f"tests/live/{item.nodeid}" or (is_sql_file and pattern in f"tests/sql/{item.callspec.id}")
 
     if patterns := config.getoption("matching"):
         items[:] = [item for item in items if any(matches(item, pattern) for pattern in patterns)]

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs files of the SQL suite (tests/suite) against any server, or records a server's answers.
+"""Runs files of the SQL suite (tests/sql) against any server, or records a server's answers.
 
 Each file runs twice, with the text protocol and with prepared statements. programs/sqltest.c
 describes the file format. Without --port or --mariadb, the files run on a new embedded server, or
@@ -18,7 +18,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 from live import EMBEDDED, PROGRAMS, REPLICATED, ROOT, Cluster, cpu_seconds, mariadb, output_of  # noqa: E402
 
-SUITE = os.path.join(ROOT, "tests", "suite")
+SUITE = os.path.join(ROOT, "tests", "sql")
 FILES = sorted(glob.glob(os.path.join(SUITE, "*", "*.test")))
 LAYOUT = REPLICATED if os.environ.get("SERVERS") == "pool" else EMBEDDED
 # The expected plans are those of one shard, and short runs of ids spread the small tables over all shards.

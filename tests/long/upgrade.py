@@ -89,7 +89,7 @@ def check(cluster, answers):
 
 
 def finish(cluster, old_programs, movers):
-    """If this tree has no new format level, tests/newer supplies one."""
+    """If this tree has no new format level, tests/releases/newer supplies one."""
     change_to(cluster, NEW, movers)
     cluster.tool("upgrade", "--finish")
     expect(json.loads(cluster.tool("status", "--json"))["format_level"] == NEW_LEVEL, "the level has not risen")

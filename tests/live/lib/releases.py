@@ -1,6 +1,6 @@
 """Builds the files of a release, and installs the programs of two releases as a package manager does.
 
-OLD and NEW both come from this tree. The newer one is tests/newer.
+OLD and NEW both come from this tree. The newer one is tests/releases/newer.
 """
 import os
 import pathlib
@@ -10,7 +10,7 @@ import sys
 
 from live import BUILD, ROOT, output_of
 
-OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "newer")
+OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "releases", "newer")
 FORMAT_LEVEL = int(re.search(r"define FORMAT_LEVEL (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text())[1])
 NEW_LEVEL = FORMAT_LEVEL + 1
 NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")

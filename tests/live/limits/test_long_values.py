@@ -1,7 +1,7 @@
 """Tests values of 100 MB on two replicas, with a raised max_allowed_packet.
 
 Every way of sending a value must store the same bytes, and deleting a value must free its memory.
-tests/suite/changes/long_values.test covers the SQL operations on long values.
+tests/sql/changes/long_values.test covers the SQL operations on long values.
 """
 import subprocess
 import threading

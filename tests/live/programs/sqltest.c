@@ -1,4 +1,4 @@
-/* sqltest.c: runs a .test file of tests/suite against a server.
+/* sqltest.c: runs a .test file of tests/sql against a server.
  *
  *     sqltest PORT DATABASE FILE text|prepared|record
  *

@@ -1,6 +1,6 @@
 """Tests the reads and the purge of tables with a time to live (X17), with eight shards and two SQL daemons.
 
-tests/suite/tables/expiry.test has the writes and the definitions, test_expiry_time.py the transactions and clocks,
+tests/sql/tables/expiry.test has the writes and the definitions, test_expiry_time.py the transactions and clocks,
 and binlog/test_expiry_replica.py the copies.
 """
 import concurrent.futures

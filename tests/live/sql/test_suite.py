@@ -1,4 +1,4 @@
-"""Runs each file of the SQL suite (tests/suite), with the text protocol and with prepared statements."""
+"""Runs each file of the SQL suite (tests/sql), with the text protocol and with prepared statements."""
 import os
 import re
 

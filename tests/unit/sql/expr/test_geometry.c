@@ -1,5 +1,5 @@
 /* test_geometry.c: the limits of the geometry readers and the cost of relating large geometries.
- * The answers of the spatial functions are in tests/suite/functions/spatial.test. */
+ * The answers of the spatial functions are in tests/sql/functions/spatial.test. */
 #include <criterion/criterion.h>
 #include <math.h>
 

@@ -1,6 +1,6 @@
 /* test_match.c: runs many full-text searches through the checks of tests/fuzz/fuzz_match.c. Every
  * matching text must contain one of the words that the search looks up in the index. The results of
- * searches are tested in tests/suite/queries/full_text.test. */
+ * searches are tested in tests/sql/queries/full_text.test. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"

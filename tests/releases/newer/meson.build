@@ -2,6 +2,6 @@
 # the artificial format level. Their own format_level.c takes the place of the one in the library.
 newer_executables = []
 foreach program, parts : programs
-    newer_executables += executable(program, parts[0], '../../base/format_level.c',
+    newer_executables += executable(program, parts[0], '../../../base/format_level.c',
         c_args: '-DFORMAT_LEVEL_MAX=FORMAT_LEVEL_ARTIFICIAL', dependencies: parts[1])
 endforeach
