@@ -24,7 +24,7 @@ if criterion_dep.found()
     # measure a daemon's resident size.
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
-    foreach dir : ['unit', 'lint', 'releases/newer', 'live', 'copies', 'long']
+    foreach dir : ['unit', 'lint', 'releases/newer', 'live', 'differential/copies', 'long']
         subdir(dir)
     endforeach
 endif

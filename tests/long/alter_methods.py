@@ -14,7 +14,7 @@ from live import Cases, Cluster, expect, import_from  # noqa: E402
 from queries import run  # noqa: E402
 from replica import connect, run_all, value  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 COLUMNS = "id INT NOT NULL, a INT, b INT NOT NULL, w VARCHAR(20), at TIMESTAMP NULL, g DATETIME AS (at) STORED, z INT, KEY ka (a)"
 KEYED = f"{COLUMNS}, PRIMARY KEY (id)"
 VIRTUAL = f"{KEYED}, v INT AS (a + 1), v2 INT AS (a + 2)"

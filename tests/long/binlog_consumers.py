@@ -27,7 +27,7 @@ from bucket_mover import BucketMover  # noqa: E402
 from live import PROGRAMS, Cases, Cluster, expect, import_from, install_node_packages, wait_until  # noqa: E402
 from queries import error_of, run  # noqa: E402
 
-launch, = import_from("isolation", "launch")
+launch, = import_from("differential/isolation", "launch")
 SHARD_COUNT, ROW_COUNT = 4, 40
 TABLE_MAP = 19
 LONG_BYTES = 33 << 20  # A row of this size is stored in parts.

@@ -18,7 +18,7 @@ from live import TOOL, Cases, Cluster, expect, import_from  # noqa: E402
 from queries import run  # noqa: E402
 from replica import catch_up, connect, run_all, value  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 TROUBLE_SECONDS = 6
 
 

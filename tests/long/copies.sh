@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # copies.sh SECONDS: takes all scenes and the SQL suite over the routes of copying, and then scripts with new seeds for
-# SECONDS (tests/copies/README.md). It needs MySQL 8.4.
+# SECONDS (tests/differential/copies/README.md). It needs MySQL 8.4.
 seconds=$((${1%.*} / 3))
 status=0
 
 copies() {
-    "$(command -v /usr/bin/python3 || command -v python3)" "$(dirname "$0")/../copies/run.py" --seed $((RANDOM * 10000)) "$@" || status=1
+    "$(command -v /usr/bin/python3 || command -v python3)" "$(dirname "$0")/../differential/copies/run.py" --seed $((RANDOM * 10000)) "$@" || status=1
 }
 
 copies --routes all --slow

@@ -9,6 +9,6 @@ cd "$(dirname "$0")/.." || exit 1
 run() { "$(command -v /usr/bin/python3 || command -v python3)" "$@" || status=1; }
 
 run long/compare_mysql.py $seconds
-run copies/run.py --routes all
+run differential/copies/run.py --routes all
 run live/differential.py $seconds --seed "$(date +%s)"
 exit $status

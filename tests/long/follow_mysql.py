@@ -22,7 +22,7 @@ from live import ROOT, TOOL, Cases, Cluster, cpu_seconds, expect, import_from, o
 from queries import error_of, run  # noqa: E402
 from replica import CHANGES, catch_up, connect, expect_equal, run_all, status, stopped_status, value  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 MYSQL_OPTIONS = ("--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--character-set-server=utf8mb4", "--mysql-native-password=ON")
 SETTINGS = {

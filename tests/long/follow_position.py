@@ -9,7 +9,7 @@ from live import TOOL, Cases, Cluster, expect, import_from, output_of  # noqa: E
 from queries import error_of, run  # noqa: E402
 from replica import CHANGES, catch_up, connect, expect_equal, run_all, status, stopped_status, value  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 
 def client(name, port, *options, **more):

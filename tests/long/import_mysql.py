@@ -17,7 +17,7 @@ import pymysql  # noqa: E402
 from live import TOOL, Cases, Cluster, expect, import_from, output_of, wait_until  # noqa: E402
 from queries import error_of, run  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 TABLES = 4
 RATE = "--rate=50"

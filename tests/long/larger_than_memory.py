@@ -25,7 +25,7 @@ from live import Cases, Cluster, expect, import_from, wait_until  # noqa: E402
 from queries import run  # noqa: E402
 from small_disk import SmallDisk, are_in_sync, stores_of  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 ROWS_PER_MIB = 512
 VISITED_ROWS = 50

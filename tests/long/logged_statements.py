@@ -13,7 +13,7 @@ from live import Cases, Cluster, expect, import_from, wait_until  # noqa: E402
 from logged_statements import UNFOLLOWED, cases  # noqa: E402
 from queries import error_of, run  # noqa: E402
 
-launch, = import_from("isolation", "launch")
+launch, = import_from("differential/isolation", "launch")
 COMPARED = (
     "SELECT table_name, column_name, column_type, is_nullable, collation_name FROM information_schema.columns"
     " WHERE table_schema = 'd' AND table_name <> 'v'",

@@ -16,7 +16,7 @@ from live import TOOL, Cases, Cluster, expect, import_from, output_of, wait_unti
 from queries import error_of, run  # noqa: E402
 from replica import CHANGES, catch_up, connect, expect_equal, run_all, value  # noqa: E402
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 MYSQL_OPTIONS = ("--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--character-set-server=utf8mb4")
 CLUSTER_OPTIONS = ("--storage", "1", "--replicas", "1", "--shards", "4", "--sql", "2", "--binlog")

@@ -18,7 +18,7 @@ from hosts import DISK, SQL_PORT, Hosts
 from live import ROOT, expect, import_from, output_of, wait_until
 from queries import run
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 HOST_COUNT = 4
 HOST_MEMORY_MIB = 128  # This is the least that `tessera up` accepts.

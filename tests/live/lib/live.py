@@ -367,7 +367,7 @@ def mariadb():
 
 
 def import_from(folder, *names):
-    """Imports modules of tests/FOLDER and returns them. tests/isolation and tests/privileges have modules
+    """Imports modules of tests/FOLDER and returns them. tests/differential/isolation and tests/differential/privileges have modules
     with the same names, so the modules are removed from Python's cache afterwards."""
     directory = os.path.join(ROOT, "tests", folder)
     sys.path.insert(0, directory)

@@ -1,6 +1,6 @@
 """Replays the recorded sample of accounts and privileges, and compares it with MySQL's outcomes.
 
-tests/privileges/README.md describes the method. Further tests check that the comparison rejects
+tests/differential/privileges/README.md describes the method. Further tests check that the comparison rejects
 wrong outcomes, and that the shrinker keeps the steps that matter.
 """
 import itertools
@@ -11,7 +11,7 @@ import pytest
 from live import ROOT, import_from
 
 sample, case_format, compare, experiments, player, rules, shared, shrinker = import_from(
-    "privileges", "sample", "case", "compare", "experiments", "player", "rules", "shared", "shrink")
+    "differential/privileges", "sample", "case", "compare", "experiments", "player", "rules", "shared", "shrink")
 OK, parse, judge = case_format.OK, case_format.parse, compare.judge
 RECORDED = sample.load(sample.REGRESSIONS) + sample.load(sample.PATH)
 

@@ -1,11 +1,11 @@
-"""Replays generated statements, and compares the rows that they return, examine and lock with MySQL's (tests/access/README.md)."""
+"""Replays generated statements, and compares the rows that they return, examine and lock with MySQL's (tests/differential/access/README.md)."""
 import types
 
 import pytest
 
 from live import import_from
 
-generate, observe, sample = import_from("access", "generate", "observe", "sample")
+generate, observe, sample = import_from("differential/access", "generate", "observe", "sample")
 
 
 @pytest.fixture(scope="module")

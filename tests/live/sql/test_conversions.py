@@ -1,11 +1,11 @@
-"""Compares each type under each operator and function with MySQL's recorded answers (tests/conversions/README.md)."""
+"""Compares each type under each operator and function with MySQL's recorded answers (tests/differential/conversions/README.md)."""
 import contextlib
 
 import pytest
 
 from live import import_from
 
-matrix, answers = import_from("conversions", "matrix", "answers")
+matrix, answers = import_from("differential/conversions", "matrix", "answers")
 
 
 @pytest.mark.parametrize("statement", matrix.STATEMENTS)

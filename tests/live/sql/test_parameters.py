@@ -1,11 +1,11 @@
-"""Compares each wire type in each place of a placeholder with MySQL's recorded answers (tests/parameters/README.md)."""
+"""Compares each wire type in each place of a placeholder with MySQL's recorded answers (tests/differential/parameters/README.md)."""
 import contextlib
 
 import pytest
 
 from live import import_from
 
-matrix, play = import_from("parameters", "matrix", "play")
+matrix, play = import_from("differential/parameters", "matrix", "play")
 
 
 @pytest.fixture(scope="module")

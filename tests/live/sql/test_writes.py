@@ -1,9 +1,9 @@
-"""Replays generated stored programs that write, and compares their transactions with MySQL's (tests/writes/README.md)."""
+"""Replays generated stored programs that write, and compares their transactions with MySQL's (tests/differential/writes/README.md)."""
 import pytest
 
 from live import import_from, wait_until
 
-observe, sample = import_from("writes", "observe", "sample")
+observe, sample = import_from("differential/writes", "observe", "sample")
 
 
 @pytest.fixture(scope="module")
@@ -16,7 +16,7 @@ def server():
 def test_programs_commit_and_lock_what_they_do_on_mysql(server, seed):
     schema, scripts, recorded = sample.load(seed)
     faults = observe.faults_of(scripts, recorded, server.play(schema, scripts), observe.checksum)
-    assert not faults, "\n".join([f"tests/writes/run.py --seed {seed} --seconds 0 shows MySQL's outcomes", *faults])
+    assert not faults, "\n".join([f"tests/differential/writes/run.py --seed {seed} --seconds 0 shows MySQL's outcomes", *faults])
 
 
 def test_an_event_commits_the_write_of_a_function(server):

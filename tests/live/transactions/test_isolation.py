@@ -1,6 +1,6 @@
 """Replays the recorded sample of concurrent transactions and compares it with MySQL's traces.
 
-tests/isolation/README.md describes the method. Further tests check the process list state on which
+tests/differential/isolation/README.md describes the method. Further tests check the process list state on which
 the player relies, and that the comparison rejects wrong histories.
 """
 import copy
@@ -11,7 +11,7 @@ import pytest
 from live import ROOT, import_from, wait_until
 
 launch, sample, case_format, compare, corrupt, player, rules, servers = import_from(
-    "isolation", "launch", "sample", "case", "compare", "corrupt", "player", "rules", "servers")
+    "differential/isolation", "launch", "sample", "case", "compare", "corrupt", "player", "rules", "servers")
 RECORDED = sample.load()
 VIOLATED = "the isolation level is violated"
 

@@ -10,7 +10,7 @@ from pymysql.constants import CR
 import live
 from session import PATIENCE_SECONDS, Refused, Session
 
-(launch,) = live.import_from("isolation", "launch")
+(launch,) = live.import_from("differential/isolation", "launch")
 
 UNREPLICATED = ("--storage", "1", "--replicas", "1", "--durability", "replicated")
 SOURCE = (*UNREPLICATED, "--shards", "3", "--sql", "2", "--binlog")

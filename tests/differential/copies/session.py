@@ -9,7 +9,7 @@ from pymysql.constants import COMMAND
 
 import live
 
-(client,) = live.import_from("isolation", "client")
+(client,) = live.import_from("differential/isolation", "client")
 
 PATIENCE_SECONDS = 300
 PACKET_BYTES_MAX = 0xFFFFFF

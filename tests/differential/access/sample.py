@@ -24,6 +24,6 @@ def load(seed):
     table, cases = cases_of(seed, CASE_COUNT)
     with open(PATH, encoding="utf-8") as file:
         recorded_checksum, *words = file.readlines()[seed].split()
-    assert recorded_checksum == checksum((table.schema(), cases)), "the generator has changed, so run tests/access/run.py --record"
+    assert recorded_checksum == checksum((table.schema(), cases)), "the generator has changed, so run tests/differential/access/run.py --record"
     fields = (word.split(":") for word in words)
     return table, cases, [Outcome(result, int(examined), ranges_of(locked)) for result, examined, locked in fields]

@@ -23,5 +23,5 @@ def load(seed):
     cases = cases_of(seed, SCRIPT_COUNT)
     with open(PATH, encoding="utf-8") as file:
         recorded_checksum, *words = file.readlines()[seed].split()
-    assert recorded_checksum == checksum(cases), "the generator has changed, so run tests/writes/run.py --record"
+    assert recorded_checksum == checksum(cases), "the generator has changed, so run tests/differential/writes/run.py --record"
     return *cases, [word.split(",") for word in words]

@@ -1,4 +1,4 @@
-"""Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments. tests/privileges uses it too."""
+"""Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments. tests/differential/privileges uses it too."""
 import contextlib
 import os
 import re
@@ -9,7 +9,7 @@ import tempfile
 
 from client import Connection
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 import live  # noqa: E402
 import variants  # noqa: E402, F401
 

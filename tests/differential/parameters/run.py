@@ -7,7 +7,7 @@ from play import Server, faults, matrix, save_recording
 
 from live import import_from
 
-(launch,) = import_from("isolation", "launch")
+(launch,) = import_from("differential/isolation", "launch")
 
 
 def main():

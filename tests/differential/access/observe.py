@@ -6,10 +6,10 @@ import zlib
 
 from generate import LARGE, Table
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from live import import_from  # noqa: E402
 
-client, launch = import_from("isolation", "client", "launch")
+client, launch = import_from("differential/isolation", "client", "launch")
 Connection, SqlError = client.Connection, client.SqlError
 
 DATABASE = f"access_{os.getpid()}"

@@ -6,10 +6,10 @@ import zlib
 
 from generate import LOCKED, ROWS
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from live import import_from  # noqa: E402
 
-client, launch = import_from("isolation", "client", "launch")
+client, launch = import_from("differential/isolation", "client", "launch")
 
 DATABASE = f"writes_{os.getpid()}"
 COM_PING, IN_TRANSACTION = b"\x0e", 1

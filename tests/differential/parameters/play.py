@@ -7,7 +7,7 @@ import sys
 import zlib
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "live" / "lib"))
+sys.path.append(str(HERE.parents[1] / "live" / "lib"))
 import matrix  # noqa: E402
 import raw_client as b  # noqa: E402
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Plays scenes on a source, copies the source by each route, and compares the copies with it. See README.md.
 
-Without files, --suite or --scripts, it plays all files of tests/copies/scenes. The last line is "N passed, M failed".
+Without files, --suite or --scripts, it plays all files of tests/differential/copies/scenes. The last line is "N passed, M failed".
 """
 import argparse
 import collections
@@ -13,7 +13,7 @@ import signal
 import sys
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(TESTS / "live"), str(TESTS / "live" / "lib")]
 import batch  # noqa: E402
 import scene  # noqa: E402
