@@ -10,7 +10,7 @@
  *   - takes away the unique key that has served as the primary key.
  *
  * An expression in a key is a hidden VIRTUAL column after all other columns. See the MySQL manual,
- * "Online DDL Operations". tests/long/alter_methods.py compares the prediction with MySQL.
+ * "Online DDL Operations". tests/long/schema/alter_methods.py compares the prediction with MySQL.
  */
 #include "sql/catalog/storage_option.h"
 #include "sql/common/primary_key.h"

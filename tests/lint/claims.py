@@ -12,7 +12,7 @@ import sys
 from prose import ROOT
 
 SECTIONS_WITHOUT_CLAIMS = ("Threat model", "What is not promised", "Reporting a vulnerability")
-TEST_FILE = re.compile(r"/test_\w+\.(?:py|c)$|\.test$|^tests/(?:lint|long)/\w+\.(?:py|sh)$")
+TEST_FILE = re.compile(r"/test_\w+\.(?:py|c)$|\.test$|^tests/(?:lint|long/\w+)/\w+\.(?:py|sh)$")
 TEST_FUNCTION = re.compile(r"^(?:def (?=test_)|Test\(\w+,\s*)(\w+)", re.MULTILINE)
 TEST_LIST = re.compile(r"^ *Tests:((?:\s+`[^`\s]+`,?)+)\.\s*\Z", re.MULTILINE)
 

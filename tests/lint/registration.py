@@ -17,7 +17,7 @@ def main(build):
     sources = [source for target in targets for part in target["target_sources"] for source in part.get("sources", [])]
     known = {pathlib.Path(path).resolve() for path in (*arguments, *sources) if path.startswith("/")}
 
-    files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*.sh")]
+    files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*/*.sh")]
     missing = [path.relative_to(TESTS.parent) for path in files if path not in known]
     missing += [f"tests/sql/{path.name}" for path in TESTS.glob("sql/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
     for name in missing:

@@ -1,4 +1,4 @@
-# The routes between clusters. tests/long/copies.sh runs the other inputs, and the routes that need MySQL.
+# The routes between clusters. tests/long/binlog/copies_equal_source.sh runs the other inputs, and the routes that need MySQL.
 foreach name, arguments : {
     'self_test': [files('self_test.py')],
     'scenes': [files('run.py')],

@@ -1,6 +1,6 @@
 """`tessera compare` against a standby and a backup. The tests share two clusters and run in order.
 
-tests/long/compare_mysql.py compares with MySQL.
+tests/long/binlog/compare_command.py compares with MySQL.
 """
 import subprocess
 

@@ -1,4 +1,4 @@
-"""The statements with which gh-ost swaps two tables lose no write. tests/long/gh_ost.py runs the real program."""
+"""The statements with which gh-ost swaps two tables lose no write. tests/long/schema/gh_ost.py runs the real program."""
 from concurrent.futures import ThreadPoolExecutor
 
 from ledger_writers import Writers, connect

@@ -1,6 +1,6 @@
 """A cluster as a replica: of another cluster, and of a binlog that MySQL 8.4 has written (A1, A2).
 
-The tests share two clusters and run in order. tests/long/follow_mysql.py follows a real MySQL, and records mysql.binlog.xz.
+The tests share two clusters and run in order. tests/long/binlog/follow_mysql.py follows a real MySQL, and records mysql.binlog.xz.
 """
 import base64
 import contextlib

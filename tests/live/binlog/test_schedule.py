@@ -1,6 +1,6 @@
 """Tests `tessera backup schedule` and `tessera restore --until` with a directory as the store (B3).
 
-tests/long/backup.py does the same under load, and with S3.
+tests/long/failures/backup_to_s3.py does the same under load, and with S3.
 """
 import glob
 import json

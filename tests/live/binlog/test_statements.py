@@ -1,6 +1,6 @@
 """Each DDL and account statement enters the binlog once, in a form that MySQL can run (S5).
 
-tests/long/logged_statements.py gives the same statements to a real MySQL.
+tests/long/binlog/ddl_on_mysql_replica.py gives the same statements to a real MySQL.
 """
 import re
 import struct

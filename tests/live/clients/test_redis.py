@@ -1,6 +1,6 @@
 """Tests what the Redis port adds to the commands of Redis: tables, accounts, limits and failures.
 
-test_redis_differential.py and tests/long/valkey.py test the commands themselves.
+test_redis_differential.py and tests/long/clients/valkey_suite.py test the commands themselves.
 """
 import concurrent.futures
 import contextlib

@@ -1,7 +1,7 @@
 """Tests the Lua scripts of the Redis port: their transactions, their privileges and their cache.
 
 test_redis_differential.py compares their results with those of Redis, and security/test_hostile_scripts.py has the
-attacks. tests/long/redis_libraries.py runs libraries that depend on scripts.
+attacks. tests/long/clients/redis_libraries.py runs libraries that depend on scripts.
 """
 import concurrent.futures
 import contextlib

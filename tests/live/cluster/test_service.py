@@ -1,6 +1,6 @@
 """Tests `tessera restart`, and `tessera up` in the foreground as a service manager runs it.
 
-The test plays systemd's part in the protocols. tests/long/package.py runs the real one.
+The test plays systemd's part in the protocols. tests/long/hosts/debian_package.py runs the real one.
 """
 import contextlib
 import os

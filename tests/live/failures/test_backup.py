@@ -1,4 +1,4 @@
-"""`tessera backup` and `tessera restore` (B1, B2). tests/long/backup_faults.py adds load and dying daemons."""
+"""`tessera backup` and `tessera restore` (B1, B2). tests/long/failures/interrupted_backups.py adds load and dying daemons."""
 import contextlib
 import os
 import pathlib

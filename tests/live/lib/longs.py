@@ -1,5 +1,5 @@
 """Sends and reads very long values, for tests/live/limits/test_long_values.py and
-tests/long/gibibyte.py.
+tests/long/limits/gibibyte_value.py.
 
 A value repeats a block whose length is prime, so pieces that arrive in the wrong order change its
 digest. Values are streamed and compared by digest. Only a literal is held in memory whole.

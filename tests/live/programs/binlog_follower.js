@@ -1,5 +1,5 @@
 // binlog_follower.js PORTS DATABASE TABLES: keeps a copy of some tables with the zongji library, for
-// tests/long/binlog_consumers.py. It resumes by GTID at the next port whenever its connection breaks.
+// tests/long/binlog/consumers.py. It resumes by GTID at the next port whenever its connection breaks.
 // When a row appears in the table `finished`, it compares its copy with the server's tables.
 const { deepStrictEqual, ok, strictEqual } = require('assert');
 const mysql = require('mysql2/promise');

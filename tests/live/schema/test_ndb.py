@@ -1,6 +1,6 @@
 """Definitions for NDB on a cluster of several shards: their routing, and their way through dumps, backups and the binlog.
 
-tests/sql/tables/ndb.test has the rules of the statements, and tests/long/hopsfs_schema.py loads a real schema.
+tests/sql/tables/ndb.test has the rules of the statements, and tests/long/schema/hopsfs_schema.py loads a real schema.
 """
 import random
 import subprocess

@@ -1,5 +1,5 @@
 // scripted.js LIBRARY PORT USER PASSWORD STOP: uses a library of Node.js on several connections until the file STOP
-// exists. tests/long/redis_libraries.py checks the numbers that it prints.
+// exists. tests/long/clients/redis_libraries.py checks the numbers that it prints.
 const fs = require('fs');
 const Redis = require('ioredis');
 const Redlock = require('redlock').default;

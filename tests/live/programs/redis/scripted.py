@@ -1,6 +1,6 @@
 """scripted.py LIBRARY PORT USER PASSWORD STOP: uses a Python library from several threads until the file STOP exists.
 
-tests/long/redis_libraries.py checks the numbers that it prints.
+tests/long/clients/redis_libraries.py checks the numbers that it prints.
 """
 import concurrent.futures
 import itertools

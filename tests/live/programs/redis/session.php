@@ -1,6 +1,6 @@
 <?php
 // session.php PORT USER PASSWORD STOP: counts in one locked session until the file STOP exists.
-// tests/long/redis_libraries.py runs several copies, and checks the numbers that they print.
+// tests/long/clients/redis_libraries.py runs several copies, and checks the numbers that they print.
 [, $port, $user, $password, $stop] = $argv;
 set_error_handler(fn($level, $message) => throw new ErrorException($message));
 ini_set('session.save_handler', 'redis');

@@ -1,5 +1,5 @@
 /* test_archive.c: tests the backup store in a directory, its segments, and the rules of expiry.
- * tests/long/backup.py tests S3. */
+ * tests/long/failures/backup_to_s3.py tests S3. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <ftw.h>
