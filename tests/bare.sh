@@ -14,7 +14,7 @@
 # The last line is "N passed, M failed".
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.." || exit 1
-. etc/common.sh
+. etc/build/common.sh
 
 usage() { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"; }
 
@@ -169,7 +169,7 @@ chmod 755 "$debian"
 say "making a root of Debian $version's minimal packages"
 make_root
 port=$(PYTHONPATH=tests/live/lib python3 -c 'import live; print(live.free_port())')
-fact "./quickstart and the first session" inside bash -ec ". etc/common.sh; $(declare -f first_session); first_session $port"
+fact "./quickstart and the first session" inside bash -ec ". etc/build/common.sh; $(declare -f first_session); first_session $port"
 if [ $quickstart_only = 0 ]; then fact "./runtests ${test_options[*]}" inside ./runtests "${test_options[@]}"; fi
 say "$((SECONDS / 60)) min $((SECONDS % 60)) s"
 printf '%d passed, %d failed\n' $passed $failed

@@ -1,5 +1,5 @@
 # Each file of live tests is one test for meson, which runs it with pytest. A file may have these flags:
-#   extended  It is slow or needs etc/packages-test-all.txt, so only `./runtests --all` runs it.
+#   extended  It is slow or needs etc/build/packages-test-all.txt, so only `./runtests --all` runs it.
 #   full      It is so slow that only `./runtests --full` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 #   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.

@@ -445,7 +445,7 @@ def test_the_program_of_the_guide_prints_what_the_guide_shows(cluster, installed
     assert installed(tmp_path / "first.c") == output
 
 
-@pytest.mark.skipif(not shutil.which("javac") or not os.path.exists(JAR), reason="it needs etc/packages-test-all.txt")
+@pytest.mark.skipif(not shutil.which("javac") or not os.path.exists(JAR), reason="it needs etc/build/packages-test-all.txt")
 def test_the_java_example_does_the_same(port, sql):
     with open(f"{EXAMPLES}/batches.sql", encoding="utf8") as schema:
         sql(*schema.read().split(";")[:-1])

@@ -1,4 +1,4 @@
-"""Runs the image of etc/release with podman on test hosts (hosts.py). It needs root and no registry."""
+"""Runs the image of etc/build/release with podman on test hosts (hosts.py). It needs root and no registry."""
 import contextlib
 import json
 import os

@@ -23,15 +23,15 @@ def skip(reason):
 
 
 def release_file(pattern):
-    """Returns the one file of etc/release that matches. The files are in the directory that the environment variable
+    """Returns the one file of etc/build/release that matches. The files are in the directory that the environment variable
     RELEASE names. By default they are those of the last commit, which are built if they do not exist."""
     directory = os.environ.get("RELEASE")
     if directory is None:
         if os.geteuid() != 0 or "=bookworm" not in pathlib.Path("/etc/os-release").read_text():
-            skip("etc/release needs root on Debian 12, and RELEASE names no directory with its files")
+            skip("etc/build/release needs root on Debian 12, and RELEASE names no directory with its files")
         directory = f"{ROOT}/build-release/{output_of(['git', 'rev-parse', '--short=12', 'HEAD'], cwd=ROOT).strip()}"
         if not os.path.exists(directory):
-            output_of([f"{ROOT}/etc/release"], timeout=3600)
+            output_of([f"{ROOT}/etc/build/release"], timeout=3600)
     [path] = pathlib.Path(directory).resolve().glob(pattern)
     return str(path)
 

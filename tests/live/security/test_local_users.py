@@ -348,7 +348,7 @@ def quickstart_directory(machine, name, parent=(0o755, -1), tree=(0o755, -1)):
         os.chown(directory, owner, owner)
 
     def call(function):
-        return subprocess.check_output(["bash", "-euc", f'. "$0"; {function}', f"{ROOT}/etc/data_directory.sh"], cwd=path, text=True,
+        return subprocess.check_output(["bash", "-euc", f'. "$0"; {function}', f"{ROOT}/etc/build/data_directory.sh"], cwd=path, text=True,
                                        env={"PATH": os.environ["PATH"], "HOME": home}).strip()
 
     chosen = call("data_directory_choose build/bin/tessera")

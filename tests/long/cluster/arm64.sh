@@ -7,7 +7,7 @@
 set -euo pipefail
 self=$(readlink -f "$0")
 cd "$(dirname "$self")/../../.."
-. etc/common.sh
+. etc/build/common.sh
 build=$PWD/build-arm64
 sysroot=$build/sysroot
 
@@ -19,7 +19,7 @@ skip() {
 # The libraries are only unpacked, so this machine needs no second architecture.
 make_sysroot() {
     local link packages
-    packages=$(grep -oE '^(lib|lua|zlib)[^ ]*' etc/packages-build.txt | paste -sd,)
+    packages=$(grep -oE '^(lib|lua|zlib)[^ ]*' etc/build/packages-build.txt | paste -sd,)
     rm -rf "$build"
     mkdir -p "$build"
     # shellcheck disable=SC2016 # mmdebstrap's argument
@@ -56,9 +56,9 @@ if [ "${1-}" = --inside ]; then
 fi
 
 [ "$(uname -m)" = x86_64 ] || skip "this is no x86-64 machine"
-[ "$build/sysroot.ini" -nt etc/packages-build.txt ] || progress "making the sysroot" make_sysroot || die "cannot make the sysroot"
+[ "$build/sysroot.ini" -nt etc/build/packages-build.txt ] || progress "making the sysroot" make_sysroot || die "cannot make the sysroot"
 [ -f "$build/build.ninja" ] ||
-    progress "configuring" meson setup "$build" --cross-file "$build/sysroot.ini" --cross-file etc/arm64.ini -Dtests=enabled -Dwerror=true
+    progress "configuring" meson setup "$build" --cross-file "$build/sysroot.ini" --cross-file etc/build/arm64.ini -Dtests=enabled -Dwerror=true
 mapfile -t programs < <(cd "$build" && ninja -t targets all | grep -oE '^tests/[a-z_/]*/(test|thread|replay)_[a-z0-9_]*:' | tr -d :)
 progress "compiling" ninja -C "$build" product "${programs[@]}" || die "the build has failed"
 exec unshare --user --map-root-user --mount "$self" --inside

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""binary_tarball.py SECONDS [CODENAME...]: uses the tarball of etc/release as an ordinary user of a minimal Debian 12 and 13.
+"""binary_tarball.py SECONDS [CODENAME...]: uses the tarball of etc/build/release as an ordinary user of a minimal Debian 12 and 13.
 
 mmdebstrap makes each system, which has no compiler and no network. The test ignores SECONDS.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""debian_package.py SECONDS: tests the Debian package of etc/release under a booted systemd.
+"""debian_package.py SECONDS: tests the Debian package of etc/build/release under a booted systemd.
 
 The package is checked with lintian. It is then installed, used, upgraded and purged in a private Debian system,
 which mmdebstrap makes and which runs in its own namespaces.
