@@ -5,7 +5,7 @@
  */
 #include "sql/dml/locator.h"
 
-#define BUCKET_COUNT (1u << 17)
+#define HASH_BUCKET_COUNT (1u << 17)
 
 struct locator_entry {
     struct locator_entry *next;
@@ -48,7 +48,7 @@ void locator_clear(struct locator *locator) {
 void locator_begin(struct locator *locator, struct slice is_compared) {
     locator_clear(locator);
     locator->is_compared = arena_copy(&locator->arena, is_compared).data;
-    locator->buckets = arena_array(&locator->arena, struct locator_entry *, BUCKET_COUNT);
+    locator->buckets = arena_array(&locator->arena, struct locator_entry *, HASH_BUCKET_COUNT);
 }
 
 /* The table that is being changed takes the memory of the others. */
@@ -64,7 +64,8 @@ static bool make_room(struct locator *locator) {
 }
 
 bool locator_add(struct locator *locator, uint64_t hash, uint64_t row_id) {
-    struct locator_entry *entry = locator->unused, **last = &locator->buckets[hash % BUCKET_COUNT];
+    struct locator_entry *entry = locator->unused,
+                         **last = &locator->buckets[hash % HASH_BUCKET_COUNT];
     if (entry == NULL && !make_room(locator)) return false;
     if (entry == NULL) entry = arena_new(&locator->arena, struct locator_entry);
     locator->unused = entry->next;
@@ -76,7 +77,7 @@ bool locator_add(struct locator *locator, uint64_t hash, uint64_t row_id) {
 
 uint32_t locator_take(struct locator *locator, uint64_t hash, uint32_t count,
                       uint64_t *row_ids_out) {
-    struct locator_entry **last = &locator->buckets[hash % BUCKET_COUNT], *previous = *last;
+    struct locator_entry **last = &locator->buckets[hash % HASH_BUCKET_COUNT], *previous = *last;
     uint32_t taken = 0;
     for (bool is_last = previous == NULL; !is_last && taken < count;) {
         struct locator_entry *entry = previous->next;

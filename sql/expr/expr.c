@@ -214,8 +214,8 @@ bool expr_equal(const struct expr *a, const struct expr *b) {
     return ((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) == 0 && expr_same_structure(a, b);
 }
 
-static void list_append(struct arena *arena, struct expr ***list, uint32_t *count,
-                        struct expr *expr) {
+static void exprs_append(struct arena *arena, struct expr ***list, uint32_t *count,
+                         struct expr *expr) {
     bool is_full = *count == 0 || (*count >= 4 && (*count & (*count - 1)) == 0);
     if (is_full) {
         struct expr **larger = arena_array(arena, struct expr *, MAX(4u, *count * 2));
@@ -227,7 +227,7 @@ static void list_append(struct arena *arena, struct expr ***list, uint32_t *coun
 
 void expr_conjuncts(struct expr *expr, struct arena *arena, struct expr ***list, uint32_t *count) {
     if (expr->kind != EXPR_AND) {
-        list_append(arena, list, count, expr);
+        exprs_append(arena, list, count, expr);
         return;
     }
     for (uint32_t i = 0; i < expr->arg_count; i++)
