@@ -67,7 +67,15 @@ if host_machine.cpu_family() != 'x86_64'
     add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
 endif
 
-root_dep = declare_dependency(include_directories: include_directories('.'))
+# The large libraries precompile the headers that most of their files read. Each file must still include
+# all that it uses, which CI's clang build checks. The folder is on the include path for clangd and
+# clang-tidy, which cannot read gcc's format. ccache needs the flag to see which header a file uses.
+pch_dir = '../etc/build/pch'
+if cc.get_id() == 'gcc' and get_option('b_pch')
+    add_project_arguments('-fpch-preprocess', language: 'c')
+endif
+
+root_dep = declare_dependency(include_directories: include_directories('.', 'etc/build/pch'))
 
 subdir('base')
 subdir('row')

@@ -2,6 +2,7 @@
 # that of docs/internals/modules.md. A module's meson.build sets `sources`, and adds its generated
 # files to `objects` and `sql_headers`.
 sql_headers = []
+sql_pch = []
 sql_dep = declare_dependency(dependencies: [
     cluster_dep, binlog_format_dep, row_dep, base_dep, dependency('icu-i18n')])
 foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',
@@ -9,7 +10,10 @@ foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec',
     below = sql_dep
     objects = []
     subdir(module)
-    module_lib = static_library('tessera_sql_' + module, sources, sql_headers,
+    if module in ['expr', 'session'] # The later modules use the same header.
+        sql_pch = pch_dir / 'pch_' + module + '.h'
+    endif
+    module_lib = static_library('tessera_sql_' + module, sources, sql_headers, c_pch: sql_pch,
         objects: objects, c_args: [frame_args, module in ['explain', 'ddl'] ? cold_args : []], dependencies: below)
     sql_dep = declare_dependency(link_with: module_lib, sources: sql_headers, dependencies: below)
 endforeach

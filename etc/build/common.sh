@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Functions that ./quickstart and ./runtests share. Bash sources this file in the root of the tree.
 
+# Without this, ccache does not keep precompiled headers.
+export CCACHE_SLOPPINESS=pch_defines,time_macros
+
 say() { printf '== %s\n' "$*"; }
 die() {
     printf '%s: %s\n' "${0##*/}" "$*" >&2
@@ -80,13 +83,14 @@ packages_install() {
 # build_setup DIR COMPILER [MESON OPTION]...: creates the build directory, or applies the options to
 # an existing one. gcc links with gold, which takes a third of ld's time for the test programs. clang
 # keeps ld, because gold prints many warnings about clang's sanitizer libraries.
+# An existing directory does not adopt a ccache that was installed later, because it would lose its objects.
 build_setup() {
-    local dir=$1 compiler=$2 stamp=$1/.options linker=bfd
+    local dir=$1 compiler=$2 stamp=$1/.options linker=bfd previous=''
     shift 2
-    if command -v ccache >/dev/null; then compiler="ccache $compiler"; fi
-    if [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$compiler $*" ]; then return 0; fi
-    if ! { [ -f "$stamp" ] && [[ $(cat "$stamp") = "$compiler "* ]] &&
-        meson configure "$dir" "$@" >/dev/null 2>&1; }; then
+    if [ -f "$stamp" ]; then previous=$(cat "$stamp"); fi
+    if [[ $previous != "$compiler "* ]] && command -v ccache >/dev/null; then compiler="ccache $compiler"; fi
+    if [ "$previous" = "$compiler $*" ]; then return 0; fi
+    if ! { [[ $previous = "$compiler "* ]] && meson configure "$dir" "$@" >/dev/null 2>&1; }; then
         rm -rf "$dir"
         if [[ $compiler = *gcc ]] && command -v ld.gold >/dev/null; then linker=gold; fi
         CC="$compiler" CC_LD=$linker meson setup "$dir" "$@" >/dev/null || {
