@@ -1,6 +1,13 @@
-# Every test is registered with `meson test`. Its first suite names its kind: lint, unit, sql-suite,
-# simulator, live, fuzz or long. Tests in the suite `extended` are slow or need more packages, and
-# run only with `--setup all`. docs/internals/testing.md describes the kinds.
+# Every test is registered with `meson test`, whose list tests/run.py reads. A test's first suite names its
+# kind: lint, unit, sql-suite, simulator, live, fuzz or long. These further suites decide when it runs:
+#   extended     Only with `./runtests --all` or `--full`.
+#   full         Only with `./runtests --full`.
+#   sanitized    Only in the build with ASan and UBSan.
+#   threads      Also in the build with TSan.
+#   cold         With `--full`, a second time with cold rows.
+#   needs-asan   After build-asan/ is built. needs-clang does the same for build-clang/.
+#   disk         With its temporary files on a disk. Other live tests may have them in memory.
+# docs/internals/testing.md describes the kinds and the tiers.
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
 # libtessera with a model server in place of its transport, and with allocations that can fail.
@@ -15,7 +22,6 @@ if criterion_dep.found()
 
     add_test_setup('core', exclude_suites: ['extended', 'full', 'sanitized', 'long'], is_default: true)
     add_test_setup('all', exclude_suites: ['full', 'sanitized', 'long'])
-    add_test_setup('full', exclude_suites: ['sanitized', 'long'])
 
     # Debian's interpreter comes first, because only it sees the python3-* packages.
     python = find_program('/usr/bin/python3', 'python3')

@@ -1,35 +1,32 @@
-#!/usr/bin/env python3
-"""Counts the results of ./runtests by kind, and fails if a test has failed or has been lost.
+"""Counts, prints and remembers the results of ./runtests.
 
-    tests/report.py [--expect core|all] [--update-count] LOG...
-
-Each LOG is a testlog.json of `meson test`. One entry of it can stand for many tests: a Criterion
-program, a pytest file and a script that prints "N passed, M failed" count as the tests that they
-report. A test that ran in several builds counts once, and it fails if it failed in any of them.
-The number of checks counts every execution instead.
-
-tests/count holds the least number of tests of each kind, for the core run and for the full run.
+One job can stand for many tests: a Criterion program, a pytest file and a script that prints "N passed, M failed" count as
+the tests that they report. A job that repeats another one under other conditions has them after its name, as in
+"unit/base/arena (asan)". Its tests count once, and fail if they failed in any run. The number of checks counts every
+execution instead. A skipped test never counts as passed.
 """
-import argparse
 import collections
+import contextlib
 import json
-import pathlib
 import re
-import sys
+import shlex
+import time
 
-COUNT_FILE = pathlib.Path(__file__).with_name("count")
-KINDS = ("lint", "unit", "sql-suite", "simulator", "live", "fuzz", "long")
-# The suites that a column of tests/count leaves out, because only a longer run has them.
-SUITES_BEYOND = {"core": {"extended", "sanitized", "fuzz", "full"}, "all": {"full"}}
+KINDS = ("build", "lint", "unit", "sql-suite", "simulator", "live", "fuzz", "long")
 CRITERION = re.compile(r"Tested: (\d+) \| Passing: (\d+) \| Failing: (\d+) \| Crashing: (\d+)")
 PYTEST = re.compile(r"^Totals: (\d+) passed, (\d+) failed, (\d+) skipped, (\d+) checks", re.MULTILINE)
 SCRIPT = re.compile(r"^(\d+) passed, (\d+) failed", re.MULTILINE)
+SKIP = re.compile(r"^(?:skipped\b|SKIPPED \[).*", re.MULTILINE)
+SEEDS = re.compile(r"simulator/seeds/(.+)-(\d+)-(\d+)")
+NINJA_PROGRESS = re.compile(r"\[\d+/\d+\] ")
+FAILURE_LINES_MAX, DEAREST_COUNT = 150, 20
 
 Counts = collections.namedtuple("Counts", "passed failed skipped checks")
+Result = collections.namedtuple("Result", "job counts skips log cpu_seconds wall_seconds")
 
 
-def counts_of(entry):
-    output, succeeded = entry.get("stdout", "") + entry.get("stderr", ""), entry["result"] == "OK"
+def counts_of(output, succeeded):
+    skipped = len(SKIP.findall(output))
     if found := PYTEST.search(output):
         counts = Counts(*map(int, found.groups()))
     elif found := CRITERION.search(output):
@@ -38,72 +35,127 @@ def counts_of(entry):
         counts = Counts(passed, max(failed, crashed) if tested else 1, 0, tested)
     elif lines := SCRIPT.findall(output):
         passed, failed = (sum(int(line[column]) for line in lines) for column in (0, 1))
-        counts = Counts(passed, failed, 0, passed + failed)
+        counts = Counts(passed, failed, skipped, passed + failed)
     else:
-        counts = Counts(int(succeeded), 0, 0, 1)
+        counts = Counts(0, 0, skipped, 0) if skipped else Counts(int(succeeded), 0, 0, 1)
     return counts if succeeded or counts.failed else counts._replace(failed=1)
 
 
-def suites_of(name):
-    """meson names a test "tessera:unit+base / arena", with its suites before the slash."""
-    return name.split(" / ")[0].split(":")[-1].split("+")
+def result_of(outcome):
+    output = outcome.log.read_text(errors="replace")
+    is_build = outcome.job.kind == "build"
+    counts = Counts(0, int(not outcome.succeeded), 0, 0) if is_build else counts_of(output, outcome.succeeded)
+    return Result(outcome.job, counts, SKIP.findall(output), outcome.log, outcome.cpu_seconds, outcome.wall_seconds)
 
 
-def read_results(paths):
-    """Returns the counts of each test by its name. Of several runs it keeps the worst, and adds up the checks."""
-    results = {}
-    for path in paths:
-        for entry in map(json.loads, pathlib.Path(path).read_text().splitlines()):
-            runs = [counts_of(entry), *filter(None, [results.get(entry["name"])])]
-            worst = max(runs, key=lambda counts: (counts.failed, counts.passed))
-            results[entry["name"]] = worst._replace(checks=sum(counts.checks for counts in runs))
-    return results
+def verdict_of(counts):
+    return "FAILED" if counts.failed else "skipped" if counts.skipped and not counts.passed else "passed"
 
 
-def total(results, kind=None, without=frozenset()):
-    chosen = [counts for name, counts in results.items()
-              if kind in (None, suites_of(name)[0]) and without.isdisjoint(suites_of(name))]
-    return Counts(*map(sum, zip(Counts(0, 0, 0, 0), *chosen)))
+def print_result(result, progress):
+    job = result.job
+    print(f"{progress} {verdict_of(result.counts):<7} {result.wall_seconds:6.1f} s  {job.name}")
+    if result.counts.failed and not job.shows_output:
+        lines = [line for line in result.log.read_text(errors="replace").splitlines() if not NINJA_PROGRESS.match(line)]
+        if len(lines) > FAILURE_LINES_MAX:
+            lines[FAILURE_LINES_MAX // 2:-FAILURE_LINES_MAX // 2] = [f"[The whole output is in {result.log}.]"]
+        variables = [f"{name}={shlex.quote(value)}" for name, value in job.environment.items()]
+        print(*lines, f"To repeat it in {job.directory}:", sep="\n")
+        print("   ", *variables, shlex.join(job.command), end="\n\n")
 
 
-def check_count(results, tier, update):
-    """Returns the number of kinds that have fewer tests than tests/count demands. `update` raises its numbers."""
-    lines, short = COUNT_FILE.read_text().splitlines(), 0
-    for number, line in enumerate(lines):
-        if line.startswith("#"):
-            continue
-        kind, core, everything = line.split()
-        least = {"core": int(core), "all": int(everything)}
-        found = {each: sum(total(results, kind, SUITES_BEYOND[each])[:3]) for each in least}
-        if found[tier] < least[tier]:
-            print(f"FAILED: {found[tier]} tests of the kind {kind} ran, but tests/count demands {least[tier]}")
-            short += 1
-        lines[number] = f"{kind:<10}" + "".join(f"{max(least[each], found[each]):>7}" for each in least)
-    if update:
-        COUNT_FILE.write_text("\n".join(lines) + "\n")
-    return short
+def total(results):
+    """Of the runs of one job this takes the worst, and adds up the checks."""
+    runs = collections.defaultdict(list)
+    for result in results:
+        runs[result.job.name.split(" (")[0]].append(result.counts)
+    worst = [max(each, key=lambda counts: (counts.failed, counts.passed)) for each in runs.values()]
+    return Counts(*map(sum, zip(Counts(0, 0, 0, 0), *worst)))._replace(checks=sum(result.counts.checks for result in results))
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--expect", choices=("core", "all"), help="the column of tests/count that applies")
-    parser.add_argument("--update-count", action="store_true")
-    parser.add_argument("logs", nargs="+")
-    options = parser.parse_args()
-    results = read_results(options.logs)
+def print_dearest(results):
+    """A job costs the larger of its two times, except that a job with a low priority waits only because others run."""
+    def cost(result):
+        return max(result.cpu_seconds, 0 if result.job.has_low_priority else result.wall_seconds)
+
+    print(f"The {DEAREST_COUNT} dearest entries:\n    CPU s   wall s")
+    for result in sorted(results, key=cost, reverse=True)[:DEAREST_COUNT]:
+        print(f" {result.cpu_seconds:8.1f} {result.wall_seconds:8.1f}  {result.job.name}")
+
+
+def print_summary(results, unfinished_count):
+    """Returns whether the run has succeeded."""
+    if len(results) > DEAREST_COUNT:
+        print_dearest(results)
     for kind in KINDS:
-        if any(counts := total(results, kind)):
-            print(f"   {kind:<10} {counts.passed:6} passed {counts.failed:4} failed {counts.skipped:4} skipped {counts.checks:7} checks")
-    for name, counts in results.items():
-        if counts.failed:
-            print(f"FAILED: {name}")
-    passed, failed, _, checks = total(results)
-    if options.expect:
-        failed += check_count(results, options.expect, options.update_count and not failed)
+        if chosen := [result for result in results if result.job.kind == kind]:
+            tests = "" if kind == "build" else "{:7} passed {:4} failed {:4} skipped {:7} checks".format(*total(chosen))
+            print(f"   {kind:<10} {sum(result.cpu_seconds for result in chosen):5.0f} CPU s{tests}")
+    if ranges := [found for result in results if (found := SEEDS.fullmatch(result.job.name))]:
+        seed_count = sum(int(found[3]) - int(found[2]) + 1 for found in ranges)
+        print(f"The simulator ran {seed_count} fixed seeds in {len({found[1] for found in ranges})} worlds.")
+    for result in results:
+        for line in result.skips:
+            print(f"{result.job.name}: {line}")
+    for result in results:
+        if result.counts.failed:
+            print(f"FAILED: {result.job.name}, see {result.log}")
+    if unfinished_count:
+        print(f"INCOMPLETE: {unfinished_count} entries have not run, because a build has failed or the run was stopped.")
+    passed, failed, skipped, checks = total(results)
     print(f"{checks} checks were executed, counting each build, protocol and step of a scenario")
     print(f"{passed} passed, {failed} failed")
-    return passed > 0 and failed == 0
+    return passed + skipped > 0 and failed == 0 and unfinished_count == 0
 
 
-if __name__ == "__main__":
-    sys.exit(0 if main() else 1)
+class Journal:
+    """The latest result of each job, with the commit that it tested. `./runtests --full` continues from it.
+
+    The file has one JSON object on each line. A line is appended when its job ends, so a killed run loses only its running jobs.
+    """
+
+    def __init__(self, path, commit):
+        self.path, self.commit, self.records = path, commit, {}
+        for line in path.read_text().splitlines() if path.exists() else []:
+            with contextlib.suppress(json.JSONDecodeError):  # A power failure may have torn the line.
+                record = json.loads(line)
+                self.records[record["name"]] = record
+
+    def compact(self):
+        new = self.path.with_suffix(".new")
+        new.write_text("".join(json.dumps(record) + "\n" for record in self.records.values()))
+        new.replace(self.path)
+
+    def add(self, result):
+        record = {"name": result.job.name, "verdict": verdict_of(result.counts), "commit": self.commit, "command": result.job.command,
+                  "ended": time.time(), "cpu_seconds": round(result.cpu_seconds, 2), "wall_seconds": round(result.wall_seconds, 2)}
+        self.records[result.job.name] = record
+        with self.path.open("a") as file:
+            print(json.dumps(record), file=file)
+
+    def verdict(self, job):
+        """Returns the job's verdict on this commit, or None. The command must be equal too, because it has a long test's duration."""
+        record = self.records.get(job.name, {})
+        return record["verdict"] if (record.get("commit"), record.get("command")) == (self.commit, job.command) else None
+
+    def last_run(self, job):
+        return self.records.get(job.name, {}).get("ended", 0)
+
+    def remaining(self, jobs):
+        """Returns the jobs that have not passed on this commit. If all have passed or were skipped, the long tests
+        begin again, because they draw new seeds."""
+        if all(self.verdict(job) in ("passed", "skipped") for job in jobs):
+            for job in [job for job in jobs if job.kind == "long"] or jobs:
+                self.records[job.name]["command"] = None
+        return [job for job in jobs if self.verdict(job) != "passed"]
+
+    def print_parts(self, jobs):
+        """A part is one long test, or all other jobs of one kind under the same conditions."""
+        parts = collections.defaultdict(collections.Counter)
+        for job in jobs:
+            part = job.name if job.kind == "long" else job.kind + "".join(job.name.partition(" (")[1:])
+            record = self.records.get(job.name)
+            parts[part][f"{record['verdict']} on {record['commit']}" if record else "not run"] += 1
+        print(f"The parts of --full. This tree is {self.commit}.")
+        for part, states in sorted(parts.items()):
+            print(f"   {part:<42}", ", ".join(state if len(states) == 1 else f"{count} {state}" for state, count in states.items()))

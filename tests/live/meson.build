@@ -73,6 +73,7 @@ live_tests = {
     'cluster/zones': ['full'],
     'docs/lists': [],
     'docs/quickstart': [],
+    'docs/runtests': [],
     'docs/user_pages': [],
     'failures/backup': [],
     'failures/crash_report': [],

@@ -1,9 +1,12 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
-# argument, which `meson test --suite long --test-args SECONDS` passes.
+# argument. tests/run.py passes them, and adds them to the timeout.
 
-# ./runtests gives these more time. The soak test must load its data and go through each kind of
+# These get more time. The soak test must load its data and go through each kind of
 # event, and the others may have to compile the programs again.
-release_tests = ['cluster/arm64.sh', 'hosts/helm_chart.py', 'hosts/container_image.py', 'hosts/debian_package.py', 'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py']
+release_tests = ['cluster/arm64.sh', 'hosts/helm_chart.py', 'hosts/container_image.py', 'hosts/debian_package.py',
+    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py']
+other_builds = {'security/decoder_fuzzers.sh': 'needs-clang', 'security/statement_fuzzer.sh': 'needs-asan',
+    'security/unprivileged_fuzzer.sh': 'needs-asan'}
 
 foreach script : [
     'binlog/compare_command.py',
@@ -22,7 +25,6 @@ foreach script : [
     'clients/valkey_suite.py',
     'cluster/arm64.sh',
     'cluster/moving_buckets.py',
-    'cluster/slow_live.sh',
     'cluster/upgrade_from_release.py',
     'failures/backup_to_s3.py',
     'failures/crash_with_full_memory.py',
@@ -66,7 +68,7 @@ foreach script : [
     'transactions/isolation_levels.sh',
     'transactions/stored_program_writes.sh',
 ]
-    test('long/' + fs.parent(script) / fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
+    test(fs.parent(script) / fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
         depends: [installed_executables, newer_executables, sim_executable], env: live_env, workdir: source_root,
-        suite: script in release_tests ? ['long', 'release'] : 'long', is_parallel: false, timeout: 0)
+        suite: ['long', other_builds.get(script, [])], is_parallel: false, timeout: script in release_tests ? 2400 : 600)
 endforeach

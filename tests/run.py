@@ -1,0 +1,212 @@
+"""Chooses the builds and tests of a tier, runs them, and prints the report.
+
+./runtests calls this program after it has installed the packages and configured the build directories. The tests are those
+that the meson.build files register. Their suites decide the tier, as tests/meson.build explains.
+"""
+import argparse
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import random
+import subprocess
+import sys
+import time
+
+import patterns
+import report
+import scheduler
+from scheduler import Job, Queue
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+PROCESSOR_COUNT = len(os.sched_getaffinity(0))
+TIMEOUT_FACTOR = 3  # A timeout only ends a test that hangs, so it leaves room for a slow or busy machine.
+LIVE_JOBS_PER_PROCESSOR = 3
+LIVE_JOBS_MAX = 12  # More tests would exhaust the ports that tests/live/lib/live.py hands out.
+LIVE_JOB_BYTES = 2 << 30  # This is enough for the daemons and the data directories of one live test.
+MEMORY_DIRECTORY = "/dev/shm"
+SOURCE_SUFFIXES = (".c", ".h", ".def", ".y", ".py", ".sh", ".test", ".scenes")
+
+
+@functools.cache
+def live_job_count():
+    with open("/proc/meminfo", encoding="ascii") as file:
+        memory = next(int(line.split()[1]) << 10 for line in file if line.startswith("MemAvailable:"))
+    container_limit = pathlib.Path("/sys/fs/cgroup/memory.max")
+    if container_limit.exists() and (limit := container_limit.read_text().strip()).isdigit():
+        memory = min(memory, int(limit))
+    return max(2, min(LIVE_JOBS_PER_PROCESSOR * PROCESSOR_COUNT, LIVE_JOBS_MAX, memory // LIVE_JOB_BYTES))
+
+
+@functools.cache
+def data_in_memory():
+    """Returns the variables that put a test's temporary files into memory, if they fit, so that it waits for no other test's syncs."""
+    if "TMPDIR" in os.environ or not os.access(MEMORY_DIRECTORY, os.W_OK):
+        return {}
+    space = os.statvfs(MEMORY_DIRECTORY)
+    fits = space.f_bavail * space.f_frsize >= max(4, live_job_count() / 2) * LIVE_JOB_BYTES
+    return {"TMPDIR": MEMORY_DIRECTORY} if fits and not space.f_flag & os.ST_NOEXEC else {}
+
+
+class Build:
+    """A configured build directory, with the tests that meson has registered in it."""
+
+    def __init__(self, name):
+        self.name, self.path = name, ROOT / name
+        update = subprocess.run(["ninja", "-C", self.path, "build.ninja"], stdout=subprocess.PIPE, text=True, check=False)
+        if update.returncode != 0:
+            sys.exit(update.stdout)
+        self.targets = {target["id"]: target for target in self.introspect("targets")}
+        self.tests = sorted(self.introspect("tests"), key=lambda test: -test["priority"])
+        for test in self.tests:
+            test["suite"] = [suite.split(":")[-1] for suite in test["suite"]]
+
+    def introspect(self, subject):
+        return json.loads((self.path / "meson-info" / f"intro-{subject}.json").read_text())
+
+    def select(self, *suites, without=()):
+        """Returns the tests that are in one of the suites, or in any if none is given."""
+        return [test for test in self.tests if set(test["suite"]).isdisjoint(without) and (not suites or set(test["suite"]) & set(suites))]
+
+    def files_of(self, tests):
+        return sorted({os.path.relpath(self.targets[name]["filename"][0], self.path) for test in tests for name in test["depends"]})
+
+    def compile_job(self, *targets):
+        """Every other build waits for the main one, which the live tests need first."""
+        is_main = self.name == "build"
+        return Job(self.name, "build", ["ninja", "-j", str(PROCESSOR_COUNT), *targets], str(self.path),
+                   needs=() if is_main else ("build",), has_low_priority=not is_main)
+
+    def job(self, test):
+        suites, kind = test["suite"], test["suite"][0]
+        is_live = kind in ("live", "sql-suite")
+        name = "/".join([*suites[:2 if kind == "unit" else 1], test["name"]])
+        return Job(name if self.name == "build" else f"{name} ({self.name.removeprefix('build-')})", kind, test["cmd"],
+                   test["workdir"] or str(self.path),
+                   queue=Queue.ALONE if not test["is_parallel"] else Queue.LIVE if is_live else Queue.COMPUTE,
+                   # As in `meson test`, malloc fills new and freed memory, which exposes reads of either.
+                   environment={"MALLOC_PERTURB_": str(random.randint(1, 255)), **test["env"],
+                                **(data_in_memory() if is_live and "disk" not in suites else {})},
+                   timeout_seconds=test["timeout"] * TIMEOUT_FACTOR,
+                   needs=(self.name, *(["build-" + other for other in ("asan", "clang") if "needs-" + other in suites])),
+                   has_low_priority=kind == "simulator")  # Unit tests have real timers, and fuzzers run for a fixed time.
+
+    def jobs(self, *suites, without=()):
+        return [self.job(test) for test in self.select(*suites, without=without)]
+
+
+def core_jobs(main):
+    return [main.compile_job(), *main.jobs(without=("extended", "full", "sanitized", "long"))]
+
+
+def ci_jobs(main, clang, clang_suites=("fuzz",)):
+    """The simulator comes last, because its many short jobs keep all processors busy until the end."""
+    asan, tsan = Build("build-asan"), Build("build-tsan")
+    sanitized = asan.select("unit", "sanitized", without=("extended",))
+    jobs = [main.compile_job(), *main.jobs(without=("full", "sanitized", "long")),
+            asan.compile_job("product", *asan.files_of(sanitized)),
+            clang.compile_job("product", "bin/tessera-sim", *clang.files_of(clang.select(*clang_suites))),
+            tsan.compile_job(*tsan.files_of(tsan.select("threads"))),
+            *map(asan.job, sanitized), *tsan.jobs("threads"), *clang.jobs(*clang_suites)]
+    return sorted(jobs, key=lambda job: job.kind == "simulator")
+
+
+def variant(job, suffix, *arguments, **variables):
+    """Returns another run of a pytest job. Its random workloads get a new seed."""
+    environment = {**job.environment, **variables, "PYTEST_ADDOPTS": f"--seed={random.randrange(1 << 30)}"}
+    return dataclasses.replace(job, name=job.name + suffix, command=[*job.command, *arguments], environment=environment)
+
+
+def has_slow_tests(job):
+    return any(argument.endswith(".py") and "mark.slow" in pathlib.Path(argument).read_text() for argument in job.command)
+
+
+def long_jobs(main, minutes, texts):
+    """The tests share the minutes. Many also have a fixed amount of work, for which their timeouts leave room."""
+    jobs = matching(main.jobs("long"), texts)
+    seconds = max(1, minutes * 60 // max(1, len(jobs)))
+    return [dataclasses.replace(job, command=[*job.command, str(seconds)], timeout_seconds=job.timeout_seconds + seconds) for job in jobs]
+
+
+def matching(jobs, texts):
+    return [job for job in jobs if not texts or job.kind == "build" or any(text in job.name for text in texts)]
+
+
+def full_jobs(main, minutes, texts, journal):
+    """The long test that has waited longest comes first, so that runs which are always stopped early still reach all of them."""
+    jobs = [*ci_jobs(main, Build("build-clang"), ("fuzz", "unit")), *main.jobs("full"),
+            *(variant(job, "/slow", "--slow") for job in main.jobs("live", without=("sanitized",)) if has_slow_tests(job)),
+            *(variant(job, " (cold rows)", TESSERA_TEST_EVICTION="always") for job in main.jobs("sql-suite", "cold", without=("full",)))]
+    return [*matching(jobs, texts), *sorted(long_jobs(main, minutes, texts), key=journal.last_run)]
+
+
+def commit_name():
+    """Returns the commit, followed by a hash of the uncommitted changes if there are any."""
+    def git(*arguments):
+        return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
+
+    try:
+        commit = git("rev-parse", "HEAD").decode()[:8]
+        paths = [ROOT / os.fsdecode(name) for name in git("ls-files", "-z", "--others", "--exclude-standard").split(b"\0")]
+        # Other new files, such as the output of this run, can matter only through a change of a tracked file.
+        changes = git("diff", "--binary", "HEAD") + b"".join(path.read_bytes() for path in paths if path.suffix in SOURCE_SUFFIXES)
+    except (OSError, subprocess.CalledProcessError):
+        return time.strftime("the files of %F %T")  # Without git, no later run can know that it has the same files.
+    return f"{commit}+{hashlib.sha256(changes).hexdigest()[:6]}" if changes else commit
+
+
+def execute(jobs, journal):
+    """Returns the results. The journal may be None."""
+    results, start = [], time.monotonic()
+    print(f"== building, and running {len(jobs)} entries. Their output goes to build/test-logs/.")
+    if journal:
+        journal.compact()
+    for outcome in scheduler.run(jobs, {Queue.LIVE: live_job_count(), Queue.COMPUTE: PROCESSOR_COUNT}, ROOT / "build" / "test-logs"):
+        results.append(report.result_of(outcome))
+        minutes, seconds = divmod(int(time.monotonic() - start), 60)
+        report.print_result(results[-1], f"{minutes:3}:{seconds:02} {len(results):4}/{len(jobs)}")
+        if journal:
+            journal.add(results[-1])
+    print("== results")
+    return results
+
+
+def run_full(main, options, journal):
+    jobs = full_jobs(main, options.minutes, options.patterns, journal)
+    tests = [job for job in jobs if job.kind != "build"]
+    if not tests:
+        sys.exit(f"No entry of --full has a name that contains {' or '.join(options.patterns)}.")
+    if options.tier == "status":
+        journal.print_parts(tests)
+        return True
+    remaining = journal.remaining(tests)
+    print(f"== {len(tests) - len(remaining)} of {len(tests)} entries have already passed on {journal.commit}")
+    wanted = {"build", *(name for job in remaining for name in (job.name, *job.needs))}
+    jobs = [job for job in jobs if job.name in wanted]
+    results = execute(jobs, journal)
+    journal.print_parts(tests)
+    return report.print_summary(results, len(jobs) - len(results))
+
+
+def run(options):
+    main = Build("build")
+    journal = report.Journal(main.path / "test-results.jsonl", commit_name())
+    if options.tier in ("full", "status"):
+        return run_full(main, options, journal)
+    if options.patterns:
+        jobs, journal = patterns.find_jobs(main, options.patterns), None
+    else:
+        jobs = core_jobs(main) if options.tier == "core" else ci_jobs(main, Build("build-clang"))
+    results = execute(jobs, journal)
+    return report.print_summary(results, len(jobs) - len(results))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("tier", choices=("core", "all", "full", "status"))
+    parser.add_argument("minutes", type=int)
+    parser.add_argument("patterns", nargs="*")
+    sys.stdout.reconfigure(line_buffering=True)
+    sys.exit(0 if run(parser.parse_args()) else 1)
