@@ -94,8 +94,7 @@ class Host:
     def power_on(self):
         # A file system cannot lose its cache while another host has it mounted.
         unmounts = "".join(f"umount {disk.path}; " for disk in self.hosts.disks if disk is not self.disk)
-        self.namespaces = Namespaces(f"hostname {self.name}; mount --bind {self.directory} {DISK}; {unmounts}"
-                                     "mount -t tmpfs none /dev/shm; mount -t tmpfs none /run")
+        self.namespaces = Namespaces(f"hostname {self.name}; mount --bind {self.directory} {DISK}; {unmounts}mount -t tmpfs none /run")
         gateway = f"10.0.{self.number}.254"
         self.hosts.router.ip(f"link add {self.name} type veth peer name eth0 netns {self.namespaces.pid}",
                              f"address add {gateway}/24 dev {self.name}", f"link set {self.name} up",
