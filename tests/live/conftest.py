@@ -9,7 +9,8 @@ import signal
 
 import pytest
 
-from live import EMBEDDED, Cluster
+from live import EMBEDDED, Cluster, Skipped
+from timing import Timing
 
 
 def pytest_addoption(parser):
@@ -17,6 +18,7 @@ def pytest_addoption(parser):
     parser.addoption("--seed", type=int, default=1, help="the seed of the random workloads")
     parser.addoption("--matching", action="append", metavar="TEXT", help="run only tests whose names contain the text")
     parser.addoption("--slow", action="store_true", help="run only the tests that are marked as slow")
+    parser.addoption("--parallel", action="store_true", help="other tests run meanwhile, so refuse those marked as alone")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -76,6 +78,31 @@ def check(request):
     return record
 
 
+@pytest.fixture
+def timing(request):
+    """A Timing (lib/timing.py), whose promises are judged after the test's last assertion."""
+    if not request.node.get_closest_marker("alone"):
+        pytest.fail("A test that judges a time needs @pytest.mark.alone.", pytrace=False)
+    timing = Timing()
+    yield timing
+    timing.monitor.stop()
+
+
+def pytest_runtest_setup(item):
+    if item.get_closest_marker("alone") and item.config.getoption("parallel"):
+        pytest.fail("This test must run alone. Give its file the flag 'alone' in tests/live/meson.build.", pytrace=False)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item):
+    """Runs after the test's function, unless that has raised an exception."""
+    if "timing" in item.funcargs:
+        try:
+            item.funcargs["timing"].finish()
+        except Skipped as reason:
+            pytest.skip(f"{item.name}: {reason}")
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     """Fails a test that has failed soft checks, and attaches the daemons' logs to each failure,
@@ -85,7 +112,7 @@ def pytest_runtest_makereport(item, call):
     if results:
         report.user_properties.append(("checks", len(results)))
     if failures := "\n".join(filter(None, results)):
-        if report.passed:
+        if not report.failed:
             report.outcome, report.longrepr = "failed", f"Failed checks:\n{failures}"
         else:
             report.sections.append(("Failed checks", failures))

@@ -1,7 +1,9 @@
 # Each file of live tests is one test for meson, which runs it with pytest. A file may have these flags:
 #   extended  It is slow or needs etc/build/packages-test-all.txt, so only `./runtests --all` runs it.
 #   full      It is so slow that only `./runtests --full` runs it.
-#   alone     It measures a response time or uses all processors, so no other test runs beside it.
+#   alone     Some of its tests, other than the slow ones, have @pytest.mark.alone. They become the test NAME/alone,
+#             beside which no other test runs. The file fails if this flag is missing or needless.
+#   all-alone All of its tests have that marker, so only NAME/alone exists.
 #   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.
 live_tests = {
     'binlog/compare': ['extended'],
@@ -33,9 +35,9 @@ live_tests = {
     'clients/redis_scripts': [],
     'clients/rest': [],
     'clients/rest_writes': [],
-    'clients/sysbench': ['extended', 'alone'],
+    'clients/sysbench': ['extended'],
     'clients/websites': ['full'],
-    'cluster/backup_reads': ['alone'],
+    'cluster/backup_reads': [],
     'cluster/console': [],
     'cluster/containers': [],
     'cluster/controllers': ['full'],
@@ -66,7 +68,7 @@ live_tests = {
     'cluster/slow_steps': ['full'],
     'cluster/status': [],
     'cluster/supervisor': [],
-    'cluster/tessera_command': [],
+    'cluster/tessera_command': ['alone'],
     'cluster/up_clients': [],
     'cluster/upgrade': [],
     'cluster/upgrade_hosts': ['full'],
@@ -81,7 +83,7 @@ live_tests = {
     'failures/durability': ['extended'],
     'failures/failover': ['extended', 'alone'],
     'failures/full_disk': ['extended'],
-    'failures/host_failure': ['alone'],
+    'failures/host_failure': ['all-alone'],
     'failures/lost_group': ['extended'],
     'failures/recover_command': [],
     'failures/recovery': ['extended'],
@@ -90,21 +92,22 @@ live_tests = {
     'failures/restart': [],
     'failures/sorted_files': ['full'],
     'failures/stalled_disk': ['full', 'alone'],
+    'harness/timing': ['extended', 'alone'],
     'hosts/addresses': ['extended'],
     'hosts/declared': ['extended'],
     'hosts/encryption': ['extended'],
-    'hosts/etcd_leader': ['extended', 'alone'],
+    'hosts/etcd_leader': ['extended', 'all-alone'],
     'hosts/names': ['extended'],
-    'hosts/overload': ['full', 'alone'],
-    'hosts/partitions': ['full'],
-    'hosts/power': ['full'],
+    'hosts/overload': ['full', 'all-alone'],
+    'hosts/partitions': ['full', 'alone'],
+    'hosts/power': ['full', 'alone'],
     'hosts/tolerance': ['extended'],
     'hosts/repair': ['full'],
     'hosts/three_commands': ['extended'],
     'limits/account_memory': [],
     'limits/database_quotas': [],
     'limits/full_memory': [],
-    'limits/large_data': ['full', 'alone'],
+    'limits/large_data': ['full', 'all-alone'],
     'limits/limits': [],
     'limits/long_values': ['full'],
     'limits/quotas': [],
@@ -130,7 +133,7 @@ live_tests = {
     'schema/dictionary': [],
     'schema/exchange_partition': [],
     'schema/foreign_key_migrations': [],
-    'schema/foreign_keys': ['extended'],
+    'schema/foreign_keys': ['extended', 'alone'],
     'schema/instant_columns': [],
     'schema/interrupted_changes': ['full'],
     'schema/metadata_locks': [],
@@ -160,7 +163,7 @@ live_tests = {
     'sql/backup_locks': [],
     'sql/conversions': [],
     'sql/differential': ['extended'],
-    'sql/events': ['extended'],
+    'sql/events': ['extended', 'alone'],
     'sql/cold_plans': [],
     'sql/eviction': [],
     'sql/expiry': [],
@@ -185,12 +188,12 @@ live_tests = {
     'transactions/commit_with_writes': [],
     'transactions/contention': ['alone'],
     'transactions/isolation': [],
-    'transactions/kill': ['extended'],
+    'transactions/kill': ['extended', 'alone'],
     'transactions/lock_memory': [],
     'transactions/lock_order': ['full'],
     'transactions/locked_rows': [],
     'transactions/named_locks': [],
-    'transactions/range_locks': ['extended'],
+    'transactions/range_locks': ['extended', 'alone'],
     'transactions/session_cleanup': [],
     'transactions/table_locks': [],
     'transactions/upserts': [],
@@ -199,14 +202,23 @@ live_tests = {
 
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
+    file = files(fs.parent(name) / 'test_' + fs.name(name) + '.py')
     # `./runtests --full` repeats the tests about data with cold rows.
-    repeats_cold = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions'] and 'alone' not in flags
-    test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
-        suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : [], repeats_cold ? ['cold'] : []],
-        is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
+    repeats_cold = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions']
+    common = {
+        'depends': [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay],
+        'suite': ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : [], repeats_cold ? ['cold'] : []],
+        'env': live_env, 'workdir': source_root, 'timeout': 600,
+    }
+    if 'all-alone' not in flags
+        test(name, python, args: [pytest, file, '--parallel', 'alone' in flags ? ['-m', 'not alone'] : []], priority: 20, kwargs: common)
+    endif
+    if 'alone' in flags or 'all-alone' in flags
+        test(name / 'alone', python, args: [pytest, file, 'alone' in flags ? ['-m', 'alone'] : []],
+            is_parallel: false, priority: -10, kwargs: common)
+    endif
     if 'sanitized' in flags
-        test('sanitized/' + name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
+        test('sanitized/' + name, python, args: [pytest, file, '--parallel'],
             depends: installed_executables, env: live_env, workdir: source_root,
             suite: ['live', 'sanitized'], priority: 60, timeout: 600)
     endif

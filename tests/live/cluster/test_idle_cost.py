@@ -4,7 +4,8 @@ import time
 
 import pytest
 
-from live import REPLICATED, Cluster, Stopwatch, cpu_seconds, resident_kb, wait_until_idle
+from live import REPLICATED, Cluster, cpu_seconds, resident_kb, wait_until_idle
+from timing import since
 
 SECONDS = 10
 START_SECONDS = 1.5
@@ -21,11 +22,12 @@ def cluster():
         yield cluster
 
 
-def test_a_new_cluster_answers_quickly():
-    watch = Stopwatch()
+@pytest.mark.alone
+def test_a_new_cluster_answers_quickly(timing):
+    start = time.monotonic()
     with Cluster(*REPLICATED) as cluster:
         assert cluster.mysql("SELECT 1", "-N") == "1\n"
-        assert watch.seconds() < START_SECONDS
+        timing.expect("a new cluster answers", START_SECONDS, [since(start)])
 
 
 def test_idle_daemons_use_almost_no_processor_time(cluster, seconds):

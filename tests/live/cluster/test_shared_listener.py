@@ -12,7 +12,8 @@ import time
 import pymysql
 import pytest
 
-from live import REPLICATED, Cluster, Stopwatch, promptly, wait_until
+from live import REPLICATED, Cluster, wait_until
+from timing import since
 
 DAEMONS = 4
 RESERVED_CONNECTIONS = 8  # Administrators may exceed max_connections by this many.
@@ -60,7 +61,7 @@ def clients(cluster, count):
 
 def spread(cluster, count, least):
     """Checks that each daemon gets at least `least` of `count` new clients. A daemon that is waiting for a
-    processor is rightly passed over, so the check repeats while the machine is busy."""
+    processor is rightly passed over, so a later attempt may pass instead."""
     found = collections.Counter()
 
     def is_even():
@@ -69,10 +70,11 @@ def spread(cluster, count, least):
             found.update(daemon_of(client) for client in connections)
         return len(found) == DAEMONS and min(found.values()) >= least
 
-    assert promptly(is_even, 0.1), f"{count} clients are spread as {dict(found)}"
+    assert any(is_even() for _ in range(20)), f"{count} clients are spread as {dict(found)}"
 
 
 @pytest.mark.parametrize("count, least", [(8, 1), (64, 13)])
+@pytest.mark.alone
 def test_clients_are_spread_over_the_daemons(cluster, count, least):
     spread(cluster, count, least)
 
@@ -109,7 +111,7 @@ def test_kill_reaches_a_client_of_another_daemon(cluster):
     while not any("SLEEP(100)" in str(row[7]) for row in run_sql(killer, "SHOW PROCESSLIST")):
         assert time.monotonic() < until, "SLEEP does not begin"
     run_sql(killer, f"KILL QUERY {victim.thread_id()}")
-    promptly(lambda: not thread.is_alive(), 5)
+    thread.join(20)
     assert ended == [1], f"SLEEP gives {ended}"
     run_sql(killer, f"KILL {victim.thread_id()}")
     try:
@@ -196,21 +198,22 @@ def test_max_connections_counts_across_daemons(cluster):
         client.close()
 
 
-def slowest_connect(cluster, seconds):
-    longest, until = 0, time.monotonic() + seconds
-    while time.monotonic() < until:
-        watch = Stopwatch()
-        daemon_of(client := connect(cluster))
-        longest = max(longest, watch.seconds())
-        client.close()
-    return longest
+def expect_quick_connects(cluster, timing):
+    spans, until = [], time.monotonic() + 1
+    while (start := time.monotonic()) < until:
+        with connect(cluster) as client:
+            daemon_of(client)
+            spans.append(since(start))
+    timing.expect("the wait of a new client", 1, spans)
 
 
-def test_a_killed_daemon_loses_only_its_own_clients(cluster):
+@pytest.mark.alone
+def test_a_killed_daemon_loses_only_its_own_clients(cluster, timing):
     with clients(cluster, 4 * DAEMONS) as connections:
         homes = {client: daemon_of(client) for client in connections}
         cluster.tool("kill", "sql2")
-        longest, lost = slowest_connect(cluster, 1), 0
+        expect_quick_connects(cluster, timing)
+        lost = 0
         for client, home in homes.items():
             try:
                 daemon_of(client)
@@ -218,16 +221,15 @@ def test_a_killed_daemon_loses_only_its_own_clients(cluster):
                 assert home == 1, f"a client of {home} lost its connection"
                 lost += 1
     assert lost > 0, "the killed daemon had no client"
-    assert longest < 1, f"a new client waited {longest:.1f} s"
     cluster.tool("start", "sql2")
     spread(cluster, 4 * DAEMONS, 1)
 
 
-def test_a_paused_daemon_delays_no_new_client(cluster):
+@pytest.mark.alone
+def test_a_paused_daemon_delays_no_new_client(cluster, timing):
     cluster.tool("pause", "sql3")
     try:
-        longest = slowest_connect(cluster, 1)
-        assert longest < 1, f"a new client waited {longest:.1f} s"
+        expect_quick_connects(cluster, timing)
     finally:
         cluster.tool("resume", "sql3")
 

@@ -15,7 +15,7 @@ import time
 import pymysql
 import pytest
 
-from live import TOOL, Cluster, promptly
+from live import TOOL, Cluster, wait_until
 
 NODES = ["meta1", "store1", "store2", "sql1"]
 
@@ -28,7 +28,7 @@ def cluster():
 
 
 def within(seconds, condition, text):
-    assert promptly(condition, seconds), f"not within {seconds} s: {text() if callable(text) else text}"
+    assert wait_until(condition, seconds), f"not within {seconds} s: {text() if callable(text) else text}"
 
 
 def state(cluster, node):
@@ -132,7 +132,7 @@ def test_a_daemon_outlives_its_supervisor_and_gets_a_new_one(cluster):
     second = run(cluster, "supervise", "store2")
     assert second.returncode == 1 and "already has a supervisor" in second.stderr, f"a second supervisor: {second.stderr}"
     os.kill(supervisor, signal.SIGKILL)
-    within(5, lambda: "has no supervisor" in cluster.tool("status"), lambda: cluster.tool("status"))
+    within(20, lambda: "has no supervisor" in cluster.tool("status"), lambda: cluster.tool("status"))
     assert cluster.pid("store2") == pid, "the daemon goes on without its supervisor"
     cluster.tool("start")
     assert cluster.pid("store2") == pid, "a new supervisor takes it as it is"

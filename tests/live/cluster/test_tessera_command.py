@@ -7,11 +7,13 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 import pytest
 
 from commands import attempt, fails, sql, succeeds
-from live import TOOL, Stopwatch, promptly, wait_until
+from live import TOOL, wait_until
+from timing import since
 
 NODES = ("meta1", "store1", "store2", "sql1")
 # Runs a command whose writes fail, as on a full disk, once a file has 64 KiB.
@@ -22,9 +24,9 @@ class Directory:
     """The data directory of a cluster that `tessera up --port 0` has started."""
 
     def __init__(self, path, *options):
-        self.path, watch = path, Stopwatch()
+        self.path, start = path, time.monotonic()
         self.tool("up", "--port", "0", "--background", *options)
-        self.start_seconds = watch.seconds()
+        self.start_span = since(start)
 
     def tool(self, *arguments, saying=""):
         return succeeds(TOOL, *arguments, "--data", self.path, saying=saying)
@@ -57,10 +59,15 @@ def running(tmp_path_factory):
     directory.tool("down")
 
 
-def test_a_new_cluster_serves_within_three_seconds(running):
-    assert running.start_seconds < 3
-    assert [running.state(node) for node in NODES] == ["serving"] * 4
-    assert running.serves_clients()
+@pytest.mark.alone
+def test_a_new_cluster_serves_within_three_seconds(timing, tmp_path_factory):
+    new = Directory(tmp_path_factory.mktemp("new") / "data", "--storage", "2", "--shards", "2", "--sql", "1")
+    try:
+        timing.expect("a new cluster starts", 3, [new.start_span])
+        assert [new.state(node) for node in NODES] == ["serving"] * 4
+        assert new.serves_clients()
+    finally:
+        new.tool("down")
 
 
 def test_a_second_up_changes_nothing(running):
@@ -107,7 +114,7 @@ def test_pause_and_resume(running):
     running.tool("pause", "store1")
     assert running.state("store1") == "paused"
     running.tool("resume", "store1")
-    assert promptly(lambda: running.state("store1") == "serving", 5)
+    assert wait_until(lambda: running.state("store1") == "serving")
 
 
 def test_an_unknown_node_is_refused(running):
@@ -247,10 +254,11 @@ def test_up_starts_after_all_daemons_were_killed(running):
     assert running.serves_clients()
 
 
-def test_an_embedded_server_is_one_daemon_that_serves_within_a_second(tmp_path_factory):
+@pytest.mark.alone
+def test_an_embedded_server_is_one_daemon_that_serves_within_a_second(tmp_path_factory, timing):
     embedded = Directory(tmp_path_factory.mktemp("embedded") / "data", "--embedded")
     try:
-        assert embedded.start_seconds < 1
+        timing.expect("an embedded server starts", 1, [embedded.start_span])
         assert sum(f"data={embedded.path}/" in line for line in embedded.processes()) == 1
         assert embedded.serves_clients()
     finally:

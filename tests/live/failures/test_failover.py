@@ -11,6 +11,8 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 import ledger
 from live import Cluster, wait_until
 
@@ -62,37 +64,52 @@ def settled(cluster):
 def kill_one(cluster, clients, check, node):
     time.sleep(random.uniform(0.2, 1.0))
     cluster.tool("kill", node)
-    seconds = ledger.stall(clients)
-    check(f"writes go on within {STALL_SECONDS} s after {node} was killed", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
+    ledger.await_commits(clients)
     cluster.tool("start", node)
     check(f"{node} is in sync again", settled(cluster), cluster.tool("status"))
 
 
 def pause_one(cluster, clients, check, node, seconds):
     cluster.tool("pause", node)
-    waited = ledger.stall(clients)
-    check(f"writes go on within {STALL_SECONDS} s after {node} was paused", waited <= STALL_SECONDS, f"{waited:.2f} s")
-    time.sleep(max(0, seconds - waited))
+    time.sleep(seconds)
+    ledger.await_commits(clients)
     cluster.tool("resume", node)
     check(f"{node} is in sync again", settled(cluster), cluster.tool("status"))
 
 
-def kill_everything(cluster, clients, check):
+def kill_everything(cluster):
     time.sleep(random.uniform(0.2, 0.6))
     pids = [cluster.tool("pid", node, check=False).strip() for node in cluster.nodes()]
     for pid in filter(str.isdigit, pids):
         os.kill(int(pid), 9)
     time.sleep(0.2)
     cluster.up()
-    seconds = ledger.stall(clients)
-    check("writes go on after everything was killed", seconds < 10, f"{seconds:.2f} s")
+
+
+@pytest.mark.alone
+def test_writes_resume_within_a_second(check, timing):
+    with Cluster() as cluster:
+        ledger.create(cluster.port)
+        clients = ledger.start_clients(cluster.port, CLIENTS, ledger.LOST)
+        try:
+            # Each fault leaves its victim a backup, so the pauses hit a primary and then a backup.
+            for fault, node in (("kill", "store1"), ("kill", "store2"), ("pause", "store1"), ("pause", "store1")):
+                ledger.await_commits(clients)
+                cluster.tool(fault, node)
+                timing.expect(f"writes go on after `{fault} {node}`", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
+                cluster.tool("start" if fault == "kill" else "resume", node)
+                assert settled(cluster), cluster.tool("status")
+            kill_everything(cluster)
+            timing.expect("writes go on after everything was killed", 10, ledger.waits(clients, time.monotonic()))
+        finally:
+            ledger.verify(cluster.port, clients, check)
 
 
 def test_acknowledged_commits_survive_kills_and_pauses(seconds, check):
     with Cluster() as cluster:
         ledger.create(cluster.port)
         load = Load(cluster)
-        clients = ledger.start_clients(cluster.port, CLIENTS, ledger.LOST)
+        clients = ledger.start_clients(cluster.port, CLIENTS, ledger.LOST, pause=0.002)
         end = time.monotonic() + seconds
         try:
             while time.monotonic() < end:
@@ -103,6 +120,7 @@ def test_acknowledged_commits_survive_kills_and_pauses(seconds, check):
                     pause_one(cluster, clients, check, random.choice(("store1", "store2")), 2 if seconds < 60 else 5)
                 finally:
                     load.end(check)
-                kill_everything(cluster, clients, check)
+                kill_everything(cluster)
+                ledger.await_commits(clients)
         finally:
             ledger.verify(cluster.port, clients, check)

@@ -10,6 +10,8 @@ import select
 import signal
 import time
 
+import pytest
+
 import ledger
 from live import Cluster, wait_until
 
@@ -53,11 +55,10 @@ def are_apart(cluster):
     return all(len(node["in_sync"]) == 2 for node in stores.values()) and all(len(hosts) == 2 for hosts in pairs)
 
 
-def lose_host(cluster, clients, check):
+def lose_host(cluster, clients, check, timing):
     before = len(cluster.log())
     names = cluster.end_host("host2")
-    seconds = ledger.stall(clients)
-    check(f"writes go on within {STALL_SECONDS} s after a host has ended", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
+    timing.expect("writes go on after a host has ended", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
     wait_until(lambda: "is down" in cluster.log()[before:])
     time.sleep(1)
     news = cluster.log()[before:]
@@ -70,7 +71,8 @@ def lose_host(cluster, clients, check):
     check("all replicas are in sync again, on both hosts", wait_until(lambda: are_apart(cluster), 120), cluster.tool("status"))
 
 
-def test_a_lost_host_causes_one_failover(check):
+@pytest.mark.alone
+def test_a_lost_host_causes_one_failover(check, timing):
     with Hosts("--storage", str(STORES), "--hosts", "2", "--sql", "2") as cluster:
         port = cluster.sql_ports()[0]
         ledger.create(port)
@@ -78,7 +80,7 @@ def test_a_lost_host_causes_one_failover(check):
         clients = ledger.start_clients(port, CLIENTS)
         try:
             for _ in range(2):
-                time.sleep(1)
-                lose_host(cluster, clients, check)
+                ledger.await_commits(clients)
+                lose_host(cluster, clients, check, timing)
         finally:
             ledger.verify(port, clients, check)

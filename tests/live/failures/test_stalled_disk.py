@@ -10,7 +10,7 @@ import pymysql
 import pytest
 
 import ledger
-from live import REPLICATED, Cluster, Stopwatch, wait_until
+from live import REPLICATED, Cluster, wait_until
 from small_disk import SmallDisk, are_in_sync, log_of, on_disks, stores_of
 
 STALL_SECONDS = 2
@@ -24,17 +24,10 @@ def under_load(check, disks, *options):
         ledger.create(cluster.port)
         clients = ledger.start_clients(cluster.port, CLIENTS)
         try:
-            ledger.stall(clients)
+            ledger.await_commits(clients)
             yield cluster, clients
         finally:
             ledger.verify(cluster.port, clients, check)
-
-
-def seconds_until_all_commit(clients):
-    """Each client must commit twice, because its first commit may be from before the stall."""
-    watch, counts = Stopwatch(), [len(client.acknowledged) for client in clients]
-    assert wait_until(lambda: all(len(client.acknowledged) > count + 1 for client, count in zip(clients, counts)))
-    return watch.seconds()
 
 
 @contextlib.contextmanager
@@ -49,27 +42,29 @@ def paused(pids):
             os.kill(pid, signal.SIGCONT)
 
 
-def primary_of(cluster):
-    return {11: "store1", 12: "store2"}[cluster.status()[0]["detail"]["shards"][0]["primary"]]
+def primary_of(nodes):
+    return {11: "store1", 12: "store2"}[nodes[0]["detail"]["shards"][0]["primary"]]
 
 
 @pytest.mark.parametrize("durability", ["sync", "replicated"])
-def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability):
+@pytest.mark.alone
+def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability, timing):
     disks = {"store1": SmallDisk("ext4", 128), "store2": SmallDisk("ext4", 128)}
     with under_load(check, disks, "--shards", "1", "--durability", durability) as (cluster, clients):
         for role in ("backup", "primary"):
-            victim = next(name for name in disks if (name == primary_of(cluster)) == (role == "primary"))
+            victim = next(name for name in disks if (name == primary_of(cluster.status())) == (role == "primary"))
             pid = cluster.pid(victim)
             with disks[victim].stalled():
-                seconds = seconds_until_all_commit(clients)
-                check(f"writes go on after the disk of a {role} has stalled", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
-                check("the other replica leads", primary_of(cluster) != victim)
+                timing.expect(f"writes go on after the disk of a {role} has stalled", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
                 if durability == "sync":
                     # The daemon has logged the stall by now, and its event loop must still answer.
                     check("status explains", wait_until(lambda: "stalled disk" in stores_of(cluster)[victim]["note"], 10))
                     check("its event loop has not stopped", f"{victim} is declared dead" not in log_of(cluster, "meta1"))
                 time.sleep(1)
-                check("it stays out of sync", victim not in stores_of(cluster)[primary_of(cluster)]["in_sync"])
+                nodes = cluster.status()  # This takes three seconds if the stall blocks the victim's event loop.
+                primary = next(node for node in nodes if node["name"] == primary_of(nodes))
+                check("the other replica leads", primary["name"] != victim)
+                check("it stays out of sync", victim not in primary["in_sync"])
             check("it rejoins", wait_until(lambda: are_in_sync(cluster)) and cluster.pid(victim) == pid)
             if durability == "sync":
                 check("its log explains", "has not completed a write" in log_of(cluster, victim))
@@ -88,7 +83,7 @@ def test_only_statements_that_spill_wait_for_the_disk_of_a_sql_daemon(check):
         with disk.stalled():
             patient, killed = (pool.submit(sort, connection) for connection in connections)
             time.sleep(5)
-            seconds_until_all_commit(clients)
+            ledger.await_commits(clients)
             ledger.connect(cluster.port).query(f"KILL QUERY {connections[1].thread_id()}")
             with pytest.raises(pymysql.Error, match="1317"):
                 killed.result()
@@ -109,5 +104,5 @@ def test_nothing_is_given_up_when_all_disks_stall(check, is_shared):
             time.sleep(3)
             with paused(pids):
                 stalls.close()
-        seconds_until_all_commit(clients)
+        ledger.await_commits(clients)
         check("no disk is blamed", not any("has stalled" in log_of(cluster, name) for name in disks))

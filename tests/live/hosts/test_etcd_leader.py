@@ -1,6 +1,8 @@
 """Cuts the power of the host that leads etcd, while clients of the other hosts commit."""
 import re
 
+import pytest
+
 from etcd import needs_etcd
 from hosts import HostLoad, Hosts, needs_hosts
 from live import wait_until
@@ -18,7 +20,8 @@ def leading_controllers(hosts):
     return [node["name"] for node in hosts[1].status()["nodes"] if node["detail"].get("meta", {}).get("state") in ("leading", "deciding")]
 
 
-def test_clients_wait_less_than_a_second_when_both_leaders_lose_power(check):
+@pytest.mark.alone
+def test_clients_wait_less_than_a_second_when_both_leaders_lose_power(check, timing):
     with Hosts(3) as hosts:
         hosts[1].found("--shards", "2")
         for number in (2, 3):
@@ -34,4 +37,4 @@ def test_clients_wait_less_than_a_second_when_both_leaders_lose_power(check):
         assert hosts.settle()
         with HostLoad(hosts, [number for number in (1, 2, 3) if number != leader], check) as load:
             hosts[leader].power_off()
-            load.expect_progress("after the host of both leaders has lost power", 1, observe=3)
+            load.expect_progress(timing, "after the host of both leaders has lost power", 1, observe=3)

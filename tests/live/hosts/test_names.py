@@ -47,18 +47,19 @@ def await_whole(hosts):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("dead", [1, 2])
-def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead):
+@pytest.mark.alone
+def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead, timing):
     hosts.form()
     with HostLoad(hosts, [3 - dead, 3], check) as load:
         dns.is_silent = True
         hosts.crash(dead)
-        load.expect_progress("without a host and without DNS", 3, observe=12)
+        load.expect_progress(timing, "without a host and without DNS", 3, observe=12)
         hosts[3].tool("health", "ready")
         assert wait_until(lambda: hosts[3].status()["health"] == "degraded"), hosts[3].tool("status", check=False)
         hosts[dead].power_on()
         dns.attach(hosts[dead])
         hosts.start(dead)
-        load.expect_progress("while the host starts without DNS", 3, observe=3)
+        load.expect_progress(timing, "while the host starts without DNS", 3, observe=3)
         dns.is_silent = False
         hosts.await_health(dead)
 
@@ -74,7 +75,8 @@ def test_a_daemon_restarts_while_the_name_server_is_silent(hosts, dns, check):
 
 
 @pytest.mark.slow
-def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, check):
+@pytest.mark.alone
+def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, check, timing):
     records = dict(dns.records)
     del dns.records[name_of(1)]
     threading.Timer(8, dns.records.update, [records]).start()
@@ -86,10 +88,10 @@ def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, ch
         threading.Timer(8, dns.records.update, [records]).start()
         hosts.start(2)
         hosts.await_health(2)
-        load.expect_progress("while a host returns with a stale name", 5)
+        load.expect_progress(timing, "while a host returns with a stale name", 5)
         dns.records = {}
         hosts.cut(2, 1, 3)
-        load.expect_progress("while no name exists", 5, observe=4)
+        load.expect_progress(timing, "while no name exists", 5, observe=4)
         hosts.heal()
 
         def serves():
@@ -102,7 +104,8 @@ def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, ch
 
 
 @pytest.mark.slow
-def test_links_and_etcd_follow_a_name_to_its_new_address(hosts, dns, check):
+@pytest.mark.alone
+def test_links_and_etcd_follow_a_name_to_its_new_address(hosts, dns, check, timing):
     hosts.form()
     hosts[1].tool("binlog", "on")
     with HostLoad(hosts, [2, 3], check) as load:
@@ -110,14 +113,15 @@ def test_links_and_etcd_follow_a_name_to_its_new_address(hosts, dns, check):
         dns.records[name_of(2)] = ["10.0.2.7"]
         assert wait_until(lambda: "has a new address" in hosts.output(2))
         await_whole(hosts)
-        load.expect_progress("after a host has changed its address", 30)
+        load.expect_progress(timing, "after a host has changed its address", 30)
         hosts.crash(1)  # The quorum now needs the member that has moved.
-        load.expect_progress("after another host has failed", 5, observe=2)
+        load.expect_progress(timing, "after another host has failed", 5, observe=2)
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/proc/net/if_inet6"), reason="the kernel has no IPv6")
-def test_names_with_only_ipv6_addresses(hosts, dns, check):
+@pytest.mark.alone
+def test_names_with_only_ipv6_addresses(hosts, dns, check, timing):
     subprocess.run(hosts.router.command("sh", "-c", "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding"), check=True)
     for host in hosts:
         network = f"fd00:{host.number}::"
@@ -128,4 +132,4 @@ def test_names_with_only_ipv6_addresses(hosts, dns, check):
     hosts[1].connect(host="::1").close()
     with HostLoad(hosts, [2, 3], check) as load:
         hosts.crash(1)
-        load.expect_progress("without the leader's host", 3, observe=2)
+        load.expect_progress(timing, "without the leader's host", 3, observe=2)

@@ -12,7 +12,6 @@ import pytest
 from declared import Declared
 from etcd import Etcd, needs_etcd
 from hosts import HostLoad, children_of, needs_hosts
-from live import Stopwatch
 
 pytestmark = [needs_hosts, needs_etcd]
 
@@ -52,7 +51,8 @@ def hedged_requests(hosts):
 
 
 @pytest.mark.parametrize("is_external", [False, True], ids=["own", "external"])
-def test_a_slow_etcd_gets_few_copies_of_requests(check, is_external):
+@pytest.mark.alone
+def test_a_slow_etcd_gets_few_copies_of_requests(check, is_external, timing):
     with Declared(4, "--shards", "2") as hosts, contextlib.ExitStack() as stack:
         del hosts.peers[3:]
         if is_external:
@@ -64,28 +64,28 @@ def test_a_slow_etcd_gets_few_copies_of_requests(check, is_external):
         with HostLoad(hosts, [1, 2, 3], check) as load:
             start, before = time.monotonic(), hedged_requests(hosts)
             starve(members, 20)
-            watch = Stopwatch()
-            hosts[2].query("CREATE DATABASE afterwards")
-            check("a controller leads soon afterwards", load.have_all_committed() and watch.seconds() < 5, watch.seconds())
-            print(f"the cluster serves {watch.seconds():.2f} s after the overload")
+            with timing.within("a controller leads after the overload", 5):
+                hosts[2].query("CREATE DATABASE afterwards")
+                assert load.have_all_committed()
             assert hosts.settle()
             counts = [new - old for old, new in zip(before, hedged_requests(hosts), strict=True)]
             # ETCD-GATEWAY-5 allows ten copies at once, and two more each second.
             check("the controllers keep to their budget", 0 < max(counts) <= 12 + 2 * (time.monotonic() - start), counts)
 
 
-def test_an_outage_ends_with_the_shortage_of_cpu_time(check):
+@pytest.mark.alone
+def test_an_outage_ends_with_the_shortage_of_cpu_time(check, timing):
     with Declared(3, "--shards", "2") as hosts:
         hosts.form()
         with HostLoad(hosts, [1, 2, 3], check) as load:
             starve([pids_of(host, ("tessera", "etcd")) for host in hosts], 20)
-            watch = Stopwatch()
-            check("all clients commit soon afterwards", load.have_all_committed() and watch.seconds() < 5, watch.seconds())
-            print(f"the cluster serves {watch.seconds():.2f} s after the overload")
+            with timing.within("all clients commit after the overload", 5):
+                assert load.have_all_committed()
             assert hosts.settle()
 
 
-def test_scaled_timeouts_outlast_a_stall_but_not_a_dead_host(check):
+@pytest.mark.alone
+def test_scaled_timeouts_outlast_a_stall_but_not_a_dead_host(check, timing):
     def failovers():
         return re.findall(r".*(?:is declared dead|this controller leads|elected leader|closed the connection).*", hosts.log_tails(100000))
 
@@ -101,5 +101,5 @@ def test_scaled_timeouts_outlast_a_stall_but_not_a_dead_host(check):
                 assert load.have_all_committed()
             check("no stall causes a failover", failovers() == before, set(failovers()) - set(before))
             hosts.crash(1)
-            load.expect_progress("after a host has lost power", 15, observe=1)
+            load.expect_progress(timing, "after a host has lost power", 15, observe=1)
             check("a dead host causes one", any("declared dead" in line for line in set(failovers()) - set(before)))

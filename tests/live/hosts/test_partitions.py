@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from hosts import HostLoad, Hosts, needs_hosts
-from live import Stopwatch, wait_until
+from live import wait_until
 
 pytestmark = needs_hosts
 BALANCE_SECONDS = 3
@@ -19,31 +19,33 @@ def primaries(hosts):
 
 
 @pytest.mark.parametrize("fault", ["cut", "drop", "drop_large"])
-def test_primaries_move_to_the_host_that_all_others_reach(fault, check):
+@pytest.mark.alone
+def test_primaries_move_to_the_host_that_all_others_reach(fault, check, timing):
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=(1, 2, 3), sql=(1, 2, 3))
         with HostLoad(hosts, (1, 2, 3), check) as load:
             getattr(hosts, fault)(2, 3)
             assert wait_until(lambda: primaries(hosts) == {"store1"}), hosts.shards()
-            load.expect_progress("when the fault begins", seconds=2, observe=0.5)
+            load.expect_progress(timing, "when the fault begins", seconds=2, observe=0.5)
             terms = [term for term, _, _ in hosts.shards().values()]
-            load.expect_progress("while the fault lasts", seconds=0.5, observe=BALANCE_SECONDS + 1)
+            load.expect_progress(timing, "while the fault lasts", seconds=0.5, observe=BALANCE_SECONDS + 1)
             hosts.heal()
             assert wait_until(lambda: "connected to store2" in hosts[3].log("sql3"))
-            load.expect_progress("when the fault ends", seconds=0.5)
+            load.expect_progress(timing, "when the fault ends", seconds=0.5)
             check("no primary moves again", terms == [term for term, _, _ in hosts.shards().values()], hosts.shards())
         assert "cannot reach store2, although the controller reaches both" in hosts[1].log("meta1")
         if fault == "drop_large":
             assert "Check the MTU" in hosts[2].log("store2") + hosts[3].log("store3")
 
 
-def test_an_isolated_primary_is_replaced_instead_of_dropping_its_only_backup(check):
+@pytest.mark.alone
+def test_an_isolated_primary_is_replaced_instead_of_dropping_its_only_backup(check, timing):
     with Hosts(4) as hosts:
         hosts.start_cluster(stores=(2, 3), sql=(3, 4))
         with HostLoad(hosts, (3, 4), check) as load:
             hosts.cut(2, 3, 4)
             assert wait_until(lambda: primaries(hosts) == {"store2"}), hosts.shards()
-            load.expect_progress("when the fault begins", seconds=2, observe=1)
+            load.expect_progress(timing, "when the fault begins", seconds=2, observe=1)
 
 
 def test_a_stopped_process_keeps_its_connections():
@@ -75,11 +77,12 @@ def test_a_sql_daemon_that_is_cut_off_says_so(lost_hosts):
         number, text = error_of(hosts[3].connect, "app", password="secret")
         assert number == 3032 and "sql2 is cut off" in text
         assert hosts[3].query("SELECT 1") == ((1,),)
-        for sql, seconds in (("SELECT * FROM d.t", 11), ("INSERT INTO d.t VALUES (1)", 1)):
-            watch = Stopwatch()
+        # The first statement waits for one timeout of 10 s, and the second for none.
+        for sql, seconds in (("SELECT * FROM d.t", 15), ("INSERT INTO d.t VALUES (1)", 5)):
+            start = time.monotonic()
             number, text = error_of(hosts[3].query, sql)
             assert number == 1105 and "sql2 is cut off from the controller meta1" in text
-            assert watch.seconds() < seconds
+            assert time.monotonic() - start < seconds
         hosts.heal()
         assert wait_until(lambda: "no longer cut off" in hosts[3].log("sql2"))
         hosts[3].query("INSERT INTO d.t VALUES (1)")

@@ -5,7 +5,7 @@ import pymysql
 import pytest
 
 from hosts import SQL_PORT, Hosts, HostLoad, needs_hosts
-from live import Stopwatch, wait_until
+from live import wait_until
 
 pytestmark = needs_hosts
 STORES = ["store1", "store2", "store3"]
@@ -13,16 +13,17 @@ STORES = ["store1", "store2", "store3"]
 AWAY_SECONDS = 7
 
 
-def test_clients_wait_under_a_second_and_the_returning_host_stalls_nobody(check):
+@pytest.mark.alone
+def test_clients_wait_under_a_second_and_the_returning_host_stalls_nobody(check, timing):
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=(1, 2, 3), sql=(1, 2, 3))
         with HostLoad(hosts, (1, 3), check) as load:
             hosts[2].power_off()
-            load.expect_progress("after the power failure", seconds=1, observe=AWAY_SECONDS)
+            load.expect_progress(timing, "after the power failure", seconds=1, observe=AWAY_SECONDS)
             hosts[2].power_on()
             is_back = wait_until(lambda: sorted(primary for _, primary, _ in hosts.shards().values()) == STORES, 60)
             check("store2 is a primary again", is_back, hosts.shards())
-            load.expect_progress("while the host returns", seconds=1)
+            load.expect_progress(timing, "while the host returns", seconds=1)
             check("its SQL daemon serves", hosts[2].query("SELECT COUNT(*) > 0 FROM ledger.pair") == ((1,),))
         assert "closed the connection to store2 at 10.0.2.1" in hosts[3].log("sql3")
         assert "connected to store2" in hosts[3].log("sql3")
@@ -47,12 +48,12 @@ def test_the_error_after_a_failover_names_the_shard(statement):
             cursor.execute(statement)
 
 
-def test_the_locks_of_a_host_without_power_are_released_within_a_second():
+@pytest.mark.alone
+def test_the_locks_of_a_host_without_power_are_released_within_a_second(timing):
     with Hosts(3) as hosts, lock_all_rows(hosts, 2):
         hosts[2].power_off()
-        watch = Stopwatch()
-        hosts[1].query("UPDATE d.t SET b = b + 2")
-        assert watch.seconds() < 1
+        with timing.within("the locks are released", 1):
+            hosts[1].query("UPDATE d.t SET b = b + 2")
         assert hosts[1].query("SELECT DISTINCT b FROM d.t") == ((2,),)
 
 
@@ -87,12 +88,13 @@ def test_a_client_connection_has_keep_alive():
             assert wait_until(lambda: "keepalive" in hosts[1].run("ss", "-tno", "state", "established", f"sport = {SQL_PORT}"))
 
 
-def test_clients_go_on_after_the_host_of_the_controller_and_of_a_primary_is_power_cycled(check):
+@pytest.mark.alone
+def test_clients_go_on_after_the_host_of_the_controller_and_of_a_primary_is_power_cycled(check, timing):
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=(1, 2, 3), sql=(2, 3))
         with HostLoad(hosts, (2, 3), check) as load:
             hosts[1].power_off()
             assert wait_until(lambda: "is cut off from the controller meta1, and store1" in hosts[2].log("sql1"))
             hosts[1].power_on()
-            load.expect_progress("until the host is back", seconds=6)
+            load.expect_progress(timing, "until the host is back", seconds=6)
             check("all replicas are in sync", wait_until(lambda: all(in_sync == STORES for *_, in_sync in hosts.shards().values())))

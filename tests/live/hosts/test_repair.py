@@ -106,7 +106,8 @@ def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_sw
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count", [3, 4], ids=["spare", "no-spare"])
-def test_the_copies_of_a_host_whose_volume_stalls_are_replaced(check, count):
+@pytest.mark.alone
+def test_the_copies_of_a_host_whose_volume_stalls_are_replaced(check, count, timing):
     with SmallDisk("ext4", 2048) as disk, Declared(count, "--shards", "2") as hosts:
         hosts.start(1, options=("--data", f"{disk.path}/data"))
         hosts.start(*range(2, count + 1))
@@ -119,7 +120,7 @@ def test_the_copies_of_a_host_whose_volume_stalls_are_replaced(check, count):
                 start = time.monotonic()
                 expect_copies(hosts[3], 2, not_on=[1])
                 print(f"replaced after {time.monotonic() - start:.0f} s")
-                load.expect_progress("while a volume is stalled", 15)
+                load.expect_progress(timing, "while a volume is stalled", 15)
             await_groups(hosts[3], count // 2)
 
 

@@ -20,7 +20,8 @@ def says(host, probe, text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("large, replicas", [(1, 2), (1, 3), (3, 2)])
-def test_hosts_with_six_one_and_one_daemons_come_to_survive_the_large_one(check, large, replicas):
+@pytest.mark.alone
+def test_hosts_with_six_one_and_one_daemons_come_to_survive_the_large_one(check, large, replicas, timing):
     with Declared(3, "--replicas", str(replicas)) as hosts:
         small, other = sorted({1, 2, 3} - {large})
         hosts.start(large, options=("--storage", "6", "--memory", "1G"))
@@ -38,7 +39,7 @@ def test_hosts_with_six_one_and_one_daemons_come_to_survive_the_large_one(check,
             hosts[large].tool("health", "stoppable", "--wait", "120")
             hosts.crash(large)
             assert "not stoppable" in hosts[small].tool("health", "stoppable", check=False)
-            load.expect_progress("without the large host", 10, observe=1)
+            load.expect_progress(timing, "without the large host", 10, observe=1)
             hosts[small].tool("health", "ready", "--wait", "60")
         hosts.crash(other)
         says(hosts[small], "ready", "not ready")

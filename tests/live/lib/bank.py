@@ -9,7 +9,8 @@ import time
 
 import pymysql
 
-from live import Stopwatch, expect, wait_until
+from live import expect, wait_until
+from timing import since
 
 ACCOUNT_COUNT = 4096
 BALANCE = 1000
@@ -33,7 +34,7 @@ def create(connection, archive_rows):
 
 
 class Client(threading.Thread):
-    """Repeats `work` until `stops` is set. `waits` has the real and the Stopwatch seconds of each statement."""
+    """Repeats `work` until `stops` is set. `waits` has the span of each statement."""
     pause = 0.01
 
     def __init__(self, connect, number):
@@ -45,9 +46,9 @@ class Client(threading.Thread):
         self.round_count, self.stops = 0, False
 
     def query(self, sql, *arguments):
-        watch = Stopwatch()
+        start = time.monotonic()
         self.cursor.execute(sql, arguments)
-        self.waits.append((time.monotonic() - watch.start, watch.seconds()))
+        self.waits.append(since(start))
         return self.cursor.fetchall()
 
     def run(self):

@@ -1,5 +1,4 @@
 """A consumer that follows the binlog while daemons fail, and that measures its pauses."""
-import collections
 import contextlib
 import glob
 import os
@@ -9,19 +8,10 @@ import time
 import pymysql
 
 from binlog_dump import GTID, WRITE_ROWS, XID, Consumer, number_of
-from live import Stopwatch, wait_until
+from live import wait_until
+from timing import since
 
 BLOCKS = 0
-# A time on a Stopwatch, which a test can bound, and the elapsed time, which includes the waits of a busy machine.
-Span = collections.namedtuple("Span", "seconds elapsed")
-
-
-def span_of(watch):
-    return Span(watch.seconds(), time.monotonic() - watch.start)
-
-
-def longest_of(*spans):
-    return Span(*map(max, zip(*spans)))
 
 
 def files_of(directory):
@@ -42,11 +32,11 @@ class Follower(threading.Thread):
         super().__init__(daemon=True)
         self.consumer = Consumer(port).from_gtids("", BLOCKS)
         self.count, self.pairs, self.error = 0, [], None
-        self.longest_pause, self.arrived = Span(0, 0), threading.Condition()
+        self.arrival_times, self.arrived = [], threading.Condition()
         self.start()
 
     def run(self):
-        keys, watch = [], Stopwatch()
+        keys = []
         try:
             for event in self.consumer:
                 if event.type == GTID:
@@ -58,7 +48,8 @@ class Follower(threading.Thread):
                     assert sorted(keys) == [min(keys), min(keys) + 1], f"transaction {self.count} has the rows {keys}"
                     with self.arrived:
                         self.pairs.append(min(keys))
-                        self.longest_pause, keys, watch = longest_of(self.longest_pause, span_of(watch)), [], Stopwatch()
+                        self.arrival_times.append(time.monotonic())
+                        keys = []
                         self.arrived.notify_all()
         except (AssertionError, pymysql.err.MySQLError, OSError) as error:
             self.error = error
@@ -67,21 +58,16 @@ class Follower(threading.Thread):
         count = len(self.pairs)
         return wait_until(lambda: len(self.pairs) > count + 10 or self.error, 60) and not self.error
 
-    def take_longest_pause(self):
-        with self.arrived:
-            pause, self.longest_pause = self.longest_pause, Span(0, 0)
-        return pause
-
     def latencies(self, cursor, count, idle_seconds):
         """Commits lone pairs, and returns the spans from the start of each commit until its arrival."""
         found = []
         for first in range(0, 2 * count, 2):
             time.sleep(idle_seconds)
-            watch = Stopwatch()
+            start = time.monotonic()
             cursor.execute("INSERT INTO ledger.pair VALUES (%s, %s), (%s, %s)", (first, first, first + 1, first))
             with self.arrived:
                 assert self.arrived.wait_for(lambda: self.pairs[-1:] == [first], 30), self.error
-            found.append(span_of(watch))
+            found.append(since(start))
         return found
 
     def expect_table(self, cursor):

@@ -23,14 +23,13 @@ import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
 import pymysql
 import pytest
 
 import ledger
-from live import BUILD, TOOL, Cluster, Stopwatch, output_of, wait_until
+from live import BUILD, TOOL, Cluster, output_of, wait_until
 from small_disk import SmallDisk
 
 SQL_PORT = 3306
@@ -340,30 +339,17 @@ class HostLoad:
 
     def __init__(self, hosts, numbers, check):
         self.hosts, self.numbers, self.check = hosts, numbers, check
-        self.clients, self.longest_wait, self.stops = [], 0, False
-        self.watcher = threading.Thread(target=self.watch, daemon=True)
-
-    def watch(self):
-        waits = {client: (client.last_ok, Stopwatch()) for client in self.clients}
-        while not self.stops:
-            for client, (last_ok, watch) in waits.items():
-                if client.last_ok != last_ok:
-                    waits[client] = (client.last_ok, Stopwatch())
-                else:
-                    self.longest_wait = max(self.longest_wait, watch.seconds())
-            time.sleep(0.02)
+        self.clients, self.measured_from = [], None
 
     def have_all_committed(self):
         start = time.monotonic()
         return wait_until(lambda: all(client.last_ok > start for client in self.clients))
 
-    def expect_progress(self, when, seconds, observe=0):
+    def expect_progress(self, timing, when, seconds, observe=0):
         """Lets `observe` seconds pass, and checks that no client has waited longer than `seconds` since the last call."""
         time.sleep(observe)
-        self.check(f"every client commits {when}", self.have_all_committed())
-        self.check(f"no client waits more than {seconds} s {when}", self.longest_wait <= seconds, f"{self.longest_wait:.2f} s")
-        print(f"the longest wait {when}: {self.longest_wait:.2f} s")
-        self.longest_wait = 0
+        timing.expect(f"the wait of a client {when}", seconds, ledger.waits(self.clients, self.measured_from))
+        self.measured_from = time.monotonic()
 
     def __enter__(self):
         with self.hosts[self.numbers[0]].network():
@@ -373,10 +359,9 @@ class HostLoad:
                 self.clients.append(ledger.Client(SQL_PORT, number, pause=0.015))
                 self.clients[-1].start()
         assert self.have_all_committed()
-        self.watcher.start()
+        self.measured_from = time.monotonic()
         return self
 
     def __exit__(self, *_):
-        self.stops = True
         with self.hosts[self.numbers[0]].network():
             ledger.verify(SQL_PORT, self.clients, self.check)

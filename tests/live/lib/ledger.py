@@ -10,7 +10,8 @@ import time
 
 import pymysql
 
-from live import Stopwatch
+from live import wait_until
+from timing import gaps, since
 
 RETRIABLE = {1213, 1205}
 LOST = {2006, 2013, 2003, 0}
@@ -39,7 +40,7 @@ class Client(threading.Thread):
         self.port, self.number, self.lost, self.pause = port, number, lost, pause
         self.acknowledged, self.refused, self.unexpected = set(), set(), []
         self.next = number * 10**9
-        self.last_ok = time.monotonic()
+        self.last_ok, self.commit_times = time.monotonic(), []
         self.stops = False
         self.connection = None
 
@@ -61,6 +62,7 @@ class Client(threading.Thread):
             self.write(first, way)
             self.acknowledged.add(first)
             self.last_ok = time.monotonic()
+            self.commit_times.append(self.last_ok)
         except pymysql.err.MySQLError as error:
             self.on_error(first, error)
         except OSError as error:
@@ -90,21 +92,30 @@ class Client(threading.Thread):
             time.sleep(self.pause)
 
 
-def start_clients(port, count, lost=()):
-    clients = [Client(port, number, lost) for number in range(1, count + 1)]
+def start_clients(port, count, lost=(), pause=0.01):
+    clients = [Client(port, number, lost, pause) for number in range(1, count + 1)]
     for client in clients:
         client.start()
     return clients
 
 
 def stall(clients):
-    """Returns the seconds on a Stopwatch from now until a client's next transaction is acknowledged."""
-    watch = Stopwatch()
-    while max(client.last_ok for client in clients) <= watch.start:
-        if time.monotonic() > watch.start + 60:
-            return math.inf
-        time.sleep(0.005)
-    return watch.seconds()
+    """Returns the seconds from now until any client's next transaction is acknowledged."""
+    start = time.monotonic()
+    return since(start).seconds if wait_until(lambda: any(client.last_ok > start for client in clients), 60) else math.inf
+
+
+def await_commits(clients):
+    """Waits for several commits of each client, because the first may be from before a fault, or miss the failed shard."""
+    counts = {client: len(client.commit_times) for client in clients}
+    assert wait_until(lambda: all(len(client.commit_times) >= count + 5 for client, count in counts.items()), 60), \
+        f"a client does not commit. The last errors are {[client.unexpected[-1:] for client in clients]}"
+
+
+def waits(clients, start):
+    """Waits until all clients commit, and returns the spans since `start` in which a client had no commit."""
+    await_commits(clients)
+    return [span for client in clients for span in gaps([*client.commit_times, time.monotonic()], start)]
 
 
 def verify(port, clients, check):

@@ -170,17 +170,25 @@ class Cluster:
         return run.stdout
 
 
+class Skipped(Exception):
+    """Ends a case that has neither passed nor failed."""
+
+
 class Cases:
     """Counts the results of a long test (tests/long), which is a plain script. end() prints the
     line "N passed, M failed" that ./runtests reads."""
 
     def __init__(self):
-        self.passed = self.failed = 0
+        self.passed = self.failed = self.skipped = 0
 
     def run(self, name, function, *arguments):
         start = time.monotonic()
         try:
             function(*arguments)
+        except Skipped as reason:
+            self.skipped += 1
+            print(f"skip {name}: {reason}", flush=True)
+            return
         except (Exception, AssertionError) as error:  # A failing case must not hide the others.
             self.failed += 1
             text = str(error).strip() or repr(error)
@@ -198,7 +206,7 @@ class Cases:
             print("FAILED", text, detail, flush=True)
 
     def end(self):
-        print(f"{self.passed} passed, {self.failed} failed")
+        print(f"{self.passed} passed, {self.failed} failed" + (f", {self.skipped} skipped" if self.skipped else ""))
         sys.exit(1 if self.failed else 0)
 
 
@@ -261,45 +269,6 @@ def wait_until(condition, seconds=30):
             return True
         time.sleep(0.1)
     return False
-
-
-def contended_seconds():
-    """Returns how long processes have waited for a processor or a disk since boot, according to Linux's
-    pressure stall information. Returns 0 on a kernel without it."""
-    total = 0
-    for resource in ("cpu", "io"):
-        with contextlib.suppress(OSError), open(f"/proc/pressure/{resource}") as file:
-            total += int(file.readline().rsplit("total=", 1)[1])
-    return total / 1e6
-
-
-class Stopwatch:
-    """Measures elapsed time, minus the time in which processes waited for a processor or a disk.
-
-    Some promises are about time, such as a failover within one second. A server that breaks such a
-    promise waits for a timer, and this clock counts that time. A busy machine only makes processes
-    wait for their turn, which this clock leaves out.
-    """
-
-    def __init__(self):
-        self.start, self.contended = time.monotonic(), contended_seconds()
-
-    def seconds(self):
-        return max(0, time.monotonic() - self.start - (contended_seconds() - self.contended))
-
-
-def promptly(condition, seconds):
-    """Polls until the condition is true, and returns whether that took at most `seconds` on a Stopwatch.
-    On an overloaded machine it gives up after 30 more seconds of real time. That is less than the
-    default lock wait timeout of 50 seconds, so an expired wait is never taken for success."""
-    watch = Stopwatch()
-    while True:
-        is_late = watch.seconds() > seconds or time.monotonic() > watch.start + seconds + 30
-        if condition():
-            return True
-        if is_late:
-            return False
-        time.sleep(0.01)
 
 
 def cpu_seconds(pid):

@@ -11,6 +11,8 @@ from pymysql.constants import COMMAND
 
 from live import EMBEDDED, REPLICATED, Cluster, cpu_seconds, output_of
 
+# A starved daemon would fail over, and the last test checks the cluster that all others have used.
+pytestmark = pytest.mark.alone
 NODES = ("store1", "store2", "sql1")
 DIGITS = "(SELECT 0 d UNION SELECT 1 UNION SELECT 2 UNION SELECT 3 UNION SELECT 4 UNION SELECT 5 UNION SELECT 6 UNION SELECT 7 " \
          "UNION SELECT 8 UNION SELECT 9)"

@@ -11,11 +11,12 @@ import select
 import signal
 import socket
 import statistics
+import time
 
 import pymysql
 import pytest
 
-from live import Cluster, Stopwatch, wait_until
+from live import Cluster, wait_until
 from queries import error_of, run
 
 CON_COUNT_ERROR, USER_LIMIT_REACHED, XAER_NOTA = 1040, 1226, 1397
@@ -120,9 +121,9 @@ def expect_service(tenants):
     def median_s(connection):
         times = []
         for _ in range(5):
-            watch = Stopwatch()
+            start = time.monotonic()
             run(connection, "UPDATE t SET n = n + 1 WHERE id = 1")
-            times.append(watch.seconds())
+            times.append(time.monotonic() - start)
         return statistics.median(times)
 
     for daemon in (0, 1):

@@ -13,7 +13,8 @@ import time
 import pymysql
 import pytest
 
-from live import EMBEDDED, REPLICATED, Cluster, Stopwatch, wait_until
+from live import EMBEDDED, REPLICATED, Cluster, wait_until
+from timing import since
 from workload import Client, Killer, run_clients
 
 SECONDS = 12
@@ -231,32 +232,33 @@ def test_a_new_key_waits_for_older_transactions(new_key):
 
 
 def write_meanwhile(port, number, outcomes):
-    """Inserts and deletes parents and children until the ALTER TABLE ends, and returns the longest
-    statement time. Writers with a number of 4 or more try to leave orphans."""
-    session, longest, key = Session(port), 0, 10**6 * (number + 1)
+    """Inserts and deletes parents and children until the ALTER TABLE ends, and returns the span of each
+    statement. Writers with a number of 4 or more try to leave orphans."""
+    session, spans, key = Session(port), [], 10**6 * (number + 1)
     while not outcomes or not outcomes[0].done():
         key += 1
         is_careless = number >= 4 and outcomes
         for sql in [f"INSERT INTO parent VALUES ({key})", f"INSERT INTO kid VALUES ({key}, {key})",
                     f"DELETE FROM kid WHERE id = {-key if is_careless else key}", f"DELETE FROM parent WHERE id = {key}"]:
-            watch = Stopwatch()
+            start = time.monotonic()
             error = session.error(sql)
-            longest = max(longest, watch.seconds())
+            spans.append(since(start))
             assert error is None, f"{error}: {sql}"
-    return longest
+    return spans
 
 
-def test_a_new_key_with_concurrent_writers(new_key):
+@pytest.mark.alone
+def test_a_new_key_with_concurrent_writers(new_key, timing):
     for numbers in [range(4), range(2, 6), range(3, 5)]:
         outcomes = []
         waits = [new_key.pool.submit(write_meanwhile, new_key.ports[n % 2], n, outcomes) for n in numbers]
         time.sleep(0.1)
         outcomes.append(new_key.pool.submit(Session(new_key.ports[1]).error, ADD))
-        error, longest = outcomes[0].result(), max(wait.result() for wait in waits)
-        print(f"     ALTER {error}, {new_key.orphans()} orphans, longest write {longest * 1000:.0f} ms", flush=True)
+        error, spans = outcomes[0].result(), [span for wait in waits for span in wait.result()]
+        print(f"     ALTER {error}, {new_key.orphans()} orphans", flush=True)
         assert error is None or (error == 1452 and numbers[-1] >= 4), f"the ALTER says {error}"
         assert (error is None) == (new_key.orphans() == 0), f"the ALTER says {error} of {new_key.orphans()} orphans"
-        assert longest < 1, "a writer was held up"
+        timing.expect("a write during the ALTER", 1, spans)
         if error is None:
             new_key.other.do("ALTER TABLE kid DROP FOREIGN KEY late, DROP KEY late")
         assert new_key.other.has_nothing(), "something is left"

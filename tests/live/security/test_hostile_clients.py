@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from live import CLIENT_OPTIONS, EMBEDDED, Cluster, Stopwatch, cpu_seconds, resident_kb, wait_until, wait_until_idle
+from live import CLIENT_OPTIONS, EMBEDDED, Cluster, cpu_seconds, resident_kb, wait_until, wait_until_idle
 
 IDLE_CONNECTIONS = 5000
 RESERVED_CONNECTIONS = 8  # Administrators may exceed max_connections by this many.
@@ -108,9 +108,9 @@ def test_random_bytes(cluster, port, address, check):
     check("noise on the client port changes nothing", selects_one(port))
     for _ in range(300):
         exchange(peer, rng.randbytes(rng.randrange(1, 400)), 0.02)
-    watch = Stopwatch()
+    start = time.monotonic()
     answer = exchange(peer, b"\x40\0\0\0" + bytes(60))
-    check("a peer without the secret is closed", answer == b"" and watch.seconds() < 5)
+    check("a peer without the secret is closed", answer == b"" and time.monotonic() - start < 5)  # The greeting times out after 5 s.
     check("noise on the peers' socket changes nothing", selects_one(port))
 
 

@@ -9,7 +9,8 @@ import time
 import pymysql
 import pytest
 
-from live import CLIENT_OPTIONS, Cluster, Stopwatch
+from live import CLIENT_OPTIONS, Cluster
+from timing import since
 
 RUNS = 5
 OFTEN = "CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO INSERT INTO runs (who) VALUES (CONNECTION_ID() >> 24)"
@@ -48,14 +49,15 @@ def await_log(cluster, text):
         time.sleep(0.1)
 
 
-def test_a_recurring_event_runs_once_per_interval(cluster):
+@pytest.mark.alone
+def test_a_recurring_event_runs_once_per_interval(cluster, timing):
     port = cluster.sql_ports()[0]
-    watch = Stopwatch()
+    start = time.monotonic()
     run_sql(port, OFTEN)
     await_that(port, f"SELECT COUNT(*) >= {RUNS} FROM runs", ((1,),))
-    assert watch.seconds() <= RUNS + 2, "runs are missing"
+    timing.expect(f"the event runs {RUNS} times", RUNS + 2, [since(start)])
     count = run_sql(port, "SELECT COUNT(*) FROM runs")[0][0]
-    assert count <= time.monotonic() - watch.start + 2, "both daemons run the event"
+    assert count <= time.monotonic() - start + 2, "both daemons run the event"
 
 
 def test_events_continue_after_their_daemon_crashes(cluster):

@@ -75,6 +75,7 @@ def test_the_lighter_transaction_is_the_deadlock_victim(ports):
         heavy.run_sql("ROLLBACK")
 
 
+@pytest.mark.alone
 def test_a_long_queue_on_one_row_delays_no_other_row(cluster, ports):
     before = terms(cluster)
     holder, observer, last = Session(ports[0]), Session(ports[1]), Session(ports[1])

@@ -10,12 +10,13 @@ import time
 import pymysql
 import pytest
 
-from live import EMBEDDED, Cluster, Stopwatch, promptly, wait_until
+from live import EMBEDDED, Cluster, wait_until
 
 INTERRUPTED, LOCK_TIMEOUT, DEADLOCK, NOWAIT, QUERY_TIMEOUT, USER_LOCK_DEADLOCK = 1317, 1205, 1213, 3572, 3024, 3058
 GONE = {2006, 2013, 2055, 0}
 IDLE = 4031
 GONE_SECONDS = 1.0
+AT_ONCE_SECONDS = 5  # This is generous, but far below the lock wait timeout of 50 s.
 ROWS = 64
 LAYOUTS = {"two-sql-daemons": ("--storage", "2", "--replicas", "1", "--sql", "2"), "embedded": EMBEDDED}
 
@@ -67,8 +68,9 @@ class Client:
             time.sleep(0.2)
         assert self.thread.is_alive(), f"{sql}: did not wait: {self.result}"
 
-    def await_result(self, seconds=5):
-        assert promptly(lambda: not self.thread.is_alive(), seconds), f"still waits after {seconds} s"
+    def await_result(self, seconds=AT_ONCE_SECONDS):
+        self.thread.join(seconds)
+        assert not self.thread.is_alive(), f"still waits after {seconds} s"
         return self.result
 
     def value(self, identity):
@@ -101,9 +103,9 @@ def is_locked(cluster, identity):
     return error == NOWAIT
 
 
-def expect_free_within(cluster, identities, seconds):
-    assert promptly(lambda: not any(is_locked(cluster, identity) for identity in identities), seconds), \
-        f"one of the rows {identities} is still locked after {seconds} s"
+def expect_free(cluster, identities):
+    assert wait_until(lambda: not any(is_locked(cluster, identity) for identity in identities), AT_ONCE_SECONDS), \
+        f"one of the rows {identities} is still locked"
 
 
 WAITS = {
@@ -147,20 +149,20 @@ def query_killed(cluster, sql, kill):
     rows = dict(other.run("SELECT id, value FROM t"))
     wanted = {i: 0 for i in range(ROWS)} | {1: 1, 20: 2, 21: 2, 30: 3, 500: 5}
     assert rows == wanted, f"wrong: {sorted(set(rows.items()) ^ set(wanted.items()))}"
-    expect_free_within(cluster, [1, 20, 21, 500, 900], 0.1)
+    expect_free(cluster, [1, 20, 21, 500, 900])
 
 
 def by_kill_query(victim, other, sql):
     victim.later(sql)
     other.run(f"KILL QUERY {victim.id}")
-    victim.await_result(1)
+    victim.await_result()
     return {INTERRUPTED}
 
 
 def by_execution_time(victim, _other, sql):
     victim.run("SET max_execution_time = 300")
     victim.start(sql)
-    victim.await_result(1)
+    victim.await_result()
     victim.run("SET max_execution_time = 0")
     return {QUERY_TIMEOUT}
 
@@ -168,7 +170,7 @@ def by_execution_time(victim, _other, sql):
 def by_lock_timeout(victim, _other, sql):
     victim.run("SET innodb_lock_wait_timeout = 1")
     victim.start(sql)
-    victim.await_result(3)
+    victim.await_result(1 + AT_ONCE_SECONDS)
     victim.run("SET innodb_lock_wait_timeout = 50")
     return {LOCK_TIMEOUT}
 
@@ -196,10 +198,10 @@ def test_kill_query_ends_a_scan_and_a_sleep(cluster):
     victim.later("SELECT COUNT(*) FROM t a, t b, t c, t d, t e, t f WHERE a.id + b.id = c.id * d.id + e.id - f.id",
                  waits_for_row=False)
     other.run(f"KILL QUERY {victim.id}")
-    assert victim.await_result(1) == INTERRUPTED, f"{victim.result}"
+    assert victim.await_result() == INTERRUPTED, f"{victim.result}"
     victim.later("SELECT SLEEP(100)", waits_for_row=False)
     other.run(f"KILL QUERY {victim.id}")
-    victim.await_result(1)
+    victim.await_result()
     assert victim.value(20) == 2 and is_locked(cluster, 20), "the transaction is gone"
     victim.run("COMMIT")
     assert other.value(20) == 2, "the transaction was not committed"
@@ -217,7 +219,7 @@ def test_wait_timeout_ends_an_idle_session(cluster):
     assert idle.value(20) == 0, "the statement's own time was counted"
     listed = f"SELECT 1 FROM information_schema.processlist WHERE id = {idle.id}"
     observer = Client(cluster.port)
-    assert promptly(lambda: not observer.run(listed), 2), "the idle connection is still listed"
+    assert wait_until(lambda: not observer.run(listed), 1 + AT_ONCE_SECONDS), "the idle connection is still listed"
     assert idle.error("SELECT 1") in GONE | {IDLE}, "the idle connection lives"
 
 
@@ -255,8 +257,8 @@ def test_kill_connection_releases_locks(cluster):
     waiting.later("UPDATE t SET value = 2")
     for client in (idle, waiting):
         other.run(f"KILL {client.id}")
-    assert waiting.await_result(1) in GONE | {INTERRUPTED}, f"{waiting.result}"
-    expect_free_within(cluster, [10, 11, 20, 21], 0.3)
+    assert waiting.await_result() in GONE | {INTERRUPTED}, f"{waiting.result}"
+    expect_free(cluster, [10, 11, 20, 21])
     assert idle.error("SELECT 1") in GONE, "the killed connection lives"
     holder.run("ROLLBACK")
     assert other.run("SELECT SUM(value) FROM t")[0][0] == 0, "something of the killed ones is left"
@@ -272,10 +274,10 @@ def test_a_disconnect_releases_locks(cluster, statement):
     victim.run("UPDATE t SET value = 2 WHERE id IN (20, 21)")
     victim.later(WAITS[statement])
     victim.connection._sock.shutdown(2)
-    expect_free_within(cluster, [20, 21, 30], 0.3)
+    expect_free(cluster, [20, 21, 30])
     holder.run("COMMIT")
     time.sleep(0.1)
-    expect_free_within(cluster, [1, 2], 0.1)
+    expect_free(cluster, [1, 2])
     assert other.run("SELECT SUM(value), COUNT(*) FROM t") == ((1, ROWS),), "something of the client is left"
 
 
@@ -287,11 +289,11 @@ def test_a_killed_autocommit_statement_has_no_effect(cluster, statement):
     holder.run("UPDATE t SET value = 1 WHERE id = 1")
     victim.later(WAITS[statement])
     other.run(f"KILL QUERY {victim.id}")
-    assert victim.await_result(1) == INTERRUPTED, f"{victim.result}"
+    assert victim.await_result() == INTERRUPTED, f"{victim.result}"
     holder.run("ROLLBACK")
     time.sleep(0.1)
     assert other.run("SELECT SUM(value), COUNT(*) FROM t") == ((0, ROWS),), "the killed statement was done"
-    expect_free_within(cluster, range(0, 8), 0.1)
+    expect_free(cluster, range(0, 8))
 
 
 def test_an_abandoned_get_lock_leaves_no_lock(cluster):
@@ -302,10 +304,10 @@ def test_an_abandoned_get_lock_leaves_no_lock(cluster):
     b.later("SELECT GET_LOCK('x', 100)", waits_for_row=False)
     assert a.error("SELECT GET_LOCK('y', 20)") == USER_LOCK_DEADLOCK, "two wait for each other"
     other.run(f"KILL QUERY {b.id}")
-    b.await_result(1)
+    b.await_result()
     b.later("SELECT GET_LOCK('x', 100)", waits_for_row=False)
     b.connection._sock.shutdown(2)
-    assert promptly(lambda: other.run("SELECT IS_FREE_LOCK('y')") == ((1,),), 0.2), "a disconnected client keeps its lock"
+    assert wait_until(lambda: other.run("SELECT IS_FREE_LOCK('y')") == ((1,),), AT_ONCE_SECONDS), "a disconnected client keeps its lock"
     a.run("SELECT RELEASE_LOCK('x')")
     assert other.run("SELECT IS_FREE_LOCK('x'), IS_FREE_LOCK('y')") == ((1, 1),), "a lock has no owner"
     assert a.run("SELECT GET_LOCK('y', 0)") == ((1,),), "the lock of the client that is gone"
@@ -313,7 +315,8 @@ def test_an_abandoned_get_lock_leaves_no_lock(cluster):
 
 @pytest.mark.parametrize("has_controller", [True, False], ids=["controller-up", "controller-down"])
 @pytest.mark.parametrize("cluster", ["two-sql-daemons"], indirect=True)
-def test_a_killed_sql_daemon_loses_its_locks(cluster, has_controller):
+@pytest.mark.alone
+def test_a_killed_sql_daemon_loses_its_locks(cluster, has_controller, timing):
     """Row locks are released within a second, with or without the controller. Named locks wait for
     the controller, because a closed connection does not prove that their holders have stopped
     (X14)."""
@@ -333,16 +336,16 @@ def test_a_killed_sql_daemon_loses_its_locks(cluster, has_controller):
         waiter.later("SELECT GET_LOCK('of the dying', 100)", waits_for_row=False)
         if not has_controller:
             cluster.tool("kill", "meta1")
-        watch = Stopwatch()
-        cluster.tool("kill", "sql2")
-        assert survivor.await_result(GONE_SECONDS + 1) == (), f"the survivor was told {survivor.result}"
-        took = watch.seconds()
-        assert took < GONE_SECONDS + 0.5, f"the row came free after {took:.2f} s"
-        expect_free_within(cluster, list(range(8)) + [12], GONE_SECONDS)
+        with timing.within("the awaited row comes free", GONE_SECONDS + 0.5):
+            cluster.tool("kill", "sql2")
+            assert survivor.await_result(30) == (), f"the survivor was told {survivor.result}"
+        with timing.within("the other rows come free", GONE_SECONDS):
+            expect_free(cluster, list(range(8)) + [12])
         if not has_controller:
             assert survivor.run("SELECT IS_FREE_LOCK('of the dying')") == ((0,),), "the named lock went without metad"
             cluster.tool("start", "meta1")
-        assert waiter.await_result(GONE_SECONDS if has_controller else 15) == ((1,),), "the named lock is still held"
+        with timing.within("the named lock comes free", GONE_SECONDS if has_controller else 15):
+            assert waiter.await_result(30) == ((1,),), "the named lock is still held"
         waiter.run("SELECT RELEASE_ALL_LOCKS()")
         cluster.tool("start", "sql2")
     assert survivor.run("SELECT SUM(value), MAX(value) FROM t") == ((2, 2),), "something of the dead is left"

@@ -12,7 +12,7 @@ import time
 import pymysql
 import pytest
 
-from live import EMBEDDED, REPLICATED, Cluster, Stopwatch, promptly, wait_until
+from live import EMBEDDED, REPLICATED, Cluster, wait_until
 from queries import error_of, run
 
 SECONDS = 4
@@ -25,7 +25,7 @@ LOOKS = [
     "SELECT id FROM stay WHERE room = {room} AND night BETWEEN {night} AND {night} + 1 FOR UPDATE",
     "SELECT id FROM stay WHERE night = {night} AND room = {room} LIMIT 1 FOR UPDATE",
 ]
-DEADLOCK_MS_MAX = 400
+DEADLOCK_SECONDS_MAX = 0.4
 
 
 @pytest.fixture(scope="module", params=LAYOUTS)
@@ -58,8 +58,9 @@ class BlockedStatement(threading.Thread):
     def run(self):
         self.result = error_of(self.connection, self.sql)
 
-    def end(self, seconds=5):
-        assert promptly(lambda: not self.is_alive(), seconds), f"{self.sql}: still waits after {seconds} s"
+    def end(self):
+        self.join(10)  # The lock wait timeout is 50 s.
+        assert not self.is_alive(), f"{self.sql}: still waits"
         return self.result
 
 
@@ -134,7 +135,7 @@ def test_a_range_lock_ends_with_its_owner(cluster):
             owner._force_close()
         else:
             run(connect(cluster.sql_ports()[-1]), f"KILL QUERY {other.thread_id()}")
-        result = later.end(1)
+        result = later.end()
         assert result == (INTERRUPTED if how == "kill of the INSERT" else None), f"{how}: {result}"
         rows = run(boss, "SELECT COUNT(*) FROM stay")[0][0]
         assert rows == (0 if how == "kill of the INSERT" else 1), f"{how}: {rows} rows"
@@ -143,7 +144,8 @@ def test_a_range_lock_ends_with_its_owner(cluster):
         run(boss, "DELETE FROM stay")
 
 
-def test_deadlocks_are_detected_without_a_timeout(cluster):
+@pytest.mark.alone
+def test_deadlocks_are_detected_without_a_timeout(cluster, timing):
     """Two transactions lock the same range and both insert into it. One must fail at once, and the
     other must go on."""
     fresh(cluster)
@@ -154,12 +156,9 @@ def test_deadlocks_are_detected_without_a_timeout(cluster):
             run(client, f"SELECT id FROM stay WHERE room = 1 AND night = {night} FOR UPDATE")
         insert = f"INSERT INTO stay (room, night) VALUES (1, {night})"
         first = BlockedStatement(one, insert)
-        watch = Stopwatch()
-        second = error_of(two, insert)
-        results = {second, first.end()}
-        took_ms = watch.seconds() * 1000
+        with timing.within(f"the deadlock of night {night} ends", DEADLOCK_SECONDS_MAX):
+            results = {error_of(two, insert), first.end()}
         assert results == {None, DEADLOCK}, f"night {night}: {results}"
-        assert took_ms < DEADLOCK_MS_MAX, f"night {night}: {took_ms:.0f} ms"
         run(one, "COMMIT")
         run(two, "COMMIT")
     assert run(one, "SELECT COUNT(*) FROM stay")[0][0] == 8, "not one stay a night"

@@ -12,10 +12,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
-from live import Cases, Stopwatch, expect, output_of, wait_until  # noqa: E402
+from live import Cases, expect, output_of, wait_until  # noqa: E402
+from timing import Timing  # noqa: E402
 from releases import release_file, skip  # noqa: E402
 
 # The processes of the system end with this one. The path has a space, because a user may unpack anywhere.
@@ -66,12 +66,12 @@ class System:
 
 def gives_the_first_answer_within_a_minute(system):
     system.run("if command -v cc gcc python3 mysql mariadb etcd; then exit 1; fi")
-    start, watch = time.monotonic(), Stopwatch()
-    system.run("tar -xf tessera.tar.gz; cd tessera-*/; ./quickstart")
-    answer = system.sql("SELECT name, stock FROM sample.products WHERE code = 'GLOB'")
-    print(f"     from tar to the first answer: {time.monotonic() - start:.1f} s, or {watch.seconds():.1f} s without waits for a busy machine")
-    expect(answer == "Globe\t15" and watch.seconds() < 60, answer)
-    system.eventually("bin/tessera status | grep 'all rows have 2 copies'")
+    with Timing() as timing:
+        with timing.within("from tar to the first answer", 60):
+            system.run("tar -xf tessera.tar.gz; cd tessera-*/; ./quickstart")
+            answer = system.sql("SELECT name, stock FROM sample.products WHERE code = 'GLOB'")
+        expect(answer == "Globe\t15", answer)
+        system.eventually("bin/tessera status | grep 'all rows have 2 copies'")
 
 
 def starts_every_program(system):

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """grow_and_shrink.py [SECONDS] [SCENARIO...]: a cluster on namespace hosts grows and shrinks under load. It needs root.
 
-The limit on delays applies to the figure in brackets, which leaves out the time in which the machine was overloaded.
 Without names, all scenarios run. SECONDS is ignored. The last line is "N passed, M failed".
 """
 import collections
@@ -18,6 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import bank  # noqa: E402
 from hosts import Hosts, has_namespaces  # noqa: E402
 from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from timing import Timing  # noqa: E402
 
 DELAY_SECONDS_MAX = 0.1
 ARCHIVE_ROWS = 12 * bank.ACCOUNT_COUNT
@@ -73,17 +73,15 @@ def join(host, inviter):
 
 def grow_and_shrink():
     """One host becomes five, and then three. No client notices."""
-    with Hosts(5) as hosts:
-        first, longest = hosts[1], []
+    with Timing() as timing, Hosts(5) as hosts:
+        first = hosts[1]
         found(first)
 
         def finish(name, host_count):
             counts = await_even(first, host_count)
             load.expect_progress()
-            real, own = map(max, zip(*load.take_waits()))
-            print(f"     {name}: {counts} rows; the longest request took {real:.3f} s ({own:.3f} s)", flush=True)
+            timing.expect(f"{name}, with {counts} rows; the longest request", DELAY_SECONDS_MAX, load.take_waits())
             expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
-            longest.append(own)
 
         with bank.Load() as load:
             load.start(first.connect, *ALL_CLIENTS)
@@ -96,7 +94,6 @@ def grow_and_shrink():
                 first.tool("leave", hosts[number].address)
                 finish(f"host {number} has left", host_count)
         load.verify(first.query, ARCHIVE_ROWS)
-        expect(max(longest) <= DELAY_SECONDS_MAX, f"a request took more than {DELAY_SECONDS_MAX} s")
 
 
 def address_of_party(observer, party):
@@ -165,7 +162,7 @@ def power_fails_in_mid_move():
 
 
 def p99_ms(waits):
-    return sorted(real for real, _ in waits)[len(waits) * 99 // 100] * 1000
+    return sorted(wait.seconds for wait in waits)[len(waits) * 99 // 100] * 1000
 
 
 def share_moved(cluster):

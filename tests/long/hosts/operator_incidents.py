@@ -6,8 +6,7 @@ own. A ledger client writes on every host while one situation follows another. T
 docs/operating/ tells an administrator to repair. After each situation, the cluster must be healthy and must have
 every acknowledged commit. A situation that fails leaves its logs in a directory, and the next one gets a new cluster.
 
-Each situation prints the longest wait of a client on a healthy host. The limit applies to the figure in brackets,
-which leaves out the time in which the machine was overloaded. Without names, all situations run. SECONDS is ignored.
+Each situation prints the longest wait of a client on a healthy host. Without names, all situations run. SECONDS is ignored.
 The last line is "N passed, M failed".
 """
 import contextlib
@@ -27,9 +26,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import ledger  # noqa: E402
 import releases  # noqa: E402
 from hosts import DISK, SQL_PORT, Hosts, has_namespaces  # noqa: E402
-from live import TOOL, Cases, Stopwatch, expect, output_of, wait_until  # noqa: E402
+from live import TOOL, Cases, expect, output_of, wait_until  # noqa: E402
 from open_work import OpenWork  # noqa: E402
 from small_disk import SmallDisk  # noqa: E402
+from timing import Timing, longest, since  # noqa: E402
 
 DISK_MIB = 900
 RETURN_SECONDS = 0.25  # This is below every timeout that a returning host could make the others wait for.
@@ -39,7 +39,7 @@ SITUATIONS = {}
 
 
 class Client(ledger.Client):
-    """A ledger client that records its longest wait, in real seconds and on a Stopwatch. A wait lasts through
+    """A ledger client that records the span of each wait. A wait lasts through
     retries, and ends with a commit or with an error that the situation tolerates.
 
     Each explicit transaction also locks a row that all clients share, and reads. A host that fails thus often leaves
@@ -51,7 +51,7 @@ class Client(ledger.Client):
         self.reset()
 
     def reset(self):
-        self.lost, self.is_judged, self.longest, self.watch = (), True, (0, 0), Stopwatch()
+        self.lost, self.is_judged, self.waits, self.waits_since = (), True, [], time.monotonic()
 
     def write(self, first, way):
         if way == 0:
@@ -68,11 +68,10 @@ class Client(ledger.Client):
         count, was_connected = len(self.acknowledged), self.connection is not None
         super().once(way)
         if self.is_judged and not was_connected:  # The client may have waited for its own SQL daemon to start.
-            self.watch = Stopwatch()
+            self.waits_since = time.monotonic()
         elif not self.stops and (len(self.acknowledged) > count or (self.connection is None and self.is_judged)):
-            waited = (time.monotonic() - self.watch.start, self.watch.seconds())
-            self.longest = tuple(map(max, self.longest, waited))
-            self.watch = Stopwatch()
+            self.waits.append(since(self.waits_since))
+            self.waits_since = time.monotonic()
 
 
 class Day:
@@ -82,6 +81,7 @@ class Day:
         self.disks = [stack.enter_context(SmallDisk("ext4", DISK_MIB)) for _ in range(4)]
         self.hosts = stack.enter_context(Hosts(4))
         self.attic = self.hosts.directory
+        self.timing = None  # Each situation has its own.
         self.is_spent = False  # The next situation needs a new cluster.
         self.members, self.clients, self.waits = list(self.hosts)[:3], [], []
         for host, disk in zip(self.hosts, self.disks):
@@ -132,9 +132,9 @@ class Day:
             client.lost = errors
 
     def restart_measurement(self):
-        self.waits += [client.longest for client in self.clients if client.is_judged]
+        self.waits += [wait for client in self.clients if client.is_judged for wait in client.waits]
         for client in self.clients:
-            client.longest = (0, 0)
+            client.waits = []
         for client in self.running_clients():
             client.reset()
 
@@ -342,9 +342,7 @@ def lose_power(day, host, seconds=2):
     clients = day.running_clients()
     day.power_on(host)
     day.settle()
-    real, own = map(max, zip(*(client.longest for client in clients)))
-    print(f"     the return of {host.name} cost {real:.2f} s ({own:.2f} s)", flush=True)
-    expect(own <= RETURN_SECONDS, f"the return of {host.name} has stalled the others")
+    day.timing.expect(f"the longest wait while {host.name} returns", RETURN_SECONDS, [wait for client in clients for wait in client.waits])
 
 
 @situation(1)
@@ -485,7 +483,7 @@ def part_two_hosts(day, fault, pair):
     day.hosts.heal()
     day.expect_commits("after the partition", 1, day.running_clients())
     day.settle()
-    print(*(f"{client.host.name} waits {client.longest[0]:.2f} s" for client in day.running_clients()), sep=", ")
+    print(*(f"{client.host.name} waits {longest(client.waits):.2f} s" for client in day.running_clients()), sep=", ")
     day.restart_measurement()
 
 
@@ -916,7 +914,7 @@ def upgrade_and_back(day):
     day.clients = []
     day.begin()
     day.restart_measurement()
-    day.waits = [(0, 0)]
+    day.waits = []
     day.tolerate(SHUTDOWN)
     with day.no_aborts():
         for release in (releases.NEW, releases.OLD, releases.NEW):
@@ -997,18 +995,17 @@ def power_loss_during_leave_and_join(day):
     day.replace(host)
 
 
-def play(day, name):
+def play(day, name, timing):
     function, limit = SITUATIONS[name]
     day.restart_measurement()
-    day.waits = [(0, 0)]
+    day.waits = []
+    day.timing = timing
     function(day)
     day.settle()
     day.expect_commits("at the end", clients=day.running_clients())
     day.verify()
     day.restart_measurement()
-    real, own = map(max, zip(*day.waits))
-    print(f"     {name}: the longest wait was {real:.2f} s ({own:.2f} s)", flush=True)
-    return own <= limit
+    timing.expect(f"{name}: the longest wait", limit, day.waits)
 
 
 def main():
@@ -1024,21 +1021,21 @@ def main():
 
         def run(name):
             nonlocal day
-            try:
-                if day is None:
-                    day = Day(stack)
-                    day.begin()
-                is_prompt = play(day, name)
-            except Exception:
-                if day:
-                    print(f"     {name}: the logs are in {day.save_logs()}")
-                day = None
-                stack.close()
-                raise
-            if day.is_spent:
-                day = None
-                stack.close()
-            expect(is_prompt, f"a client has waited for more than {SITUATIONS[name][1]} s")
+            with Timing() as timing:
+                try:
+                    if day is None:
+                        day = Day(stack)
+                        day.begin()
+                    play(day, name, timing)
+                except Exception:
+                    if day:
+                        print(f"     {name}: the logs are in {day.save_logs()}")
+                    day = None
+                    stack.close()
+                    raise
+                if day.is_spent:
+                    day = None
+                    stack.close()
 
         for name in names:
             cases.run(name, run, name)

@@ -23,7 +23,8 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from browser import ENTER, IS_INSTALLED, TAB, Browser  # noqa: E402
 from etcd import Etcd  # noqa: E402
-from live import Cases, Cluster, Stopwatch, expect, free_port, wait_until  # noqa: E402
+from live import Cases, Cluster, expect, free_port, wait_until  # noqa: E402
+from timing import Timing  # noqa: E402
 from queries import error_of, run  # noqa: E402
 from replica import connect, run_all, value  # noqa: E402
 
@@ -460,18 +461,17 @@ def walks_every_page_with_storage_and_etcd_down(scene, browser):
         expect_no_trouble(browser, page)
 
 
-def expect_quick(browser, page, *words):
+def expect_quick(browser, timing, page, *words):
     browser.open("query")
     browser.driver.refresh()
     browser.await_text("textarea")
-    watch = Stopwatch()
-    browser.open(page)
-    browser.await_text("main", *words)
-    browser.await_loaded()
-    seconds, node_count = watch.seconds(), browser.script("return document.querySelectorAll('*').length")
-    print(f"     {page}: {time.monotonic() - watch.start:.2f} s ({seconds:.2f} s without contention), {node_count} elements", flush=True)
+    with timing.within(f"{page} loads", QUICK_SECONDS):
+        browser.open(page)
+        browser.await_text("main", *words)
+        browser.await_loaded()
+    node_count = browser.script("return document.querySelectorAll('*').length")
     browser.screenshot(f"large-{page.split('?')[0]}")
-    expect(seconds < QUICK_SECONDS and node_count < 5000, f"{page} is too slow or too large")
+    expect(node_count < 5000, f"{page} has {node_count} elements")
 
 
 @case
@@ -479,14 +479,16 @@ def stays_quick_with_many_statements_tables_and_connections(scene, browser):
     root = scene.connect(user="root")
     for first in range(0, 100000, 1000):
         scene.cluster.mysql("".join(f"DO 1 AS a{i};" for i in range(first, first + 1000)), "shop")
-    expect_quick(browser, "statements?period=all", "The first 50 of")
-    scene.cluster.mysql("CREATE DATABASE many;" + "".join(f"CREATE TABLE many.t{i} (a INT PRIMARY KEY, b INT, KEY (b));" for i in range(2000)))
-    expect_quick(browser, "tables", "The first 50 of 2,0")
-    run(root, "SET GLOBAL max_connections = 2000")
-    run_all(root, "BEGIN\nUPDATE products SET stock = 1 WHERE id = 30050")
-    for i in range(900):  # The statement is only sent, so that it needs no thread to wait for its answer.
-        scene.connect(i % 2)._execute_command(pymysql.constants.COMMAND.COM_QUERY, "UPDATE products SET stock = 2 WHERE id = 30050")
-    expect_quick(browser, "now", "blocks 900 connections", "and 895 more", "The first 50 of 90")
+    with Timing() as timing:
+        expect_quick(browser, timing, "statements?period=all", "The first 50 of")
+        scene.cluster.mysql("CREATE DATABASE many;" + "".join(f"CREATE TABLE many.t{i} (a INT PRIMARY KEY, b INT, KEY (b));" for i in range(2000)))
+        expect_quick(browser, timing, "tables", "The first 50 of 2,0")
+        run(root, "SET GLOBAL max_connections = 2000")
+        run_all(root, "BEGIN\nUPDATE products SET stock = 1 WHERE id = 30050")
+        for i in range(900):  # The statement is only sent, so that it needs no thread to wait for its answer.
+            scene.connect(i % 2)._execute_command(pymysql.constants.COMMAND.COM_QUERY, "UPDATE products SET stock = 2 WHERE id = 30050")
+        expect_quick(browser, timing, "now", "blocks 900 connections", "and 895 more", "The first 50 of 90")
+        expect(not (errors := browser.errors()), f"the browser has logged {errors}")  # A skip would bypass the check in play().
 
 
 def main():
