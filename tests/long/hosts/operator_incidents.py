@@ -86,9 +86,12 @@ class Day:
         self.members, self.clients, self.waits = list(self.hosts)[:3], [], []
         for host, disk in zip(self.hosts, self.disks):
             host.power_off()
-            host.directory, host.disk = disk.path, disk
+            host.directory = disk.path
             host.power_on()
         stack.callback(self.stop_clients)
+
+    def disk_of(self, host):
+        return self.disks[host.number - 1]
 
     def begin(self):
         first, *others = self.members
@@ -545,7 +548,7 @@ def large_packets_dropped(day):
 
 def stall_disk(day, host):
     day.excuse(host)
-    with host.disk.stalled():
+    with day.disk_of(host).stalled():
         day.expect_commits(f"while the disk of {host.name} hangs", 5)
     day.settle()
 
@@ -571,7 +574,7 @@ def fill_disks(day, *hosts):
     first.query("CREATE TABLE ledger.ballast (id INT PRIMARY KEY AUTO_INCREMENT, filler LONGTEXT) /*T![shard_run_length] SHARD_RUN_LENGTH = 1 */")
     day.tolerate({1114})
     for host in hosts:
-        host.disk.fill()
+        day.disk_of(host).fill()
     try:
         for _ in range(2000):
             first.query("INSERT INTO ledger.ballast (filler) VALUES (REPEAT(UUID(), 3000))")
@@ -579,7 +582,7 @@ def fill_disks(day, *hosts):
     except pymysql.err.MySQLError as error:
         expect(error.args[0] == 1114, str(error))
     for host in hosts:
-        host.disk.fill()
+        day.disk_of(host).fill()
 
 
 def restart_on_full_disks(day, *hosts):
@@ -591,7 +594,7 @@ def restart_on_full_disks(day, *hosts):
     hosts[0].query("SELECT COUNT(*) FROM ledger.ballast")
     hosts[0].query("DROP TABLE ledger.ballast")
     for host in day.members:
-        host.disk.empty()
+        day.disk_of(host).empty()
 
 
 @situation(2)
@@ -615,10 +618,10 @@ def full_disks_for_a_long_time(day):
     for _ in range(60):
         time.sleep(0.5)
         for host in day.others(lost):
-            host.disk.fill()
+            day.disk_of(host).fill()
     day.others(lost)[0].query("DROP TABLE ledger.ballast")
     for host in day.members:
-        host.disk.empty()
+        day.disk_of(host).empty()
     day.power_on(lost)
 
 
