@@ -119,8 +119,17 @@ def variant(job, suffix, *arguments, **variables):
     return dataclasses.replace(job, name=job.name + suffix, command=[*job.command, *arguments], environment=environment)
 
 
-def has_slow_tests(job):
-    return any(argument.endswith(".py") and "mark.slow" in pathlib.Path(argument).read_text() for argument in job.command)
+def slow_jobs(main):
+    """Yields the jobs for the tests with @pytest.mark.slow, which the ordinary run of their file leaves out."""
+    files = {path: job for job in main.jobs("live", without=("sanitized",)) for path in job.command if path.endswith(".py")}
+    for path, job in files.items():
+        text = pathlib.Path(path).read_text(encoding="utf8")
+        if "mark.slow" not in text:
+            continue
+        whole = dataclasses.replace(job, name=job.name.removesuffix("/alone"), command=job.command[:job.command.index(path) + 1])
+        yield dataclasses.replace(variant(whole, "/slow", "--slow", "-m", "not alone"), queue=Queue.LIVE)
+        if "mark.alone" in text:
+            yield dataclasses.replace(variant(whole, "/slow/alone", "--slow", "-m", "alone"), queue=Queue.ALONE)
 
 
 def long_jobs(main, minutes, texts):
@@ -136,8 +145,7 @@ def matching(jobs, texts):
 
 def full_jobs(main, minutes, texts, journal):
     """The long test that has waited longest comes first, so that runs which are always stopped early still reach all of them."""
-    jobs = [*ci_jobs(main, Build("build-clang"), ("fuzz", "unit")), *main.jobs("full"),
-            *(variant(job, "/slow", "--slow") for job in main.jobs("live", without=("sanitized",)) if has_slow_tests(job)),
+    jobs = [*ci_jobs(main, Build("build-clang"), ("fuzz", "unit")), *main.jobs("full"), *slow_jobs(main),
             *(variant(job, " (cold rows)", TESSERA_TEST_EVICTION="always") for job in main.jobs("sql-suite", "cold", without=("full",)))]
     return [*matching(jobs, texts), *sorted(long_jobs(main, minutes, texts), key=journal.last_run)]
 

@@ -34,6 +34,12 @@ def pytest_collection_modifyitems(config, items):
         items[:] = [item for item in items if bool(item.get_closest_marker("slow")) == config.getoption("slow")]
 
 
+def pytest_sessionfinish(session, exitstatus):
+    """tests/run.py asks for a file's slow tests with and without the marker `alone`, and one of the two sets may be empty."""
+    if session.config.getoption("slow") and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
+
+
 def pytest_configure():
     os.umask(0o022)  # Tessera refuses a data directory that its group can write.
     # meson ends a test that exceeds its timeout with SIGTERM. Treating that like Ctrl-C lets the

@@ -5,6 +5,8 @@
 #             beside which no other test runs. The file fails if this flag is missing or needless.
 #   all-alone All of its tests have that marker, so only NAME/alone exists.
 #   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.
+#   early     It takes long, so it starts first. Otherwise the run would end by waiting for it.
+#   needs-asan  It starts the programs of the sanitizer build.
 live_tests = {
     'binlog/compare': ['extended'],
     'binlog/create_select': ['extended'],
@@ -102,7 +104,7 @@ live_tests = {
     'hosts/partitions': ['extended', 'alone'],
     'hosts/power': ['extended', 'alone'],
     'hosts/tolerance': ['extended'],
-    'hosts/repair': ['extended'],
+    'hosts/repair': ['extended', 'early'],
     'hosts/three_commands': ['extended'],
     'limits/account_memory': [],
     'limits/database_quotas': [],
@@ -142,7 +144,7 @@ live_tests = {
     'schema/online_rebuild': [],
     'security/console_access': [],
     'security/encryption_at_rest': ['extended'],
-    'security/fuzz': ['extended'],
+    'security/fuzz': ['extended', 'needs-asan'],
     'security/guests': ['extended'],
     'security/hardening': [],
     'security/host_certificates': ['extended'],
@@ -205,17 +207,22 @@ foreach name, flags : live_tests
     file = files(fs.parent(name) / 'test_' + fs.name(name) + '.py')
     # `./runtests --full` repeats the tests about data with cold rows.
     repeats_cold = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions']
+    # The tests of durability and recovery must see a real file system.
+    suites = ['live', fs.parent(name) == 'failures' ? ['disk'] : []]
+    foreach flag : flags
+        suites += flag in ['extended', 'full', 'needs-asan'] ? [flag] : []
+    endforeach
     common = {
         'depends': [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay],
-        'suite': ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : [], repeats_cold ? ['cold'] : []],
         'env': live_env, 'workdir': source_root, 'timeout': 600,
     }
     if 'all-alone' not in flags
-        test(name, python, args: [pytest, file, '--parallel', 'alone' in flags ? ['-m', 'not alone'] : []], priority: 20, kwargs: common)
+        test(name, python, args: [pytest, file, '--parallel', 'alone' in flags ? ['-m', 'not alone'] : []],
+            suite: [suites, repeats_cold ? ['cold'] : []], priority: 'early' in flags ? 70 : 20, kwargs: common)
     endif
     if 'alone' in flags or 'all-alone' in flags
         test(name / 'alone', python, args: [pytest, file, 'alone' in flags ? ['-m', 'alone'] : []],
-            is_parallel: false, priority: -10, kwargs: common)
+            suite: suites, is_parallel: false, priority: -10, kwargs: common)
     endif
     if 'sanitized' in flags
         test('sanitized/' + name, python, args: [pytest, file, '--parallel'],

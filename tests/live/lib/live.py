@@ -187,7 +187,7 @@ class Cases:
             function(*arguments)
         except Skipped as reason:
             self.skipped += 1
-            print(f"skip {name}: {reason}", flush=True)
+            print(f"skipped {name}: {reason}", flush=True)
             return
         except (Exception, AssertionError) as error:  # A failing case must not hide the others.
             self.failed += 1
