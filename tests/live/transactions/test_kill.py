@@ -210,6 +210,32 @@ def test_kill_query_ends_a_scan_and_a_sleep(cluster):
     assert idle.value(20) == 2, "KILL QUERY of an idle connection struck its next statement"
 
 
+@pytest.mark.alone
+def test_a_kill_and_a_disconnect_take_effect_promptly(cluster, timing):
+    """The other tests share the machine, so their bounds are too generous to notice a delay of a second."""
+    fresh(cluster)
+    holder, victim, other = Client(cluster.port), Client(cluster.port), Client(cluster.port)
+    for client, row in ((holder, 1), (victim, 20)):
+        client.run("BEGIN")
+        client.run(f"UPDATE t SET value = 1 WHERE id = {row}")
+        client.run(f"DO GET_LOCK('lock {row}', 0)")
+    scan = "SELECT COUNT(*) FROM t a, t b, t c, t d, t e, t f WHERE a.id + b.id = c.id * d.id + e.id - f.id"
+    for sql in (*WAITS.values(), scan, "SELECT SLEEP(100)", "SELECT GET_LOCK('lock 1', 100)"):
+        victim.later(sql, waits_for_row=sql in WAITS.values())
+        with timing.within(f"KILL QUERY ends {sql}", 1):
+            other.run(f"KILL QUERY {victim.id}")
+            victim.await_result(30)
+    victim.later(WAITS["UPDATE"])
+    with timing.within("a disconnect releases the locks", 0.3):
+        victim.connection._sock.shutdown(2)
+        other.run("UPDATE t SET value = 2 WHERE id = 20")
+        other.run("DO GET_LOCK('lock 20', 30)")
+    with timing.within("KILL releases the locks", 0.3):
+        other.run(f"KILL {holder.id}")
+        other.run("UPDATE t SET value = 2 WHERE id = 1")
+    other.drop()
+
+
 def test_wait_timeout_ends_an_idle_session(cluster):
     """wait_timeout counts from the end of a statement, and a session can shorten its own."""
     fresh(cluster)
