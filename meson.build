@@ -69,11 +69,12 @@ endif
 
 # The large libraries precompile the headers that most of their files read. Each file must still include
 # all that it uses, which CI's clang build checks. The folder is on the include path for clangd and
-# clang-tidy, which cannot read gcc's format. ccache needs the flag to see which header a file uses.
-pch_dir = '../etc/build/pch'
-if cc.get_id() == 'gcc' and get_option('b_pch')
-    add_project_arguments('-fpch-preprocess', language: 'c')
-endif
+# clang-tidy, which cannot read gcc's format. ccache identifies a precompiled header by its preprocessed
+# text, and would miss a changed macro, so a build with ccache has none.
+pch = {}
+foreach name : ['cluster', 'expr', 'meta', 'session', 'storage', 'tool', 'wire']
+    pch += {name: cc.cmd_array()[0].contains('ccache') ? [] : '../etc/build/pch/pch_' + name + '.h'}
+endforeach
 
 root_dep = declare_dependency(include_directories: include_directories('.', 'etc/build/pch'))
 

@@ -78,6 +78,6 @@ cluster_sources = files(
 )
 
 cluster_below = [wire_dep, row_dep, base_dep]
-cluster_lib = static_library('tessera_cluster', cluster_sources, c_pch: pch_dir / 'pch_cluster.h',
+cluster_lib = static_library('tessera_cluster', cluster_sources, c_pch: pch['cluster'],
     c_args: frame_args, dependencies: cluster_below)
 cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: cluster_below)

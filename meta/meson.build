@@ -74,6 +74,6 @@ meta_sources = files(
 )
 
 meta_below = [wire_dep, row_dep, base_dep]
-meta_lib = static_library('tessera_meta', meta_sources, c_pch: pch_dir / 'pch_meta.h',
+meta_lib = static_library('tessera_meta', meta_sources, c_pch: pch['meta'],
     c_args: cold_args, dependencies: meta_below)
 meta_dep = declare_dependency(link_with: meta_lib, dependencies: meta_below)

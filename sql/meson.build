@@ -11,7 +11,7 @@ foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec',
     objects = []
     subdir(module)
     if module in ['expr', 'session'] # The later modules use the same header.
-        sql_pch = pch_dir / 'pch_' + module + '.h'
+        sql_pch = pch[module]
     endif
     module_lib = static_library('tessera_sql_' + module, sources, sql_headers, c_pch: sql_pch,
         objects: objects, c_args: [frame_args, module in ['explain', 'ddl'] ? cold_args : []], dependencies: below)

@@ -4,7 +4,7 @@ storage_dep = declare_dependency(dependencies: [wire_dep, row_dep, base_dep])
 foreach module : ['lsm', 'log', 'rows', 'state', 'replica', 'system', 'txn', 'move', 'feed', 'report', 'shard', 'node']
     subdir(module)
     module_lib = static_library('tessera_storage_' + module, sources, dependencies: storage_dep,
-        c_pch: module in ['lsm', 'log', 'rows'] ? [] : pch_dir / 'pch_storage.h')
+        c_pch: module in ['lsm', 'log', 'rows'] ? [] : pch['storage'])
     storage_dep = declare_dependency(link_with: module_lib, dependencies: storage_dep)
 endforeach
 

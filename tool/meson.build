@@ -176,6 +176,6 @@ archive_lib = static_library('tessera_archive', archive_sources, c_args: frame_a
 archive_dep = declare_dependency(link_with: archive_lib, dependencies: archive_below)
 
 tool_below = [archive_dep, server_dep, protocol_dep, dependency('libmariadb', include_type: 'system')]
-tool_lib = static_library('tessera_tool', tool_sources, c_pch: pch_dir / 'pch_tool.h',
+tool_lib = static_library('tessera_tool', tool_sources, c_pch: pch['tool'],
     c_args: frame_args + cold_args, dependencies: tool_below)
 tool_dep = declare_dependency(link_with: tool_lib, dependencies: tool_below)

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # Functions that ./quickstart and ./runtests share. Bash sources this file in the root of the tree.
 
-# Without this, ccache does not keep precompiled headers.
-export CCACHE_SLOPPINESS=pch_defines,time_macros
+# On a miss, ccache then reads the compiler's list of headers instead of running the preprocessor too.
+export CCACHE_DEPEND=1
 
 say() { printf '== %s\n' "$*"; }
 die() {
@@ -84,11 +84,12 @@ packages_install() {
 # an existing one. gcc links with gold, which takes a third of ld's time for the test programs. clang
 # keeps ld, because gold prints many warnings about clang's sanitizer libraries.
 # An existing directory does not adopt a ccache that was installed later, because it would lose its objects.
+# The directory that UNCACHED_BUILD names gets no ccache either.
 build_setup() {
     local dir=$1 compiler=$2 stamp=$1/.options linker=bfd previous=''
     shift 2
     if [ -f "$stamp" ]; then previous=$(cat "$stamp"); fi
-    if [[ $previous != "$compiler "* ]] && command -v ccache >/dev/null; then compiler="ccache $compiler"; fi
+    if [[ $previous != "$compiler "* && $dir != "${UNCACHED_BUILD-}" ]] && command -v ccache >/dev/null; then compiler="ccache $compiler"; fi
     if [ "$previous" = "$compiler $*" ]; then return 0; fi
     if ! { [[ $previous = "$compiler "* ]] && meson configure "$dir" "$@" >/dev/null 2>&1; }; then
         rm -rf "$dir"
