@@ -48,20 +48,25 @@ def result_of(outcome):
     return Result(outcome.job, counts, SKIP.findall(output), outcome.log, outcome.cpu_seconds, outcome.wall_seconds)
 
 
-def verdict_of(counts):
-    return "FAILED" if counts.failed else "skipped" if counts.skipped and not counts.passed else "passed"
+def verdict_of(result):
+    """A job whose measurement of time was disturbed has not passed, even if its other tests have."""
+    counts, was_disturbed = result.counts, any("was disturbed" in line for line in result.skips)
+    return "FAILED" if counts.failed else "skipped" if was_disturbed or (counts.skipped and not counts.passed) else "passed"
+
+
+def how_to_repeat(job):
+    variables = "".join(f"{name}={shlex.quote(value)} " for name, value in job.environment.items())
+    return f"To repeat it in {job.directory}:\n    {variables}{shlex.join(job.command)}\n"
 
 
 def print_result(result, progress):
     job = result.job
-    print(f"{progress} {verdict_of(result.counts):<7} {result.wall_seconds:6.1f} s  {job.name}")
+    print(f"{progress} {verdict_of(result):<7} {result.wall_seconds:6.1f} s  {job.name}")
     if result.counts.failed and not job.shows_output:
         lines = [line for line in result.log.read_text(errors="replace").splitlines() if not NINJA_PROGRESS.match(line)]
         if len(lines) > FAILURE_LINES_MAX:
             lines[FAILURE_LINES_MAX // 2:-FAILURE_LINES_MAX // 2] = [f"[The whole output is in {result.log}.]"]
-        variables = [f"{name}={shlex.quote(value)}" for name, value in job.environment.items()]
-        print(*lines, f"To repeat it in {job.directory}:", sep="\n")
-        print("   ", *variables, shlex.join(job.command), end="\n\n")
+        print(*lines, how_to_repeat(job), sep="\n")
 
 
 def total(results):
@@ -83,7 +88,7 @@ def print_dearest(results):
         print(f" {result.cpu_seconds:8.1f} {result.wall_seconds:8.1f}  {result.job.name}")
 
 
-def print_summary(results, unfinished_count):
+def print_summary(results, unfinished_count, earlier_failures=()):
     """Returns whether the run has succeeded."""
     if len(results) > DEAREST_COUNT:
         print_dearest(results)
@@ -100,9 +105,12 @@ def print_summary(results, unfinished_count):
     for result in results:
         if result.counts.failed:
             print(f"FAILED: {result.job.name}, see {result.log}")
+    for log in earlier_failures:
+        print(f"FAILED: an earlier seed on this commit. Read {log}, and delete it if it shows no fault.")
     if unfinished_count:
         print(f"INCOMPLETE: {unfinished_count} entries have not run, because a build has failed or the run was stopped.")
     passed, failed, skipped, checks = total(results)
+    failed += len(earlier_failures)
     print(f"{checks} checks were executed, counting each build, protocol and step of a scenario")
     print(f"{passed} passed, {failed} failed")
     return passed + skipped > 0 and failed == 0 and unfinished_count == 0
@@ -127,11 +135,22 @@ class Journal:
         new.replace(self.path)
 
     def add(self, result):
-        record = {"name": result.job.name, "verdict": verdict_of(result.counts), "commit": self.commit, "command": result.job.command,
+        record = {"name": result.job.name, "verdict": verdict_of(result), "commit": self.commit, "command": result.job.command,
                   "ended": time.time(), "cpu_seconds": round(result.cpu_seconds, 2), "wall_seconds": round(result.wall_seconds, 2)}
         self.records[result.job.name] = record
         with self.path.open("a") as file:
             print(json.dumps(record), file=file)
+        if result.counts.failed and result.job.has_new_seed:
+            kept = self.failure_directory() / f"{result.log.stem}.{record['ended']:.0f}.log"
+            kept.parent.mkdir(parents=True, exist_ok=True)
+            kept.write_bytes(result.log.read_bytes() + how_to_repeat(result.job).encode())
+
+    def failure_directory(self):
+        return self.path.with_name("test-failures") / self.commit
+
+    def failures(self):
+        """Returns the logs of the new seeds that have failed on this commit. Another run of their jobs may well pass."""
+        return sorted(self.failure_directory().glob("*.log"))
 
     def verdict(self, job):
         """Returns the job's verdict on this commit, or None. The command must be equal too, because it has a long test's duration."""
@@ -142,9 +161,8 @@ class Journal:
         return self.records.get(job.name, {}).get("ended", 0)
 
     def remaining(self, jobs):
-        """Returns the jobs that have not passed on this commit. If all have passed or were skipped, the long tests
-        begin again, because they draw new seeds."""
-        if all(self.verdict(job) in ("passed", "skipped") for job in jobs):
+        """Returns the jobs that have not passed on this commit. If all have run, the long tests begin again with new seeds."""
+        if all(map(self.verdict, jobs)):
             for job in [job for job in jobs if job.kind == "long"] or jobs:
                 self.records[job.name]["command"] = None
         return [job for job in jobs if self.verdict(job) != "passed"]
@@ -159,3 +177,5 @@ class Journal:
         print(f"The parts of --full. This tree is {self.commit}.")
         for part, states in sorted(parts.items()):
             print(f"   {part:<42}", ", ".join(state if len(states) == 1 else f"{count} {state}" for state, count in states.items()))
+        for log in self.failures():
+            print(f"   A new seed has failed on this tree: {log}")

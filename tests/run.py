@@ -21,6 +21,7 @@ import scheduler
 from scheduler import Job, Queue
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+START_TIME = time.strftime("%FT%T")
 PROCESSOR_COUNT = len(os.sched_getaffinity(0))
 TIMEOUT_FACTOR = 3  # A timeout only ends a test that hangs, so it leaves room for a slow or busy machine.
 LIVE_JOBS_PER_PROCESSOR = 3
@@ -55,9 +56,6 @@ class Build:
 
     def __init__(self, name):
         self.name, self.path = name, ROOT / name
-        update = subprocess.run(["ninja", "-C", self.path, "build.ninja"], stdout=subprocess.PIPE, text=True, check=False)
-        if update.returncode != 0:
-            sys.exit(update.stdout)
         self.targets = {target["id"]: target for target in self.introspect("targets")}
         self.tests = sorted(self.introspect("tests"), key=lambda test: -test["priority"])
         for test in self.tests:
@@ -116,7 +114,7 @@ def ci_jobs(main, clang, clang_suites=("fuzz",)):
 def variant(job, suffix, *arguments, **variables):
     """Returns another run of a pytest job. Its random workloads get a new seed."""
     environment = {**job.environment, **variables, "PYTEST_ADDOPTS": f"--seed={random.randrange(1 << 30)}"}
-    return dataclasses.replace(job, name=job.name + suffix, command=[*job.command, *arguments], environment=environment)
+    return dataclasses.replace(job, name=job.name + suffix, command=[*job.command, *arguments], environment=environment, has_new_seed=True)
 
 
 def slow_jobs(main):
@@ -136,7 +134,8 @@ def long_jobs(main, minutes, texts):
     """The tests share the minutes. Many also have a fixed amount of work, for which their timeouts leave room."""
     jobs = matching(main.jobs("long"), texts)
     seconds = max(1, minutes * 60 // max(1, len(jobs)))
-    return [dataclasses.replace(job, command=[*job.command, str(seconds)], timeout_seconds=job.timeout_seconds + seconds) for job in jobs]
+    return [dataclasses.replace(job, command=[*job.command, str(seconds)], timeout_seconds=job.timeout_seconds + seconds, has_new_seed=True)
+            for job in jobs]
 
 
 def matching(jobs, texts):
@@ -153,7 +152,7 @@ def full_jobs(main, minutes, texts, journal):
 def commit_name():
     """Returns the commit, followed by a hash of the uncommitted changes if there are any."""
     def git(*arguments):
-        return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
+        return subprocess.run(["git", "--no-optional-locks", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
 
     try:
         commit = git("rev-parse", "HEAD").decode()[:8]
@@ -161,13 +160,13 @@ def commit_name():
         # Other new files, such as the output of this run, can matter only through a change of a tracked file.
         changes = git("diff", "--binary", "HEAD") + b"".join(path.read_bytes() for path in paths if path.suffix in SOURCE_SUFFIXES)
     except (OSError, subprocess.CalledProcessError):
-        return time.strftime("the files of %F %T")  # Without git, no later run can know that it has the same files.
+        return START_TIME  # Without git, no later run can know that it has the same files.
     return f"{commit}+{hashlib.sha256(changes).hexdigest()[:6]}" if changes else commit
 
 
 def execute(jobs, journal):
     """Returns the results. The journal may be None."""
-    results, start = [], time.monotonic()
+    results, start, commit = [], time.monotonic(), commit_name()
     print(f"== building, and running {len(jobs)} entries. Their output goes to build/test-logs/.")
     if journal:
         journal.compact()
@@ -176,6 +175,9 @@ def execute(jobs, journal):
         minutes, seconds = divmod(int(time.monotonic() - start), 60)
         report.print_result(results[-1], f"{minutes:3}:{seconds:02} {len(results):4}/{len(jobs)}")
         if journal:
+            # After an edit, the programs and the tests may belong to different trees. The check is too dear for each short job.
+            if outcome.wall_seconds > 2 and commit_name() != commit:
+                journal.commit = f"{commit}+edits"
             journal.add(results[-1])
     print("== results")
     return results
@@ -193,9 +195,10 @@ def run_full(main, options, journal):
     print(f"== {len(tests) - len(remaining)} of {len(tests)} entries have already passed on {journal.commit}")
     wanted = {"build", *(name for job in remaining for name in (job.name, *job.needs))}
     jobs = [job for job in jobs if job.name in wanted]
+    earlier_failures = journal.failures()
     results = execute(jobs, journal)
     journal.print_parts(tests)
-    return report.print_summary(results, len(jobs) - len(results))
+    return report.print_summary(results, len(jobs) - len(results), earlier_failures)
 
 
 def run(options):
@@ -216,5 +219,6 @@ if __name__ == "__main__":
     parser.add_argument("tier", choices=("core", "all", "full", "status"))
     parser.add_argument("minutes", type=int)
     parser.add_argument("patterns", nargs="*")
+    os.environ.pop("PYTEST_ADDOPTS", None)  # A filter in it would let whole files count as passed.
     sys.stdout.reconfigure(line_buffering=True)
     sys.exit(0 if run(parser.parse_args()) else 1)

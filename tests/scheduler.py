@@ -46,6 +46,7 @@ class Job:
     timeout_seconds: float = float("inf")
     needs: tuple = ()  # The names of the jobs that must succeed first.
     has_low_priority: bool = False
+    has_new_seed: bool = False
     shows_output: bool = False
 
 
@@ -53,7 +54,11 @@ def lower_priority():
     os.nice(LOW_PRIORITY)
     # With autogroups, a nice value counts only within a session, and each daemon has its own. See sched(7).
     with contextlib.suppress(OSError):
-        pathlib.Path("/proc/self/autogroup").write_text(str(LOW_PRIORITY))
+        for _ in range(3):
+            with contextlib.suppress(BlockingIOError):  # Users other than root get one change in 100 ms.
+                pathlib.Path("/proc/self/autogroup").write_text(str(LOW_PRIORITY))
+                return
+            time.sleep(0.1)
 
 
 def wait_for(pid, seconds):
@@ -94,6 +99,8 @@ def supervise(job, log):
     if job.has_low_priority:
         lower_priority()
     signal.sigtimedwait({START_SIGNAL}, CLEANUP_SECONDS)
+    os.closerange(3, log.fileno())  # The job must not inherit the lock of ./runtests.
+    os.closerange(log.fileno() + 1, 1024)
     os.chdir(job.directory)
     pid = os.posix_spawnp(job.command[0], job.command, {**os.environ, **job.environment}, setpgroup=0, setsigmask=(),
                           setsigdef=(signal.SIGPIPE, signal.SIGXFSZ, signal.SIGQUIT, *STOP_SIGNALS),
@@ -180,7 +187,8 @@ def run(jobs, slots, log_directory):
                 running.append(RunningJob(job, log_directory))
             if not running:
                 return
-            if (received := signal.sigtimedwait(AWAITED_SIGNALS, 0.5)) and received.si_signo in stop_signals:
+            signal.sigtimedwait({signal.SIGCHLD}, 0.2)
+            if stop_signals & signal.sigpending():
                 print("\n== stopping the running tests", flush=True)
                 return
             for each in list(running):
@@ -194,6 +202,6 @@ def run(jobs, slots, log_directory):
             os.kill(each.pid, signal.SIGTERM)
         for each in running:
             os.waitpid(each.pid, 0)
-        while signal.sigtimedwait(STOP_SIGNALS, 0):  # A second Ctrl-C must not cost the report.
+        while signal.sigtimedwait(STOP_SIGNALS, 0):  # A pending signal would end the program before its report.
             pass
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)

@@ -28,11 +28,12 @@ def run(tmp_path):
     ("echo 3 passed, 1 failed", "FAILED"),
     ("echo 'Tested: 0 | Passing: 0 | Failing: 0 | Crashing: 0'", "FAILED"),
     ("echo skipped: it needs root", "skipped"),
+    ("echo skipped a: the run was disturbed; echo 3 passed, 0 failed", "skipped"),
     ("echo Totals: 0 passed, 0 failed, 2 skipped, 0 checks", "skipped"),
 ])
 def test_the_status_and_the_output_decide_the_verdict(job, run, script, verdict):
     results = run(job("a", script))
-    assert report.verdict_of(results[0].counts) == verdict
+    assert report.verdict_of(results[0]) == verdict
     assert report.print_summary(results, 0) == (verdict != "FAILED")
 
 
@@ -85,3 +86,14 @@ def test_a_complete_run_is_followed_by_a_new_round_of_the_long_tests(job, run, t
     journal.compact()
     journal.add(*run(jobs[1]))
     assert report.Journal(tmp_path / "journal", "one").remaining(jobs) == jobs[2:]
+
+
+def test_a_later_seed_does_not_hide_one_that_has_failed(job, run, tmp_path):
+    journal = report.Journal(tmp_path / "journal", "one")
+    for script in ("echo seed 7; false", "echo seed 8"):
+        results = run(job("a", script, has_new_seed=True))
+        journal.add(*results)
+    [log] = journal.failures()
+    assert log.read_text().startswith("seed 7")
+    assert not report.print_summary(results, 0, [log])
+    assert not report.Journal(tmp_path / "journal", "two").failures()
