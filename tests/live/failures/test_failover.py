@@ -86,21 +86,31 @@ def kill_everything(cluster):
     cluster.up()
 
 
+def time_failovers(cluster, clients, timing):
+    # Each fault leaves its victim a backup, so the pauses hit a primary and then a backup.
+    for fault, node in (("kill", "store1"), ("kill", "store2"), ("pause", "store1"), ("pause", "store1")):
+        ledger.await_commits(clients)
+        cluster.tool(fault, node)
+        timing.expect(f"writes go on after `{fault} {node}`", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
+        cluster.tool("start" if fault == "kill" else "resume", node)
+        assert settled(cluster), cluster.tool("status")
+
+
 @pytest.mark.alone
-def test_writes_resume_within_a_second(check, timing):
+def test_writes_resume_within_a_second(seconds, check, timing):
     with Cluster() as cluster:
         ledger.create(cluster.port)
+        load = Load(cluster)
         clients = ledger.start_clients(cluster.port, CLIENTS, ledger.LOST)
         try:
-            # Each fault leaves its victim a backup, so the pauses hit a primary and then a backup.
-            for fault, node in (("kill", "store1"), ("kill", "store2"), ("pause", "store1"), ("pause", "store1")):
-                ledger.await_commits(clients)
-                cluster.tool(fault, node)
-                timing.expect(f"writes go on after `{fault} {node}`", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
-                cluster.tool("start" if fault == "kill" else "resume", node)
-                assert settled(cluster), cluster.tool("status")
-            kill_everything(cluster)
-            timing.expect("writes go on after everything was killed", 10, ledger.waits(clients, time.monotonic()))
+            for _ in range(max(1, int(seconds // SECONDS))):
+                load.begin()
+                try:
+                    time_failovers(cluster, clients, timing)
+                finally:
+                    load.end(check)
+                kill_everything(cluster)
+                timing.expect("writes go on after everything was killed", 10, ledger.waits(clients, time.monotonic()))
         finally:
             ledger.verify(cluster.port, clients, check)
 
