@@ -6,6 +6,7 @@
 #   threads      Also in the build with TSan.
 #   cold         With `--full`, a second time with cold rows.
 #   needs-asan   After build-asan/ is built. needs-clang does the same for build-clang/.
+#   timeboxed    After the other live tests, because it generates cases for a fixed time.
 #   disk         With its temporary files on a disk. Other live tests may have them in memory.
 # docs/internals/testing.md describes the kinds and the tiers.
 criterion_dep = dependency('criterion', required: get_option('tests'))

@@ -79,17 +79,17 @@ class Build:
 
     def job(self, test):
         suites, kind = test["suite"], test["suite"][0]
-        is_live = kind in ("live", "sql-suite")
+        is_live, is_timeboxed = kind in ("live", "sql-suite"), kind == "fuzz" or "timeboxed" in suites
         name = "/".join([*suites[:2 if kind == "unit" else 1], test["name"]])
         return Job(name if self.name == "build" else f"{name} ({self.name.removeprefix('build-')})", kind, test["cmd"],
                    test["workdir"] or str(self.path),
-                   queue=Queue.ALONE if not test["is_parallel"] else Queue.LIVE if is_live else Queue.COMPUTE,
+                   queue=Queue.ALONE if not test["is_parallel"] else Queue.LIVE if is_live and not is_timeboxed else Queue.COMPUTE,
                    # As in `meson test`, malloc fills new and freed memory, which exposes reads of either.
                    environment={"MALLOC_PERTURB_": str(random.randint(1, 255)), **test["env"],
                                 **(data_in_memory() if is_live and "disk" not in suites else {})},
                    timeout_seconds=test["timeout"] * TIMEOUT_FACTOR,
                    needs=(self.name, *(["build-" + other for other in ("asan", "clang") if "needs-" + other in suites])),
-                   has_low_priority=kind == "simulator")  # Unit tests have real timers, and fuzzers run for a fixed time.
+                   is_timeboxed=is_timeboxed, has_low_priority=kind == "simulator")  # Some unit tests have real timers.
 
     def jobs(self, *suites, without=()):
         return [self.job(test) for test in self.select(*suites, without=without)]
@@ -125,7 +125,7 @@ def slow_jobs(main):
         if "mark.slow" not in text:
             continue
         whole = dataclasses.replace(job, name=job.name.removesuffix("/alone"), command=job.command[:job.command.index(path) + 1])
-        yield dataclasses.replace(variant(whole, "/slow", "--slow", "-m", "not alone"), queue=Queue.LIVE)
+        yield dataclasses.replace(variant(whole, "/slow", "--slow", "-m", "not alone"), queue=Queue.LIVE, is_timeboxed=False)
         if "mark.alone" in text:
             yield dataclasses.replace(variant(whole, "/slow/alone", "--slow", "-m", "alone"), queue=Queue.ALONE)
 

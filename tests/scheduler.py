@@ -46,6 +46,7 @@ class Job:
     timeout_seconds: float = float("inf")
     needs: tuple = ()  # The names of the jobs that must succeed first.
     has_low_priority: bool = False
+    is_timeboxed: bool = False  # It works for a fixed time, and would do less beside live tests. So it waits for their end.
     has_new_seed: bool = False
     shows_output: bool = False
 
@@ -167,8 +168,9 @@ def next_job(waiting, running, succeeded, slots):
     if used[Queue.ALONE]:
         return None
     ready = [job for job in waiting if succeeded.issuperset(job.needs)]
+    has_live_jobs = any(job.queue is Queue.LIVE for job in (*ready, *running))
     for job in ready:
-        if job.queue is not Queue.ALONE and used[job.queue] < slots[job.queue]:
+        if job.queue is not Queue.ALONE and used[job.queue] < slots[job.queue] and not (job.is_timeboxed and has_live_jobs):
             return job
     return ready[0] if ready and not running else None
 

@@ -6,7 +6,7 @@
 #   all-alone All of its tests have that marker, so only NAME/alone exists.
 #   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.
 #   early     It takes long, so it starts first. Otherwise the run would end by waiting for it.
-#   needs-asan  It starts the programs of the sanitizer build.
+# The flags needs-asan and timeboxed are suites, which tests/meson.build explains.
 live_tests = {
     'binlog/compare': ['extended'],
     'binlog/create_select': ['extended'],
@@ -144,7 +144,7 @@ live_tests = {
     'schema/online_rebuild': [],
     'security/console_access': [],
     'security/encryption_at_rest': ['extended'],
-    'security/fuzz': ['extended', 'needs-asan'],
+    'security/fuzz': ['extended', 'needs-asan', 'timeboxed'],
     'security/guests': ['extended'],
     'security/hardening': [],
     'security/host_certificates': ['extended'],
@@ -164,7 +164,7 @@ live_tests = {
     'sql/access': [],
     'sql/backup_locks': [],
     'sql/conversions': [],
-    'sql/differential': ['extended'],
+    'sql/differential': ['extended', 'timeboxed'],
     'sql/events': ['extended', 'alone'],
     'sql/cold_plans': [],
     'sql/eviction': [],
@@ -210,7 +210,7 @@ foreach name, flags : live_tests
     # The tests of durability and recovery must see a real file system.
     suites = ['live', fs.parent(name) == 'failures' ? ['disk'] : []]
     foreach flag : flags
-        suites += flag in ['extended', 'full', 'needs-asan'] ? [flag] : []
+        suites += flag in ['extended', 'full', 'needs-asan', 'timeboxed'] ? [flag] : []
     endforeach
     common = {
         'depends': [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay],
