@@ -538,27 +538,21 @@ static void on_beat(struct controller *controller, const struct message *message
     beat->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
 }
 
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME: handler(controller, message); return;
 static void on_message(struct controller *controller, const struct message *message) {
     if (message->header.kind != MESSAGE_PEER && message->header.kind != MESSAGE_ADMIN)
         members_on_message(controller, message);
     switch (message->header.kind) {
+        CONTROLLER_MESSAGES(CASE_HANDLE)
     case MESSAGE_PEER:
         members_on_peer(controller, &message->peer);
         dictionary_on_peer(controller, &message->peer);
         dictionary_store_on_peer(controller, &message->peer);
         return;
-    case MESSAGE_REGISTER:
-    case MESSAGE_PROPOSE: inbox_add(controller, message); return;
     case MESSAGE_ADMIN: admin_on_request(controller, message); return;
-    case MESSAGE_OWNERSHIP: bucket_map_on_report(controller, message); return;
-    case MESSAGE_BINLOG_REPORT: binlog_on_report(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
-    case MESSAGE_UNREACHED: reachability_on_report(controller, message); return;
-    case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
-    case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LOCK_WAITS: wait_list_answer(controller, message); return;
-    case MESSAGE_LEARNED: dictionary_on_learned(controller, message); return;
-    case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
     case MESSAGE_DONE:
         if (!dictionary_store_on_reply(controller, message))
             dictionary_on_done(controller, message);

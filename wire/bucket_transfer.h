@@ -60,12 +60,13 @@ enum import_step {
 
 /* QUERY_CESSION: target -> source. It asks for CESSION, which comes once the round is decided.
  * CESSION_TAKEN: target -> source. The target's OWN record of this round is durable. */
-#define CESSION_ROUND_FIELDS(F) F(u16, from_shard) F(u64, round)
+#define QUERY_CESSION_FIELDS(F) F(u16, from_shard) F(u64, round)
+#define CESSION_TAKEN_FIELDS(F) QUERY_CESSION_FIELDS(F)
 
 MESSAGE_STRUCT(import, IMPORT_FIELDS)
 MESSAGE_STRUCT(imported, IMPORTED_FIELDS)
 MESSAGE_STRUCT(cession, CESSION_FIELDS)
-MESSAGE_STRUCT(query_cession, CESSION_ROUND_FIELDS)
-MESSAGE_STRUCT(cession_taken, CESSION_ROUND_FIELDS)
+MESSAGE_STRUCT(query_cession, QUERY_CESSION_FIELDS)
+MESSAGE_STRUCT(cession_taken, CESSION_TAKEN_FIELDS)
 
 #endif

@@ -30,25 +30,25 @@ void message_print_bytes(struct buffer *buffer, const char *name, struct slice v
 }
 
 MESSAGE_CODEC(message_header, HEADER_FIELDS)
-#define MESSAGE_CODEC_OF(number, NAME, name, FIELDS) MESSAGE_CODEC(name, FIELDS)
+#define MESSAGE_CODEC_OF(number, NAME, name, ...) MESSAGE_CODEC(name, NAME##_FIELDS)
 MESSAGE_LIST(MESSAGE_CODEC_OF)
 #undef MESSAGE_CODEC_OF
 
-#define CASE_NAME(number, NAME, name, FIELDS)                                                      \
+#define CASE_NAME(number, NAME, name, ...)                                                         \
     case MESSAGE_##NAME: return #NAME;
 const char *message_name(uint8_t kind) {
     switch ((enum message_kind)kind) { MESSAGE_LIST(CASE_NAME) }
     return "?";
 }
 
-#define CASE_SIZE(number, NAME, name, FIELDS)                                                      \
+#define CASE_SIZE(number, NAME, name, ...)                                                         \
     case MESSAGE_##NAME: return name##_size(&message->name);
 static size_t message_body_size(const struct message *message) {
     switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_SIZE) }
     UNREACHABLE();
 }
 
-#define CASE_ENCODE(number, NAME, name, FIELDS)                                                    \
+#define CASE_ENCODE(number, NAME, name, ...)                                                       \
     case MESSAGE_##NAME: name##_encode(writer, &message->name); return;
 static void message_body_encode(struct writer *writer, const struct message *message) {
     switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_ENCODE) }
@@ -56,14 +56,14 @@ static void message_body_encode(struct writer *writer, const struct message *mes
 }
 
 /* message_body_decode returns false for a kind that this wire version does not know. */
-#define CASE_DECODE(number, NAME, name, FIELDS)                                                    \
+#define CASE_DECODE(number, NAME, name, ...)                                                       \
     case MESSAGE_##NAME: name##_decode(reader, &message_out->name); return true;
 static bool message_body_decode(struct reader *reader, struct message *message_out) {
     switch ((enum message_kind)message_out->header.kind) { MESSAGE_LIST(CASE_DECODE) }
     return false;
 }
 
-#define CASE_PRINT(number, NAME, name, FIELDS)                                                     \
+#define CASE_PRINT(number, NAME, name, ...)                                                        \
     case MESSAGE_##NAME: name##_print(buffer, &message->name); return;
 static void message_body_print(struct buffer *buffer, const struct message *message) {
     switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_PRINT) }
@@ -112,7 +112,7 @@ enum status message_decode(struct slice frame, struct message *message_out) {
     return reader_left(&reader) == 0 ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
-#define CASE_LEVEL(number, NAME, name, FIELDS)                                                     \
+#define CASE_LEVEL(number, NAME, name, ...)                                                        \
     case MESSAGE_##NAME: level = name##_level(&message->name); break;
 uint8_t message_level(const struct message *message) {
     int level = 0;
@@ -128,8 +128,59 @@ void message_print(struct buffer *buffer, const struct message *message) {
     message_body_print(buffer, message);
 }
 
-/* Copies the body by encoding and decoding it, which finds all slices without code for each kind.
- * That is fast enough, because messages are rarely copied. */
+#define REPLY_OF(number, NAME, name, REPLY, ...) [MESSAGE_##NAME] = MESSAGE_##REPLY,
+uint8_t message_reply_kind(uint8_t kind) {
+    static const uint8_t replies[UINT8_MAX + 1] = {REQUEST_LIST(REPLY_OF)};
+    return replies[kind];
+}
+
+/* status_offset returns the offset of the field `status` in struct message, or 0 if the kind has
+ * none. The compiler evaluates the comparisons of names, so that only a table remains. */
+#define OFFSET_IF_STATUS(type, name, ...)                                                          \
+    strcmp(#name, "status") == 0 ? start + offsetof(body, name):
+#define CASE_STATUS(number, NAME, name, ...)                                                       \
+    case MESSAGE_##NAME: {                                                                         \
+        typedef struct name body;                                                                  \
+        const size_t start = offsetof(struct message, name);                                       \
+        return NAME##_FIELDS(OFFSET_IF_STATUS) 0;                                                  \
+    }
+static size_t status_offset(uint8_t kind) {
+    switch ((enum message_kind)kind) { MESSAGE_LIST(CASE_STATUS) }
+    return 0;
+}
+
+bool message_has_status(uint8_t kind) { return status_offset(kind) != 0; }
+
+enum status message_status(const struct message *message) {
+    const size_t offset = status_offset(message->header.kind);
+    return offset == 0 ? STATUS_OK : (enum status)((const uint8_t *)message)[offset];
+}
+
+void message_set_status(struct message *message, enum status status) {
+    const size_t offset = status_offset(message->header.kind);
+    CHECK(offset != 0);
+    ((uint8_t *)message)[offset] = (uint8_t)status;
+}
+
+/* An empty field takes no memory, but gets a valid address like a decoded one. */
+static inline void slice_keep(struct arena *arena, struct slice *field) {
+    if (field == NULL) return;
+    *field = arena == NULL || field->size == 0 ? SLICE_LITERAL("") : arena_copy(arena, *field);
+}
+
+#define AS_SLICE(field)             _Generic((field), struct slice : &(field), default : NULL)
+#define KEEP_FIELD(type, name, ...) slice_keep(arena, AS_SLICE(body->name));
+#define CASE_KEEP(number, NAME, name, ...)                                                         \
+    case MESSAGE_##NAME: {                                                                         \
+        struct name *body = &message->name;                                                        \
+        NAME##_FIELDS(KEEP_FIELD) break;                                                           \
+    }
+void message_keep_slices(struct arena *arena, struct message *message) {
+    switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_KEEP) }
+}
+
+/* Copies the body by encoding and decoding it, which puts all slices into one allocation. That is
+ * fast enough, because messages are rarely copied. */
 struct message *message_copy(struct arena *arena, const struct message *message) {
     size_t size = message_body_size(message);
     struct writer writer = writer_of(arena_alloc(arena, size), size);

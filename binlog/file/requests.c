@@ -60,22 +60,7 @@ static struct message *reply_to(struct binlog_files *files, const struct message
 }
 
 static void refuse(struct binlog_files *files, const struct message *request, enum status status) {
-    const uint8_t code = (uint8_t)status;
-    switch (request->header.kind) {
-    case MESSAGE_BINLOG_LIST:
-        reply_to(files, request, MESSAGE_BINLOG_LISTED)->binlog_listed.status = code;
-        return;
-    case MESSAGE_BINLOG_LOCATE:
-        reply_to(files, request, MESSAGE_BINLOG_LOCATED)->binlog_located.status = code;
-        return;
-    case MESSAGE_BINLOG_READ:
-        reply_to(files, request, MESSAGE_BINLOG_BYTES)->binlog_bytes.status = code;
-        return;
-    case MESSAGE_BINLOG_PURGE:
-        reply_to(files, request, MESSAGE_BINLOG_PURGED)->binlog_purged.status = code;
-        return;
-    }
-    reply_to(files, request, MESSAGE_BINLOG_COPIED)->binlog_copied.status = code;
+    message_set_status(reply_to(files, request, message_reply_kind(request->header.kind)), status);
 }
 
 /* ---- reading ---- */

@@ -75,41 +75,16 @@ static bool rpc_table_is_full(const struct rpc_table *rpcs) {
     return rpcs->free_count == 0 && rpcs->slot_count == SLOT_COUNT_MAX;
 }
 
-/* Returns the kind of reply that a request expects. rpc_on_answer drops every other kind except
- * DONE, with which a shard can refuse any request. */
-static enum message_kind answer_of(enum message_kind kind) {
-    switch ((int)kind) {
-    case MESSAGE_READ: return MESSAGE_ROWS;
-    case MESSAGE_WRITE:
-    case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
-    case MESSAGE_PREPARE: return MESSAGE_PREPARED;
-    case MESSAGE_QUERY_OUTCOME: return MESSAGE_OUTCOME;
-    case MESSAGE_SNAPSHOT: return MESSAGE_SNAPSHOT_REPLY;
-    case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
-    case MESSAGE_BRANCH_TABLES:
-    case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
-    case MESSAGE_SIZES: return MESSAGE_SIZES_REPLY;
-    case MESSAGE_QUOTA_USE: return MESSAGE_QUOTA_USED;
-    case MESSAGE_STATUS_REQUEST: return MESSAGE_STATUS_REPLY;
-    case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
-    case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
-    case MESSAGE_LOCK_REPORT: return MESSAGE_LOCK_REPORTED;
-    case MESSAGE_DDL: return MESSAGE_DDL_DONE;
-    case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
-    case MESSAGE_PEER_QUERY: return MESSAGE_PEER_ANSWER;
-    case MESSAGE_BINLOG_LIST: return MESSAGE_BINLOG_LISTED;
-    case MESSAGE_BINLOG_LOCATE: return MESSAGE_BINLOG_LOCATED;
-    case MESSAGE_BINLOG_READ: return MESSAGE_BINLOG_BYTES;
-    case MESSAGE_BINLOG_PURGE: return MESSAGE_BINLOG_PURGED;
-    }
-    return MESSAGE_DONE;
+static void rpc_set_kind(struct rpc *rpc, enum message_kind kind) {
+    rpc->kind = (uint8_t)kind;
+    rpc->answer_kind = message_reply_kind(rpc->kind);
+    CHECK(rpc->answer_kind != MESSAGE_NONE);
 }
 
 static struct message *rpc_to_replica(struct cluster *cluster, struct rpc *rpc,
                                       enum message_kind kind, uint16_t shard,
                                       const struct route_shard *route) {
-    rpc->kind = (uint8_t)kind;
-    rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc_set_kind(rpc, kind);
     rpc->since_us = cluster->now_us;
     rpc->shard = shard;
     if (route == NULL || !route->is_reachable || cluster->incarnation == 0 ||
@@ -144,8 +119,7 @@ struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum mes
 /* Starts an RPC to a node itself and not to one of its shards. */
 static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                                    uint16_t node) {
-    rpc->kind = (uint8_t)kind;
-    rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc_set_kind(rpc, kind);
     rpc->since_us = cluster->now_us;
     rpc->shard = 0;
     rpc->node = node;
@@ -192,55 +166,17 @@ void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
     rpc->state = RPC_IDLE;
 }
 
-static inline void bytes_keep(struct arena *arena, struct slice *bytes_io) {
-    *bytes_io = arena == NULL ? SLICE_EMPTY : arena_copy(arena, *bytes_io);
-}
-
-/* Copies a reply into its RPC (RPC-2). Every `bytes` field of a reply must be handled here, because
- * it would otherwise point into a freed message. */
-static void rpc_keep(struct rpc *rpc, const struct message *message) {
-    rpc->answer = *message;
-    struct arena *arena = rpc->arena;
-    switch (message->header.kind) {
-    case MESSAGE_ROWS:
-        bytes_keep(arena, &rpc->answer.rows.rows);
-        bytes_keep(arena, &rpc->answer.rows.resume);
-        bytes_keep(arena, &rpc->answer.rows.locked_rows);
-        bytes_keep(arena, &rpc->answer.rows.join_examined);
-        rpc->answer.rows.owners = SLICE_EMPTY;
-        return;
-    case MESSAGE_WRITTEN:
-        bytes_keep(arena, &rpc->answer.written.resume);
-        bytes_keep(arena, &rpc->answer.written.locked_rows);
-        rpc->answer.written.owners = SLICE_EMPTY;
-        return;
-    case MESSAGE_SIZES_REPLY: bytes_keep(arena, &rpc->answer.sizes_reply.sizes); return;
-    case MESSAGE_STATUS_REPLY: bytes_keep(arena, &rpc->answer.status_reply.json); return;
-    case MESSAGE_STATISTICS_REPLY:
-        bytes_keep(arena, &rpc->answer.statistics_reply.distinct);
-        bytes_keep(arena, &rpc->answer.statistics_reply.samples);
-        bytes_keep(arena, &rpc->answer.statistics_reply.sample_rows);
-        return;
-    case MESSAGE_SNAPSHOT_REPLY:
-        if (message->snapshot_reply.changes.size == 0) return;
-        bytes_keep(arena, &rpc->answer.snapshot_reply.changes);
-        return;
-    case MESSAGE_BRANCH_LIST: bytes_keep(arena, &rpc->answer.branch_list.list); return;
-    case MESSAGE_LOCK_WAIT_LIST:
-        bytes_keep(arena, &rpc->answer.lock_wait_list.list);
-        bytes_keep(arena, &rpc->answer.lock_wait_list.edges);
-        return;
-    case MESSAGE_LOCK_REPORTED:
-        bytes_keep(arena, &rpc->answer.lock_reported.items);
-        bytes_keep(arena, &rpc->answer.lock_reported.resume);
-        return;
-    case MESSAGE_DICTIONARY_USED: bytes_keep(arena, &rpc->answer.dictionary_used.list); return;
-    case MESSAGE_PEER_ANSWER: bytes_keep(arena, &rpc->answer.peer_answer.text); return;
-    case MESSAGE_BINLOG_LISTED: bytes_keep(arena, &rpc->answer.binlog_listed.files); return;
-    case MESSAGE_BINLOG_BYTES: bytes_keep(arena, &rpc->answer.binlog_bytes.bytes); return;
-    case MESSAGE_DONE: rpc->answer.done.owners = SLICE_EMPTY; return;
-    case MESSAGE_OUTCOME: rpc->answer.outcome.participants = SLICE_EMPTY; return;
+/* Copies the slices of a reply into the RPC's arena (RPC-2), except for those that no caller reads.
+ * route_on_reply has already used the owners. */
+static void rpc_keep_slices(struct rpc *rpc) {
+    struct message *answer = &rpc->answer;
+    switch (answer->header.kind) {
+    case MESSAGE_ROWS: answer->rows.owners = SLICE_EMPTY; break;
+    case MESSAGE_WRITTEN: answer->written.owners = SLICE_EMPTY; break;
+    case MESSAGE_DONE: answer->done.owners = SLICE_EMPTY; break;
+    case MESSAGE_OUTCOME: answer->outcome.participants = SLICE_EMPTY; break;
     }
+    message_keep_slices(rpc->arena, answer);
 }
 
 /* Completes the RPC if it has its reply and waits for no leader check (RPC-4). Returns whether it
@@ -266,8 +202,9 @@ struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message
         return NULL;
     }
     uint8_t kind = message->header.kind;
+    /* A shard can refuse any request with DONE. */
     if (kind != rpc->answer_kind && kind != MESSAGE_DONE) return NULL;
-    rpc_keep(rpc, message);
+    rpc->answer = *message;
     struct slice *waits = message_waits(&rpc->answer);
     if (waits != NULL && waits->size > 0) {
         rpc_time_on_waits(rpc, *waits, cluster->now_us);
@@ -275,6 +212,7 @@ struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message
     } else if (kind == MESSAGE_DDL_DONE) {
         rpc_time_refine(rpc, WAIT_METADATA_LOCK, message->ddl_done.blocked_us, cluster->now_us);
     }
+    rpc_keep_slices(rpc);
     rpc->since_us = cluster->now_us;
     return rpc_settle(rpcs, rpc) ? rpc : NULL;
 }
@@ -355,25 +293,5 @@ enum status rpc_wait_until(struct cluster *cluster, struct rpc *rpc, uint64_t un
 
 enum status rpc_status(const struct rpc *rpc) {
     CHECK(rpc->state == RPC_ANSWERED);
-    const struct message *answer = &rpc->answer;
-    switch (answer->header.kind) {
-    case MESSAGE_ROWS: return (enum status)answer->rows.status;
-    case MESSAGE_WRITTEN: return (enum status)answer->written.status;
-    case MESSAGE_PREPARED: return (enum status)answer->prepared.status;
-    case MESSAGE_DONE: return (enum status)answer->done.status;
-    case MESSAGE_SNAPSHOT_REPLY: return (enum status)answer->snapshot_reply.status;
-    case MESSAGE_SEQUENCE_REPLY: return (enum status)answer->sequence_reply.status;
-    case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
-    case MESSAGE_SIZES_REPLY: return (enum status)answer->sizes_reply.status;
-    case MESSAGE_QUOTA_USED: return (enum status)answer->quota_used.status;
-    case MESSAGE_STATISTICS_REPLY: return (enum status)answer->statistics_reply.status;
-    case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
-    case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;
-    case MESSAGE_PEER_ANSWER: return (enum status)answer->peer_answer.status;
-    case MESSAGE_BINLOG_LISTED: return (enum status)answer->binlog_listed.status;
-    case MESSAGE_BINLOG_LOCATED: return (enum status)answer->binlog_located.status;
-    case MESSAGE_BINLOG_BYTES: return (enum status)answer->binlog_bytes.status;
-    case MESSAGE_BINLOG_PURGED: return (enum status)answer->binlog_purged.status;
-    }
-    return STATUS_OK;
+    return message_status(&rpc->answer);
 }

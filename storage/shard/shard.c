@@ -229,6 +229,12 @@ static void shard_on_inquire(struct shard *shard, const struct message *message,
     orphan_resolver_on_inquire(shard, &inquiry, out);
 }
 
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME:                                                                           \
+        handler(shard, message, out);                                                              \
+        return;
+#define CASE_SYSTEM_SHARD(number, NAME, ...)                                                       \
+    case MESSAGE_##NAME: system_on_message(shard, message, out); return;
 void shard_on_request(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == shard->id);
     if (hand_over_concerns(shard, message) && hand_over_holds(shard, message, out)) return;
@@ -242,41 +248,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
         return;
     }
     switch (message->header.kind) {
-    case MESSAGE_READ:
-    case MESSAGE_WRITE:
-    case MESSAGE_CHANGE:
-    case MESSAGE_ROLL_BACK:
-    case MESSAGE_UNLOCK:
-    case MESSAGE_COMMIT:
-    case MESSAGE_PREPARE:
-    case MESSAGE_COMPLETE:
-    case MESSAGE_BRANCH:
-    case MESSAGE_ABORT: participant_on_request(shard, message, out); return;
-    case MESSAGE_BRANCH_TABLES: branch_on_tables(shard, message, out); return;
-    case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
-    case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
-    case MESSAGE_QUERY_OUTCOME: orphan_resolver_on_query_outcome(shard, message, out); return;
-    case MESSAGE_INQUIRE: shard_on_inquire(shard, message, out); return;
-    case MESSAGE_SNAPSHOT:
-    case MESSAGE_SEQUENCE:
-    case MESSAGE_LIVE:
-    case MESSAGE_EDGES:
-    case MESSAGE_NAMED_LOCK:
-    case MESSAGE_FETCH:
-    case MESSAGE_FENCE: system_on_message(shard, message, out); return;
-    case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
-    case MESSAGE_READ_INDEX: follower_read_on_read_index(shard, message, out); return;
-    case MESSAGE_LOG_COVER: feed_on_cover(shard, message, out); return;
-    case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
-    case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
-    case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
-    case MESSAGE_BULK: bulk_on_request(shard, message, out); return;
-    case MESSAGE_SIZES: table_sizes_on_request(shard, message, out); return;
-    case MESSAGE_QUOTA_USE: table_sizes_on_quota_use(shard, message, out); return;
-    case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
-    case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
-    case MESSAGE_DICTIONARY_READ: shard_dictionary_on_read(shard, message, out); return;
-    case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
+        PRIMARY_MESSAGES(CASE_HANDLE)
+        SYSTEM_SHARD_MESSAGES(CASE_SYSTEM_SHARD)
     }
     UNREACHABLE();
 }
@@ -306,98 +279,53 @@ static void shard_on_read(struct shard *shard, const struct message *message, st
         shard_on_request(shard, message, out);
 }
 
-/* Returns whether only a primary serves this kind of message, through shard_on_request. */
-static bool kind_needs_primary(uint8_t kind) {
-    switch (kind) {
-    case MESSAGE_QUERY_UNDECIDED:
-    case MESSAGE_LOCK_WAITS:
-    case MESSAGE_LOCK_REPORT:
-    case MESSAGE_READ_INDEX:
-    case MESSAGE_LOG_COVER:
-    case MESSAGE_WRITE:
-    case MESSAGE_CHANGE:
-    case MESSAGE_ROLL_BACK:
-    case MESSAGE_UNLOCK:
-    case MESSAGE_COMMIT:
-    case MESSAGE_PREPARE:
-    case MESSAGE_COMPLETE:
-    case MESSAGE_ABORT:
-    case MESSAGE_BRANCH:
-    case MESSAGE_BRANCH_TABLES:
-    case MESSAGE_BRANCHES:
-    case MESSAGE_DECIDE:
-    case MESSAGE_QUERY_OUTCOME:
-    case MESSAGE_INQUIRE:
-    case MESSAGE_SNAPSHOT:
-    case MESSAGE_SEQUENCE:
-    case MESSAGE_LIVE:
-    case MESSAGE_EDGES:
-    case MESSAGE_NAMED_LOCK:
-    case MESSAGE_FETCH:
-    case MESSAGE_FENCE:
-    case MESSAGE_LOW_WATERMARK:
-    case MESSAGE_BULK:
-    case MESSAGE_SIZES:
-    case MESSAGE_QUOTA_USE:
-    case MESSAGE_STATISTICS:
-    case MESSAGE_DICTIONARY_WRITE:
-    case MESSAGE_DICTIONARY_READ:
-    case MESSAGE_SCHEMA: return true;
-    default: return false;
-    }
+static void shard_on_confirm(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    replica_on_confirm(shard, message, out);
+    shard_settle(shard, out);
 }
 
+static void shard_on_inquired(struct shard *shard, const struct message *message,
+                              struct effects *out) {
+    if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
+}
+
+static void shard_on_expedite(struct shard *shard, const struct message *message,
+                              struct effects *out) {
+    lazy_commit_on_expedite(shard, &message->expedite, out);
+}
+
+static void shard_on_warm_keys(struct shard *shard, const struct message *message,
+                               struct effects *out) {
+    (void)out;
+    warm_keys_on_message(shard, &message->warm_keys);
+}
+
+static void shard_on_has_revision(struct shard *shard, const struct message *message,
+                                  struct effects *out) {
+    (void)out;
+    system_on_has_revision(shard, &message->has_revision);
+}
+
+static void shard_on_read_index_reply(struct shard *shard, const struct message *message,
+                                      struct effects *out) {
+    (void)out;
+    follower_read_on_read_index_reply(shard, message);
+}
+
+#define CASE_PRIMARY(number, NAME, ...)                                                            \
+    case MESSAGE_##NAME: shard_on_request(shard, message, out); return;
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == shard->id);
+    if (message->header.kind == MESSAGE_READ) { /* A backup serves some reads too (T11). */
+        shard_on_read(shard, message, out);
+        return;
+    }
+    /* A shard ignores the kinds that are meant for other receivers. */
     switch (message->header.kind) {
-    case MESSAGE_APPEND:
-    case MESSAGE_JOINED: shard_on_primary(shard, message, out); return;
-    case MESSAGE_CONFIRM:
-        replica_on_confirm(shard, message, out);
-        shard_settle(shard, out);
-        return;
-    case MESSAGE_JOIN: replica_on_join(shard, message, out); return;
-    case MESSAGE_RESIGN: replica_on_resign(shard, message, out); return;
-    case MESSAGE_HAND_OVER:
-    case MESSAGE_CHECK_SUCCESSOR:
-    case MESSAGE_SUCCESSOR_CHECKED:
-    case MESSAGE_DECIDED:
-    case MESSAGE_RECALL:
-    case MESSAGE_RESENT: hand_over_on_message(shard, message, out); return;
-    case MESSAGE_COPY: copy_fetch_on_part(shard, message, out); return;
-    case MESSAGE_COPY_PIECE: copy_fetch_on_piece(shard, message, out); return;
-    case MESSAGE_COPY_READ: replica_on_copy_read(shard, message, out); return;
-    case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
-    case MESSAGE_WARM_KEYS: warm_keys_on_message(shard, &message->warm_keys); return;
-    case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
-    case MESSAGE_COMPARED: compare_on_compared(shard, message, out); return;
-    case MESSAGE_INQUIRED:
-        if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
-        return;
-    case MESSAGE_QUERY_RANGE_OWNERS: inherited_range_on_query(shard, message, out); return;
-    case MESSAGE_RANGE_OWNERS_ENDED: inherited_range_on_ended(shard, message, out); return;
-    case MESSAGE_MOVE_BUCKETS:
-    case MESSAGE_QUERY_OWNERSHIP:
-    case MESSAGE_ASSIGN_BUCKETS:
-    case MESSAGE_IMPORT:
-    case MESSAGE_IMPORTED:
-    case MESSAGE_CESSION:
-    case MESSAGE_QUERY_CESSION:
-    case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
-    case MESSAGE_EXPEDITE: lazy_commit_on_expedite(shard, &message->expedite, out); return;
-    case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
-    case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
-    case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
-    case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
-    case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
-    case MESSAGE_READ_INDEX_REPLY: follower_read_on_read_index_reply(shard, message); return;
-    case MESSAGE_COVER: follower_read_on_cover(shard, message, out); return;
-    case MESSAGE_LOG_FETCH: feed_on_fetch(shard, message, out); return;
-    case MESSAGE_READ: shard_on_read(shard, message, out); return;
-    case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
-    default: /* A shard ignores every other kind of message. */
-        if (kind_needs_primary(message->header.kind)) shard_on_request(shard, message, out);
-        return;
+        PRIMARY_MESSAGES(CASE_PRIMARY)
+        SYSTEM_SHARD_MESSAGES(CASE_PRIMARY)
+        REPLICA_MESSAGES(CASE_HANDLE)
     }
 }
 

@@ -9,8 +9,8 @@
 
 #include "wire/step.h"
 
-/* Returns the kind of reply that the request's sender waits for. Returns 0 if the sender needs none
- * or retries on a timer. */
+/* Returns the kind of the request's reply, or DONE if that kind cannot express a refusal. Returns
+ * MESSAGE_NONE if the sender needs no reply or retries on a timer. */
 uint8_t refusal_kind_of(const struct message *request);
 /* Stores the status in a reply, in the field that the reply's kind uses for it. */
 void refusal_set(struct message *answer, enum status status);

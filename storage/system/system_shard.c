@@ -108,20 +108,20 @@ void system_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct 
 
 /* ---- dispatch ---- */
 
+static void system_on_edges(struct shard *shard, const struct message *message,
+                            struct effects *out) {
+    (void)out;
+    deadlock_on_edges(shard, message);
+}
+
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME: handler(shard, message, out); return;
 void system_on_message(struct shard *shard, const struct message *message, struct effects *out) {
     if (shard->system == NULL) {
         shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
         return;
     }
-    switch (message->header.kind) {
-    case MESSAGE_SNAPSHOT:
-    case MESSAGE_FETCH:
-    case MESSAGE_FENCE: clock_on_request(shard, message, out); return;
-    case MESSAGE_SEQUENCE: sequence_on_draw(shard, message, out); return;
-    case MESSAGE_LIVE: horizon_on_live(shard, message, out); return;
-    case MESSAGE_EDGES: deadlock_on_edges(shard, message); return;
-    case MESSAGE_NAMED_LOCK: named_lock_on_request(shard, message, out); return;
-    }
+    switch (message->header.kind) { SYSTEM_SHARD_MESSAGES(CASE_HANDLE) }
     UNREACHABLE();
 }
 

@@ -51,6 +51,31 @@ Test(message, every_message_round_trips) {
     cr_assert(slice_equal(encoded(&back), frame));
 }
 
+Test(message, kept_slices_outlive_the_received_bytes) {
+    uint8_t received[] = "allpurged";
+    struct message message = {.header.kind = MESSAGE_BINLOG_LOCATED,
+                              .binlog_located = {.count = 7,
+                                                 .gtids = slice_of(received, 3),
+                                                 .purged_gtids = slice_of(received + 3, 6)}};
+    message_keep_slices(&arena, &message);
+    memset(received, 0, sizeof received);
+    cr_assert(slice_equal(message.binlog_located.gtids, SLICE_LITERAL("all")));
+    cr_assert(slice_equal(message.binlog_located.purged_gtids, SLICE_LITERAL("purged")));
+    message_keep_slices(NULL, &message);
+    cr_assert_eq(message.binlog_located.gtids.size, 0);
+    cr_assert_eq(message.binlog_located.count, 7);
+}
+
+Test(message, the_status_is_found_by_its_name) {
+    struct message message = {.header.kind = MESSAGE_CONFIRM};
+    message_set_status(&message, STATUS_BUSY);
+    cr_assert_eq(message.confirm.status, STATUS_BUSY);
+    cr_assert_eq(message_status(&message), STATUS_BUSY);
+    message = sample();
+    cr_assert_not(message_has_status(message.header.kind));
+    cr_assert_eq(message_status(&message), STATUS_OK);
+}
+
 Test(message, every_kind_encodes_and_decodes_when_empty) {
     for (uint32_t kind = 0; kind < 256; kind++) {
         if (strcmp(message_name((uint8_t)kind), "?") == 0) continue;
