@@ -5,8 +5,9 @@
 #ifndef CLUSTER_WRITE_H
 #define CLUSTER_WRITE_H
 
+#include "base/arena.h"
 #include "base/status.h"
-#include "wire/request.h"
+#include "wire/request_mode.h"
 
 struct partition_set;
 struct table;

@@ -7,7 +7,8 @@
 #ifndef WIRE_PACK_H
 #define WIRE_PACK_H
 
-#include "wire/request.h"
+#include "base/arena.h"
+#include "wire/request_mode.h"
 
 struct pack_range {
     uint8_t flags; /* enum range_flags */

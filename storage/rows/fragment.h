@@ -33,8 +33,8 @@
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version.h"
 #include "wire/bucket_set.h"
-#include "wire/pack.h"    /* struct pack_range */
-#include "wire/request.h" /* enum write_kind, enum range_flags */
+#include "wire/pack.h"         /* struct pack_range */
+#include "wire/request_mode.h" /* enum write_kind, enum range_flags */
 
 struct expiry_filter;
 struct fragment;

@@ -28,8 +28,8 @@
 #ifndef STORAGE_ROWS_LOCK_H
 #define STORAGE_ROWS_LOCK_H
 
+#include "row/table/access_mode.h"
 #include "storage/rows/memory.h"
-#include "wire/request.h" /* enum lock_mode, enum wait_policy */
 
 struct lock_table;
 

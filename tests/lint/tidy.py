@@ -63,7 +63,7 @@ WORLD = {"io", "client", "server", "tool", "sim", "tests", "bench"}
 # The SQL layer uses MySQL's binlog format, and must not reach the storage nodes' code through it.
 NARROWED = {"sql/": re.compile(r"binlog/(?!format/)"), "binlog/format/": re.compile(r"(storage|wire)/")}
 # Only cluster/ exchanges messages for the SQL layer, so a new message does not recompile that layer.
-UNREACHABLE = {"sql": {"wire/message.h", "wire/step.h"}}
+UNREACHABLE = {"sql": {"wire/message.h", "wire/request.h", "wire/step.h"}}
 
 C_HEADERS = {
     "assert.h", "ctype.h", "endian.h", "float.h", "inttypes.h", "limits.h", "math.h", "setjmp.h",
