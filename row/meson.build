@@ -38,6 +38,7 @@ row_sources = files(
     'table/table_constraint.c',
     'table/table_settle.c',
     'table/table_slots.c',
+    'table/table_option.c',
     'table/table_physical.c',
     'type/temporal.c',
     'type/temporal_text.c',

@@ -109,8 +109,7 @@ struct table_definition *job_definition(struct slice bytes, struct arena *arena)
 }
 
 uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target) {
-    const uint32_t declared = TABLE_REPLICATED | TABLE_EXPIRES | TABLE_STORAGE_MASK;
-    return (now->options & ~declared) | (target->options & declared);
+    return (now->options & ~TABLE_DECLARED_MASK) | (target->options & TABLE_DECLARED_MASK);
 }
 
 /* A table that is copied to every shard uses the default bucket map too. A rebuild that turns such

@@ -120,7 +120,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     target->database = now->database;
     target->name = now->name;
     target->creation_version = now->creation_version;
-    if (table_is_replicated(target) != table_is_replicated(now)) return STATUS_UNSUPPORTED;
+    if (table_option_difference(target, now, TRAIT_REBUILDS) != NULL) return STATUS_UNSUPPORTED;
     target->options = job_options_of(now, target);
     enum status status = alter_check(now, target, decision->arena);
     if (status == STATUS_OK && !physical_may_change(now, target)) status = STATUS_UNSUPPORTED;

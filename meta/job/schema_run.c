@@ -245,10 +245,11 @@ static bool keeps_dropped_columns(struct controller *controller,
 }
 
 /* Returns whether a unique index's internal table needs a new definition, because one of its
- * columns accepts more values than before, or because the option STORAGE changes. */
+ * columns accepts more values than before, or because an inherited option changes. */
 static bool index_table_changes(const struct physical_change *change, uint32_t index,
                                 struct arena *arena) {
-    if ((change->definition->options ^ change->before->options) & TABLE_STORAGE_MASK) return true;
+    if (table_option_difference(change->definition, change->before, TRAIT_PHYSICAL) != NULL)
+        return true;
     const uint16_t *columns;
     const struct table_definition *after =
         table_of_index(change->definition, index, arena, &columns);

@@ -311,7 +311,7 @@ struct table_definition *table_of_index(const struct table_definition *table, ui
         .name =
             slice_of_text(arena_printf(arena, "$%s_%llu_%u", own->is_global ? "global" : "unique",
                                        (unsigned long long)table->id, own->id)),
-        .options = TABLE_HIDDEN | (table->options & (TABLE_REPLICATED | TABLE_STORAGE_MASK)),
+        .options = TABLE_HIDDEN,
         .collation = table->collation,
         .collation_weights_version = table->collation_weights_version,
         .column_count = count,
@@ -320,6 +320,7 @@ struct table_definition *table_of_index(const struct table_definition *table, ui
         .columns = columns,
         .indexes = primary,
     };
+    table_option_inherit(hidden, table, TRAIT_PHYSICAL);
     return hidden;
 }
 

@@ -21,6 +21,7 @@
 #define ROW_TABLE_TABLE_H
 
 #include "base/limits.h"
+#include "row/table/table_option.h"
 #include "row/type/value.h"
 
 #define TABLE_COLUMN_COUNT_MAX 4096
@@ -356,23 +357,6 @@ struct table_slots {
     const struct former_slot *former; /* in ascending order of `until` */
 };
 
-/* The flags of a table. */
-enum table_option {
-    /* An internal table that users do not see: the entries of a unique index, a partition, or a
-     * copy that ALTER TABLE is building. */
-    TABLE_HIDDEN = 1,
-    TABLE_FROZEN = 2,     /* read-only, because ALTER TABLE is copying its rows */
-    TABLE_VIEW = 4,       /* describes the columns of a view; never stored */
-    TABLE_TEMPORARY = 16, /* a temporary table, whose rows belong to one session */
-    /* A fully replicated table, or one of its index tables (E9). All rows are in the system shard.
-     * The flag changes only when the rows are written to a new table. */
-    TABLE_REPLICATED = 32,
-    TABLE_EXPIRES = 256,        /* The rows have a time to live (row/table/expiry.h). */
-    TABLE_STORAGE_MEMORY = 512, /* The rows stay in memory. */
-    TABLE_STORAGE_DISK = 1024,  /* The rows are the first to leave memory. */
-    TABLE_STORAGE_MASK = TABLE_STORAGE_MEMORY | TABLE_STORAGE_DISK,
-};
-
 /* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every
  * statement that writes a row also writes the row's image, which is the row in the new definition.
  */
@@ -408,9 +392,7 @@ struct table_definition {
     /* AUTO_ID_CACHE: the number of AUTO_INCREMENT values that a SQL daemon reserves at a time. 0
      * selects the default. */
     uint32_t auto_id_cache;
-    /* With TABLE_EXPIRES, a row expires expiry_s seconds after the time in this declared column. */
-    uint32_t expiry_s;
-    uint16_t expiry_column;
+    TABLE_OPTIONS(TABLE_OPTION_MEMBERS) /* the values of the options, such as expiry_s */
     uint16_t collation;
     /* The COLLATION_WEIGHTS_VERSION with which the table's index keys are built. */
     uint16_t collation_weights_version;

@@ -26,6 +26,12 @@
 /* This bit in the serialised table options says that a shadow table follows the partitions. */
 #define HAS_SHADOW (1u << 20)
 
+#define OTHER_FLAGS                                                                                \
+    (TABLE_HIDDEN | TABLE_FROZEN | TABLE_VIEW | TABLE_TEMPORARY | HAS_SLOTS | HAS_SHADOW)
+#define XOR_FLAG(NAME, ...) ^TABLE_##NAME
+static_assert((OTHER_FLAGS TABLE_OPTIONS(XOR_FLAG)) == (OTHER_FLAGS | TABLE_DECLARED_MASK),
+              "each option has a bit of its own");
+
 /* --- writing --- */
 
 static void put_text(struct buffer *out, struct slice text) {
@@ -155,10 +161,13 @@ static void put_ndb(struct buffer *out, const struct table_definition *table) {
     for (uint32_t i = 0; i < clause->column_count; i++) put_text(out, clause->columns[i]);
 }
 
-static void put_expiry(struct buffer *out, const struct table_definition *table) {
-    if ((table->options & TABLE_EXPIRES) == 0) return;
-    put_varint(out, table->expiry_s);
-    put_varint(out, table->expiry_column);
+#define PUT_VALUE(type, member) put_varint(out, table->member);
+#define PUT_OPTION(NAME, bit, name, traits, VALUES)                                                \
+    if (table->options & TABLE_##NAME) {                                                           \
+        VALUES(PUT_VALUE)                                                                          \
+    }
+static void put_option_values(struct buffer *out, const struct table_definition *table) {
+    TABLE_OPTIONS(PUT_OPTION)
 }
 
 void table_encode(const struct table_definition *table, struct buffer *out) {
@@ -190,7 +199,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_partitioning(out, table);
     put_ndb(out, table);
     put_shadow(out, table->shadow);
-    put_expiry(out, table);
+    put_option_values(out, table);
     put_varint(out, table->auto_id_cache);
 }
 
@@ -423,10 +432,13 @@ static void take_shadow(struct decoder *decoder, struct table_definition *table)
     table->shadow = shadow;
 }
 
-static void take_expiry(struct decoder *decoder, struct table_definition *table) {
-    if ((table->options & TABLE_EXPIRES) == 0) return;
-    table->expiry_s = (uint32_t)take_number(decoder, UINT32_MAX);
-    table->expiry_column = (uint16_t)take_number(decoder, UINT16_MAX);
+#define TAKE_VALUE(type, member) table->member = (type)take_number(decoder, (type)UINT64_MAX);
+#define TAKE_OPTION(NAME, bit, name, traits, VALUES)                                               \
+    if (table->options & TABLE_##NAME) {                                                           \
+        VALUES(TAKE_VALUE)                                                                         \
+    }
+static void take_option_values(struct decoder *decoder, struct table_definition *table) {
+    TABLE_OPTIONS(TAKE_OPTION)
 }
 
 static void take_head(struct decoder *decoder, struct table_definition *table) {
@@ -509,7 +521,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     take_partitioning(&decoder, table);
     take_ndb(&decoder, table);
     take_shadow(&decoder, table);
-    take_expiry(&decoder, table);
+    take_option_values(&decoder, table);
     table->auto_id_cache = (uint32_t)take_number(&decoder, UINT32_MAX);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
     if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;

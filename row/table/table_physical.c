@@ -87,12 +87,11 @@ static struct slice stored_form(const struct table_definition *table, struct are
                                     .partition_part_count = table->partition_part_count,
                                     .skipped_key_parts = table->skipped_key_parts,
                                     .shard_run_bits = table->shard_run_bits,
-                                    .options =
-                                        table->options & (TABLE_REPLICATED | TABLE_STORAGE_MASK),
                                     .column_count = table->column_count,
                                     .index_count = table->index_count,
                                     .check_count = table->check_count,
                                     .slots = table->slots};
+    table_option_inherit(&form, table, TRAIT_PHYSICAL);
     struct column_definition *columns =
         arena_array(arena, struct column_definition, form.column_count);
     struct index_definition *indexes =

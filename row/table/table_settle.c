@@ -50,7 +50,7 @@ struct table_definition *table_settle(const struct table_definition *table, stru
                                       const uint16_t **sources_out) {
     struct table_definition *settled = arena_new(arena, struct table_definition);
     *settled = table_without_pending(table, arena);
-    settled->options &= TABLE_REPLICATED | TABLE_EXPIRES | TABLE_STORAGE_MASK;
+    settled->options &= TABLE_DECLARED_MASK;
     settled->creation_version = settled->restore_id = 0;
     settled->slots = NULL;
     indexes_settle(settled, arena);

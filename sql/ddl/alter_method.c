@@ -188,7 +188,7 @@ static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_cla
                       pending->partition_part_count != alter->old->partition_part_count ||
                       pending->skipped_key_parts != alter->old->skipped_key_parts ||
                       pending->shard_run_bits != alter->old->shard_run_bits ||
-                      table_is_replicated(pending) != table_is_replicated(alter->old);
+                      table_option_difference(pending, alter->old, TRAIT_REBUILDS) != NULL;
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
                     force_rebuilds(alter) || moves_rows ||
                     ddl_virtuals_need_rebuild(alter, pending);

@@ -19,9 +19,8 @@
 #include "base/text.h"
 #include "sql/ddl/ndb.h"
 
-#define TABLE_PREFIX     "NDB_TABLE="
-#define COLUMN_PREFIX    "NDB_COLUMN="
-#define OPTION_COUNT_MAX 8
+#define TABLE_PREFIX  "NDB_TABLE="
+#define COLUMN_PREFIX "NDB_COLUMN="
 /* original_server_version has this value while it is not set. */
 #define SERVER_VERSION_UNSET 999999
 
@@ -128,7 +127,7 @@ static const struct option_rule table_rules[] = {
     {"TTL", ddl_expiry_option},
     {"MAX_ROWS_PER_PK", apply_max_rows_per_key},
 };
-static_assert(ARRAY_COUNT(table_rules) <= OPTION_COUNT_MAX, "apply_list has room for each");
+#define OPTION_COUNT_MAX ARRAY_COUNT(table_rules)
 
 /* ---- the options of columns, which size the parts into which NDB divides a BLOB ---- */
 
@@ -153,6 +152,7 @@ static const struct option_rule column_rules[] = {
     {"MAX_BLOB_PART_SIZE", apply_blob_part_size},
     {"BLOB_INLINE_SIZE", apply_blob_inline_size},
 };
+static_assert(ARRAY_COUNT(column_rules) <= OPTION_COUNT_MAX, "apply_list has room for each");
 
 /* ---- lists of options ---- */
 

@@ -76,12 +76,6 @@ static bool index_matches(const struct table_definition *a, const struct index_d
     return true;
 }
 
-static bool expiries_match(const struct table_definition *a, const struct table_definition *b) {
-    if (table_expires(a) != table_expires(b)) return false;
-    return !table_expires(a) ||
-           (a->expiry_s == b->expiry_s && a->expiry_column == b->expiry_column);
-}
-
 static enum status check_definitions(const struct exchange *exchange) {
     const struct table_definition *a = exchange->partitioned->definition;
     const struct table_definition *b = exchange->table->definition;
@@ -92,12 +86,10 @@ static enum status check_definitions(const struct exchange *exchange) {
     for (uint32_t i = 0; is_same && i < a->index_count; i++)
         is_same = index_matches(a, &a->indexes[i], b, exchange->arena);
     if (!is_same) return diagnostics_error(exchange->diagnostics, ER_TABLES_DIFFERENT_METADATA);
-    if (!expiries_match(a, b))
-        return diagnostics_error(exchange->diagnostics, ER_PARTITION_EXCHANGE_DIFFERENT_OPTION,
-                                 "TTL");
-    if (a->collation == b->collation) return STATUS_OK;
-    return diagnostics_error(exchange->diagnostics, ER_PARTITION_EXCHANGE_DIFFERENT_OPTION,
-                             "CHARACTER SET");
+    const char *option = table_option_difference(a, b, TRAIT_LIMITS_ROWS);
+    if (option == NULL && a->collation != b->collation) option = "CHARACTER SET";
+    if (option == NULL) return STATUS_OK;
+    return diagnostics_error(exchange->diagnostics, ER_PARTITION_EXCHANGE_DIFFERENT_OPTION, option);
 }
 
 static enum status check_kinds(const struct exchange *exchange) {

@@ -67,7 +67,7 @@ static enum status keep_storage(struct ddl_table *table, struct slice name) {
     static const char *const names[] = {"DISK", "MEMORY", "DEFAULT", NULL};
     const char *storage = find_word(name, names);
     if (storage == NULL) return report_syntax(table, name);
-    table->definition.options &= ~(uint32_t)TABLE_STORAGE_MASK;
+    table->definition.options &= ~(uint32_t)(TABLE_STORAGE_MEMORY | TABLE_STORAGE_DISK);
     if (storage == names[2]) return keep(table, STORAGE_OPTION_STORAGE, "");
     table->definition.options |= storage == names[0] ? TABLE_STORAGE_DISK : TABLE_STORAGE_MEMORY;
     return keep(table, STORAGE_OPTION_STORAGE, storage);

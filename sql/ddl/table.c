@@ -428,7 +428,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = table->definition.restore_id = 0;
     table->definition.auto_increment = table->definition.creation_version = 0;
-    table->definition.options &= TABLE_REPLICATED | TABLE_STORAGE_MASK;
+    table->definition.options &= TABLE_DECLARED_MASK;
     for (uint32_t i = 0; i < table->column_count; i++)
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)
