@@ -6,41 +6,29 @@ struct option_form {
     const char *before, *after;
 };
 
-static void print_forms(const struct table_definition *table, const struct option_form *forms,
-                        size_t count, struct buffer *out) {
-    for (size_t i = 0; i < count; i++) {
-        struct slice value = storage_option_get(table, forms[i].option);
-        if (value.size == 0) continue;
-        buffer_printf(out, " %s%.*s%s", forms[i].before, (int)value.size, (const char *)value.data,
-                      forms[i].after);
-    }
+static void print_form(const struct table_definition *table, const struct option_form *form,
+                       struct buffer *out) {
+    struct slice value = storage_option_get(table, form->option);
+    if (value.size == 0) return;
+    buffer_printf(out, " %s%.*s%s", form->before, (int)value.size, (const char *)value.data,
+                  form->after);
 }
 
+#define CLAUSE_OF(NAME, traits, apply, position, before, after)                                    \
+    {{STORAGE_OPTION_##NAME, before, after}, (OPTION_BEFORE_ENGINE & (traits)) != 0},
+static const struct {
+    struct option_form form;
+    bool is_before_engine;
+} clauses[] = {STORAGE_OPTIONS(CLAUSE_OF)};
+
 void storage_option_print_tablespace(const struct table_definition *table, struct buffer *out) {
-    static const struct option_form forms[] = {
-        {STORAGE_OPTION_TABLESPACE, "/*!50100 TABLESPACE `", "` */"},
-        {STORAGE_OPTION_STORAGE, "/*!50100 STORAGE ", " */"},
-        {STORAGE_OPTION_AUTOEXTEND_SIZE, "/*!80023 AUTOEXTEND_SIZE=", " */"},
-    };
-    print_forms(table, forms, ARRAY_COUNT(forms), out);
+    for (size_t i = 0; i < ARRAY_COUNT(clauses); i++)
+        if (clauses[i].is_before_engine) print_form(table, &clauses[i].form, out);
 }
 
 void storage_option_print_tuning(const struct table_definition *table, struct buffer *out) {
-    static const struct option_form forms[] = {
-        {STORAGE_OPTION_MIN_ROWS, "MIN_ROWS=", ""},
-        {STORAGE_OPTION_MAX_ROWS, "MAX_ROWS=", ""},
-        {STORAGE_OPTION_AVG_ROW_LENGTH, "AVG_ROW_LENGTH=", ""},
-        {STORAGE_OPTION_PACK_KEYS, "PACK_KEYS=", ""},
-        {STORAGE_OPTION_STATS_PERSISTENT, "STATS_PERSISTENT=", ""},
-        {STORAGE_OPTION_STATS_AUTO_RECALC, "STATS_AUTO_RECALC=", ""},
-        {STORAGE_OPTION_STATS_SAMPLE_PAGES, "STATS_SAMPLE_PAGES=", ""},
-        {STORAGE_OPTION_CHECKSUM, "CHECKSUM=", ""},
-        {STORAGE_OPTION_DELAY_KEY_WRITE, "DELAY_KEY_WRITE=", ""},
-        {STORAGE_OPTION_ROW_FORMAT, "ROW_FORMAT=", ""},
-        {STORAGE_OPTION_KEY_BLOCK_SIZE, "KEY_BLOCK_SIZE=", ""},
-        {STORAGE_OPTION_COMPRESSION, "COMPRESSION='", "'"},
-    };
-    print_forms(table, forms, ARRAY_COUNT(forms), out);
+    for (size_t i = 0; i < ARRAY_COUNT(clauses); i++)
+        if (!clauses[i].is_before_engine) print_form(table, &clauses[i].form, out);
 }
 
 const char *storage_option_row_format(const struct table_definition *table) {
@@ -54,6 +42,7 @@ const char *storage_option_row_format(const struct table_definition *table) {
 
 struct slice storage_option_create_options(const struct table_definition *table,
                                            struct arena *arena) {
+    /* MySQL has another selection, order and spelling here than in SHOW CREATE TABLE. */
     static const struct option_form forms[] = {
         {STORAGE_OPTION_MAX_ROWS, "max_rows=", ""},
         {STORAGE_OPTION_MIN_ROWS, "min_rows=", ""},
@@ -69,7 +58,7 @@ struct slice storage_option_create_options(const struct table_definition *table,
         {STORAGE_OPTION_DELAY_KEY_WRITE, "delay_key_write=", ""},
     };
     struct buffer text = buffer_of(arena);
-    print_forms(table, forms, ARRAY_COUNT(forms), &text);
+    for (size_t i = 0; i < ARRAY_COUNT(forms); i++) print_form(table, &forms[i], &text);
     if (table->partitioning != NULL || table->shard_clause != NULL)
         buffer_append(&text, SLICE_LITERAL(" partitioned"));
     return text.size == 0 ? SLICE_EMPTY : slice_of(text.data + 1, text.size - 1);

@@ -1,6 +1,12 @@
 /* storage_option.c: stores the storage options of a table in its definition. */
 #include "sql/common/storage_option.h"
 
+#define POSITIONS(O) (0u STORAGE_OPTIONS(O) O(REPLACED_ENGINE) O(INSTANT_COLUMNS) O(UNFINISHED))
+
+#define XOR_POSITION(NAME, ...) ^(1u << STORAGE_OPTION_##NAME)
+static_assert(POSITIONS(XOR_POSITION) == (1u << STORAGE_OPTION_COUNT) - 1,
+              "each position below STORAGE_OPTION_COUNT has one option");
+
 struct slice storage_option_get(const struct table_definition *table, enum storage_option option) {
     uint32_t skipped_count = option;
     struct slice text = table->storage_options;

@@ -141,7 +141,7 @@ MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_
 /* Takes over the option SHARD_KEY of a stored definition (shard_key.c). */
 void ddl_shard_key_of(struct ddl_table *table, const struct table_definition *definition);
 /* Applies the option SHARD_KEY. */
-void ddl_shard_key_option(struct ddl_table *table, const struct ast_option *option);
+MUST_USE enum status ddl_shard_key_option(struct ddl_table *table, const struct ast_option *option);
 /* Lets a shard key that the statement does not mention follow its columns to their new names. */
 void ddl_shard_key_follow(struct ddl_alter *alter);
 /* Makes the option's columns the shard key of a definition whose partitioning is final. */
@@ -163,8 +163,7 @@ MUST_USE enum status ddl_run_length_finish(struct ddl_table *table,
 /* Checks that a finished definition suits the option FULLY_REPLICATED (replicated.c). */
 MUST_USE enum status ddl_replicated_check(struct ddl_table *table,
                                           const struct table_definition *definition);
-/* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */
-MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
+/* Checks that a table or a partition may name this tablespace. */
 MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);
 /* Refuses ENCRYPTION = 'Y' like MySQL without a keyring, unless the cluster is encrypted. */
 MUST_USE enum status ddl_storage_check_encryption(struct session *session, struct slice value);

@@ -110,13 +110,9 @@ static uint32_t effects_with_indexes(const struct table_definition *old,
 /* Returns the effects of an action that the two definitions need not show. */
 static uint32_t effects_of_action(const struct ast_alter *action) {
     const enum ast_alter_kind kind = action->kind;
-    if (kind == AST_ALTER_OPTION) {
-        const enum ast_option_kind option = action->option.kind;
-        return option == AST_OPTION_ENGINE || option == AST_OPTION_ROW_FORMAT ||
-                       option == AST_OPTION_KEY_BLOCK_SIZE || option == AST_OPTION_TABLESPACE
-                   ? REBUILDS
-                   : CHANGES_OPTION;
-    }
+    if (kind == AST_ALTER_OPTION)
+        return ast_option_has_trait(action->option.kind, OPTION_INNODB_REBUILDS) ? REBUILDS
+                                                                                 : CHANGES_OPTION;
     if (kind == AST_ALTER_ADD_KEY) {
         if (action->key->kind == AST_KEY_SPATIAL) return LOCKS;
         if (action->key->kind == AST_KEY_PRIMARY) return REBUILDS;

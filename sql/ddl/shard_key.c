@@ -20,9 +20,10 @@ void ddl_shard_key_of(struct ddl_table *table, const struct table_definition *de
     table->shard_key = (struct ast_identifiers){.items = names, .count = count};
 }
 
-void ddl_shard_key_option(struct ddl_table *table, const struct ast_option *option) {
+enum status ddl_shard_key_option(struct ddl_table *table, const struct ast_option *option) {
     table->shard_key = option->columns;
     table->states_shard_key = true;
+    return STATUS_OK;
 }
 
 void ddl_shard_key_follow(struct ddl_alter *alter) {

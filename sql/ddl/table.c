@@ -4,8 +4,8 @@
  * and the partitioning. ddl_table_finish checks the whole definition, and the controller publishes
  * it.
  *
- * A feature that MySQL has and Tessera lacks fails with ER_NOT_SUPPORTED_YET (1235). The options of
- * MySQL's storage engines are checked in storage_option.c.
+ * A feature that MySQL has and Tessera lacks fails with ER_NOT_SUPPORTED_YET (1235). The table
+ * options are checked in table_option.c.
  */
 #include "cluster/table.h"
 #include "cluster/dictionary.h"
@@ -16,10 +16,7 @@
 #include "sql/common/engine.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
-#include "sql/ddl/ndb_comment.h"
 #include "sql/ddl/replica.h"
-
-#define TABLE_COMMENT_CHARS_MAX 2048
 
 const char *ddl_text(const struct ddl_table *table, struct slice text) {
     return arena_text(table->arena, text);
@@ -94,86 +91,6 @@ int32_t ddl_table_find(const struct ddl_table *table, struct slice column) {
     for (uint32_t i = 0; i < table->column_count; i++)
         if (slice_equal_nocase(table->columns[i].name, column)) return (int32_t)i;
     return -1;
-}
-
-/* ---- options ---- */
-
-static enum status option_collation(struct ddl_table *table, const struct ast_option *option) {
-    struct ast_options one = {.items = (struct ast_option *)option, .count = 1};
-    uint16_t collation = table->definition.collation;
-    enum status status = ddl_database_collation(table->session, &one, &collation);
-    table->names_collation |= option->kind == AST_OPTION_COLLATE;
-    /* A character set after a COLLATE of that set does not replace the collation by its default. */
-    if (option->kind == AST_OPTION_COLLATE || !table->names_collation ||
-        collation_charset(collation) != collation_charset(table->definition.collation))
-        table->definition.collation = collation;
-    return status;
-}
-
-static enum status option_auto_id_cache(struct ddl_table *table, uint64_t size) {
-    if (size > UINT32_MAX)
-        return diagnostics_error(table->diagnostics, ER_WRONG_VALUE, "AUTO_ID_CACHE",
-                                 arena_printf(table->arena, "%llu", (unsigned long long)size));
-    table->definition.auto_id_cache = (uint32_t)size;
-    return STATUS_OK;
-}
-
-static enum status option_comment(struct ddl_table *table, struct slice comment) {
-    struct table_definition *definition = &table->definition;
-    definition->comment = arena_copy(table->arena, comment);
-    enum status status = ndb_comment_apply(table);
-    if (status != STATUS_OK) return status;
-    if (charset_length(CHARSET_UTF8MB4, definition->comment) <= TABLE_COMMENT_CHARS_MAX)
-        return STATUS_OK;
-    return diagnostics_error(table->diagnostics, ER_TOO_LONG_TABLE_COMMENT,
-                             ddl_text(table, definition->name),
-                             (unsigned long)TABLE_COMMENT_CHARS_MAX);
-}
-
-enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option) {
-    struct table_definition *definition = &table->definition;
-    switch (option->kind) {
-    case AST_OPTION_ENGINE: return ddl_engine_option(table, option->value);
-    case AST_OPTION_AUTO_INCREMENT: definition->auto_increment = option->number; return STATUS_OK;
-    case AST_OPTION_AUTO_ID_CACHE: return option_auto_id_cache(table, option->number);
-    case AST_OPTION_SHARD_KEY: ddl_shard_key_option(table, option); return STATUS_OK;
-    case AST_OPTION_SHARD_RUN_LENGTH: return ddl_run_length_option(table, option);
-    case AST_OPTION_CHARSET:
-    case AST_OPTION_COLLATE: return option_collation(table, option);
-    case AST_OPTION_COMMENT: return option_comment(table, option->value);
-    case AST_OPTION_ROW_FORMAT:
-    case AST_OPTION_MAX_ROWS:
-    case AST_OPTION_MIN_ROWS:
-    case AST_OPTION_AVG_ROW_LENGTH:
-    case AST_OPTION_CHECKSUM:
-    case AST_OPTION_DELAY_KEY_WRITE:
-    case AST_OPTION_KEY_BLOCK_SIZE:
-    case AST_OPTION_PACK_KEYS:
-    case AST_OPTION_STATS_AUTO_RECALC:
-    case AST_OPTION_STATS_PERSISTENT:
-    case AST_OPTION_STATS_SAMPLE_PAGES:
-    case AST_OPTION_COMPRESSION:
-    case AST_OPTION_CONNECTION:
-    case AST_OPTION_DATA_DIRECTORY:
-    case AST_OPTION_INDEX_DIRECTORY:
-    case AST_OPTION_ENCRYPTION:
-    case AST_OPTION_INSERT_METHOD:
-    case AST_OPTION_PASSWORD:
-    case AST_OPTION_TABLESPACE:
-    case AST_OPTION_STORAGE:
-    case AST_OPTION_UNION:
-    case AST_OPTION_ENGINE_ATTRIBUTE:
-    case AST_OPTION_SECONDARY_ENGINE:
-    case AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE:
-    case AST_OPTION_AUTOEXTEND_SIZE:
-    case AST_OPTION_START_TRANSACTION:
-    case AST_OPTION_READ_ONLY:
-    case AST_OPTION_MAX_STORED_BYTES:
-    case AST_OPTION_MAX_TRANSACTION_BYTES:
-    case AST_OPTION_MAX_CPU_PERCENT:
-    case AST_OPTION_NODEGROUP: return ddl_storage_option(table, option);
-    }
-    UNREACHABLE();
 }
 
 /* ---- finishing the definition ---- */

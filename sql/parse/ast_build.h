@@ -186,11 +186,8 @@ int build_unit(const struct token *word);        /* Returns an enum ast_interval
 int build_type_word(const struct token *word);   /* Returns an enum ast_type_kind. */
 int build_comparator(const struct token *word);  /* Returns an enum ast_expr_kind. */
 int build_select_word(const struct token *word); /* Returns an enum ast_select_option. */
-/* These three return the enum ast_option_kind of a table option whose value is a string, a number
- * or a word. */
-int build_text_option(const struct token *word);
-int build_number_option(const struct token *word);
-int build_word_option(const struct token *word);
+/* Returns the enum ast_option_kind of a table option, and records its clause if that is local. */
+int build_option_word(struct parser *p, const struct token *word);
 
 /* ---- Expressions (ast_build_expr.c) ---- */
 

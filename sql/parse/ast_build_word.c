@@ -112,48 +112,19 @@ int build_select_word(const struct token *word) {
     return value_of(words, ARRAY_COUNT(words), word);
 }
 
-int build_text_option(const struct token *word) {
-    static const struct word_value words[] = {
-        {TOKEN_COMMENT, AST_OPTION_COMMENT},
-        {TOKEN_COMPRESSION, AST_OPTION_COMPRESSION},
-        {TOKEN_CONNECTION, AST_OPTION_CONNECTION},
-        {TOKEN_ENCRYPTION, AST_OPTION_ENCRYPTION},
-        {TOKEN_PASSWORD, AST_OPTION_PASSWORD},
-        {TOKEN_ENGINE_ATTRIBUTE, AST_OPTION_ENGINE_ATTRIBUTE},
-        {TOKEN_SECONDARY_ENGINE_ATTRIBUTE, AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE},
-    };
-    return value_of(words, ARRAY_COUNT(words), word);
+#define TRAITS_OF(NAME, traits, ...) [AST_OPTION_##NAME] = (traits),
+#define OR_IS_KIND(NAME, ...)        || kind == AST_OPTION_##NAME
+bool ast_option_has_trait(enum ast_option_kind kind, enum option_trait trait) {
+    static const uint8_t traits[] = {OPTION_LIST(TRAITS_OF)};
+    const bool is_own = false OWN_OPTIONS(OR_IS_KIND);
+    return (traits[kind] & trait) != 0 || (is_own && trait == OPTION_LOCAL);
 }
 
-int build_number_option(const struct token *word) {
-    static const struct word_value words[] = {
-        {TOKEN_AUTO_INCREMENT, AST_OPTION_AUTO_INCREMENT},
-        {TOKEN_AUTO_ID_CACHE, AST_OPTION_AUTO_ID_CACHE},
-        {TOKEN_SHARD_RUN_LENGTH, AST_OPTION_SHARD_RUN_LENGTH},
-        {TOKEN_MAX_ROWS, AST_OPTION_MAX_ROWS},
-        {TOKEN_MIN_ROWS, AST_OPTION_MIN_ROWS},
-        {TOKEN_AVG_ROW_LENGTH, AST_OPTION_AVG_ROW_LENGTH},
-        {TOKEN_CHECKSUM, AST_OPTION_CHECKSUM},
-        {TOKEN_TABLE_CHECKSUM, AST_OPTION_CHECKSUM},
-        {TOKEN_DELAY_KEY_WRITE, AST_OPTION_DELAY_KEY_WRITE},
-        {TOKEN_KEY_BLOCK_SIZE, AST_OPTION_KEY_BLOCK_SIZE},
-        {TOKEN_PACK_KEYS, AST_OPTION_PACK_KEYS},
-        {TOKEN_STATS_AUTO_RECALC, AST_OPTION_STATS_AUTO_RECALC},
-        {TOKEN_STATS_PERSISTENT, AST_OPTION_STATS_PERSISTENT},
-        {TOKEN_STATS_SAMPLE_PAGES, AST_OPTION_STATS_SAMPLE_PAGES},
-    };
-    return value_of(words, ARRAY_COUNT(words), word);
-}
-
-int build_word_option(const struct token *word) {
-    static const struct word_value words[] = {
-        {TOKEN_ENGINE, AST_OPTION_ENGINE},
-        {TOKEN_SECONDARY_ENGINE, AST_OPTION_SECONDARY_ENGINE},
-        {TOKEN_ROW_FORMAT, AST_OPTION_ROW_FORMAT},
-        {TOKEN_INSERT_METHOD, AST_OPTION_INSERT_METHOD},
-        {TOKEN_TABLESPACE, AST_OPTION_TABLESPACE},
-        {TOKEN_STORAGE, AST_OPTION_STORAGE},
-        {TOKEN_AUTOEXTEND_SIZE, AST_OPTION_AUTOEXTEND_SIZE},
-    };
-    return value_of(words, ARRAY_COUNT(words), word);
+#define WORD_OF(NAME, ...) {TOKEN_##NAME, AST_OPTION_##NAME},
+int build_option_word(struct parser *p, const struct token *word) {
+    static const struct word_value words[] = {{TOKEN_TABLE_CHECKSUM, AST_OPTION_CHECKSUM},
+                                              KEYWORD_OPTIONS(WORD_OF)};
+    const int kind = value_of(words, ARRAY_COUNT(words), word);
+    if (ast_option_has_trait((enum ast_option_kind)kind, OPTION_LOCAL)) build_local_clause(p, word);
+    return kind;
 }

@@ -24,6 +24,7 @@
 #include "base/codec/hex.h"
 #include "base/wait.h"
 #include "base/yielding_copy.h"
+#include "sql/common/option_list.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
 #include "sql/parse/number_range.h"
@@ -126,13 +127,13 @@ static bool enter_executable(struct lexer *lexer) {
     return true;
 }
 
+#define MARK_OF(NAME, traits, apply, feature, ...) ("T![" feature "]"),
+
 /* Enters a feature comment in TiDB's form, if one starts here. SHOW CREATE TABLE writes the options
  * that MySQL lacks in that form, so that MySQL ignores them. */
 static bool enter_feature_comment(struct lexer *lexer) {
-    static const char *const marks[] = {
-        "T![auto_id_cache]", "T![shard_key]",  "T![shard_run_length]",
-        "T![global_index]",  "T![word_rules]", "T![engine]",
-        "T![quota]"};
+    static const char *const marks[] = {"T![global_index]", "T![word_rules]", "T![engine]",
+                                        "T![quota]", OWN_OPTIONS(MARK_OF)};
     for (size_t i = 0; i < ARRAY_COUNT(marks); i++) {
         const struct slice mark = slice_of_text(marks[i]);
         if ((size_t)(lexer->end - lexer->at) < mark.size) continue;

@@ -162,12 +162,13 @@ static void hide_rest(struct copier *copier, const char *feature) {
     put_comment(copier, feature, buffer_slice(&hidden));
 }
 
+#define CASE_FEATURE(NAME, traits, apply, feature, ...)                                            \
+    case TOKEN_##NAME: return feature;
+
 /* Returns the feature comment for the clause that begins with this token, or NULL to omit it. */
 static const char *feature_of(uint16_t kind) {
-    if (kind == TOKEN_AUTO_ID_CACHE) return "auto_id_cache";
+    switch (kind) { OWN_OPTIONS(CASE_FEATURE) }
     if (kind == TOKEN_WORD_RULES) return "word_rules";
-    if (kind == TOKEN_SHARD_KEY) return "shard_key";
-    if (kind == TOKEN_SHARD_RUN_LENGTH) return "shard_run_length";
     if (kind == TOKEN_MAX_STORED_BYTES || kind == TOKEN_MAX_TRANSACTION_BYTES ||
         kind == TOKEN_MAX_CPU_PERCENT)
         return "quota";

@@ -274,12 +274,38 @@ struct shown_keys show_keys(struct session *session, const struct table_definiti
     return keys;
 }
 
+/* These print the values of OWN_OPTIONS, or nothing for an option that is not set. */
+static void put_auto_id_cache(struct buffer *out, const struct table_definition *definition) {
+    if (definition->auto_id_cache != 0) buffer_printf(out, "%u", definition->auto_id_cache);
+}
+
+static void put_run_length(struct buffer *out, const struct table_definition *definition) {
+    if (definition->names_run_length) buffer_printf(out, "%u", 1u << definition->shard_run_bits);
+}
+
 static void put_shard_key(struct buffer *out, const struct table_definition *definition) {
+    if (!definition->names_shard_key) return;
     for (uint32_t i = 0; i < definition->partition_part_count; i++) {
-        buffer_append_text(out, i == 0 ? " /*T![shard_key] SHARD_KEY=(" : ",");
+        buffer_append_text(out, i == 0 ? "(" : ",");
         quote_name(out, definition->columns[table_shard_key_part(definition, i)->column].name);
     }
-    buffer_append_text(out, ") */");
+    buffer_append_text(out, ")");
+}
+
+#define FORM_OF(NAME, traits, apply, feature, put) {" /*T![" feature "] " #NAME "=", put},
+static void put_own_options(struct buffer *out, const struct table_definition *definition) {
+    static const struct {
+        const char *before;
+        void (*put)(struct buffer *out, const struct table_definition *definition);
+    } forms[] = {OWN_OPTIONS(FORM_OF)};
+    for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
+        struct buffer value = buffer_of(out->arena);
+        forms[i].put(&value, definition);
+        if (value.size == 0) continue;
+        buffer_append_text(out, forms[i].before);
+        buffer_append(out, buffer_slice(&value));
+        buffer_append_text(out, " */");
+    }
 }
 
 void show_put_options(struct buffer *out, const struct table_definition *definition) {
@@ -288,13 +314,7 @@ void show_put_options(struct buffer *out, const struct table_definition *definit
     buffer_printf(out, " DEFAULT CHARSET=%s", charset->name);
     if (!collation->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(out, " COLLATE=%s", collation->name);
-    if (definition->auto_id_cache != 0)
-        buffer_printf(out, " /*T![auto_id_cache] AUTO_ID_CACHE=%u */",
-                      (unsigned)definition->auto_id_cache);
-    if (definition->names_shard_key) put_shard_key(out, definition);
-    if (definition->names_run_length)
-        buffer_printf(out, " /*T![shard_run_length] SHARD_RUN_LENGTH=%u */",
-                      1u << definition->shard_run_bits);
+    put_own_options(out, definition);
     storage_option_print_tuning(definition, out);
     if (definition->comment.size == 0) return;
     buffer_append_text(out, " COMMENT=");

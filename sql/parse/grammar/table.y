@@ -202,9 +202,8 @@ table_option(A) ::= UNION equal_opt LP table_names(N) RP. {
     A = build_option(p, AST_OPTION_UNION, SLICE_EMPTY);
     A->tables = *N; }
 table_option(A) ::= SHARD_KEY(T) equal_opt shard_key_columns(C). {
-    A = build_option(p, AST_OPTION_SHARD_KEY, SLICE_EMPTY);
-    A->columns = *C;
-    build_local_clause(p, &T); }
+    A = build_option(p, build_option_word(p, &T), SLICE_EMPTY);
+    A->columns = *C; }
 table_option(A) ::= START TRANSACTION. { A = build_option(p, AST_OPTION_START_TRANSACTION, SLICE_EMPTY); }
 %type shard_key_columns {struct ast_identifiers *}
 shard_key_columns(A) ::= DEFAULT. { A = build_new(p, struct ast_identifiers); }
@@ -216,16 +215,16 @@ charset_option(A) ::= DEFAULT charset_bare(O). { A = O; }
 charset_bare(A) ::= charset_word equal_opt charset_name(N). { A = build_option(p, AST_OPTION_CHARSET, N); }
 charset_bare(A) ::= COLLATE equal_opt collation_name(N). { A = build_option(p, AST_OPTION_COLLATE, N); }
 text_option(A) ::= COMMENT|COMPRESSION|CONNECTION|ENCRYPTION|PASSWORD|ENGINE_ATTRIBUTE
-        |SECONDARY_ENGINE_ATTRIBUTE(T). { A = build_text_option(&T); }
+        |SECONDARY_ENGINE_ATTRIBUTE(T). { A = build_option_word(p, &T); }
 text_option(A) ::= DATA DIRECTORY. { A = AST_OPTION_DATA_DIRECTORY; }
 text_option(A) ::= INDEX DIRECTORY. { A = AST_OPTION_INDEX_DIRECTORY; }
 number_option(A) ::= AUTO_INCREMENT|MAX_ROWS|MIN_ROWS|AVG_ROW_LENGTH|CHECKSUM|TABLE_CHECKSUM|DELAY_KEY_WRITE
-        |KEY_BLOCK_SIZE|PACK_KEYS|STATS_AUTO_RECALC|STATS_PERSISTENT|STATS_SAMPLE_PAGES(T). { A = build_number_option(&T); }
-number_option(A) ::= AUTO_ID_CACHE|SHARD_RUN_LENGTH(T). { A = build_number_option(&T); build_local_clause(p, &T); }
+        |KEY_BLOCK_SIZE|PACK_KEYS|STATS_AUTO_RECALC|STATS_PERSISTENT|STATS_SAMPLE_PAGES
+        |AUTO_ID_CACHE|SHARD_RUN_LENGTH(T). { A = build_option_word(p, &T); }
 %type option_number {struct token}
 option_number(A) ::= INTEGER_NUMBER|HEX_STRING|DEFAULT(T). { A = T; }
-word_option(A) ::= ENGINE|ROW_FORMAT|TABLESPACE|STORAGE(T). { A = build_word_option(&T); build_local_clause(p, &T); }
-word_option(A) ::= SECONDARY_ENGINE|INSERT_METHOD|AUTOEXTEND_SIZE(T). { A = build_word_option(&T); }
+word_option(A) ::= ENGINE|ROW_FORMAT|TABLESPACE|STORAGE|SECONDARY_ENGINE|INSERT_METHOD
+        |AUTOEXTEND_SIZE(T). { A = build_option_word(p, &T); }
 %type option_word {struct slice}
 option_word(A) ::= ident_or_text(A).
 option_word(A) ::= INTEGER_NUMBER(T). { A = slice_of(T.data, T.size); }

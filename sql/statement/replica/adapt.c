@@ -77,26 +77,11 @@ static bool is_system_table(struct session *session, const struct ast_name *name
 
 /* ---- options ---- */
 
-static bool is_about_files(const struct ast_option *option) {
-    switch ((int)option->kind) {
-    case AST_OPTION_CONNECTION:
-    case AST_OPTION_DATA_DIRECTORY:
-    case AST_OPTION_INDEX_DIRECTORY:
-    case AST_OPTION_ENCRYPTION:
-    case AST_OPTION_INSERT_METHOD:
-    case AST_OPTION_PASSWORD:
-    case AST_OPTION_UNION:
-    case AST_OPTION_ENGINE_ATTRIBUTE:
-    case AST_OPTION_SECONDARY_ENGINE:
-    case AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE: return true;
-    }
-    return false;
-}
-
 static void adapt_options(struct ast_options *options) {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < options->count; i++)
-        if (!is_about_files(&options->items[i])) options->items[kept++] = options->items[i];
+        if (!ast_option_has_trait(options->items[i].kind, OPTION_ABOUT_FILES))
+            options->items[kept++] = options->items[i];
     options->count = kept;
 }
 
@@ -142,7 +127,7 @@ static enum status adapt_alter(struct session *session, struct ast_alter_table *
         if (action->partitioning != NULL) adapt_partitions(&action->partitioning->partitions);
         adapt_partitions(&action->partitions);
         if (action->kind == AST_ALTER_OPTION) {
-            if (is_about_files(&action->option)) continue;
+            if (ast_option_has_trait(action->option.kind, OPTION_ABOUT_FILES)) continue;
             status = check_engine(session, &action->option);
         }
         alter->actions.items[kept++] = *action;
