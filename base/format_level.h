@@ -13,8 +13,8 @@
 /* Raise this number with every change of anything that is stored or sent. The programs then refuse
  * all directories, backups and daemons of other levels. */
 #define FORMAT_LEVEL 17
-/* The level of an imaginary next release, which only the simulator and the programs of tests/releases/newer
- * read. It adds the field `is_marked` to DDL requests. */
+/* The level of an imaginary next release, which only the simulator and the programs of
+ * tests/releases/newer read. It adds the field `is_marked` to DDL requests. */
 #define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL + 1)
 
 struct format_range {
