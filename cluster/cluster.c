@@ -502,6 +502,8 @@ static bool cluster_follow_leader(struct cluster *cluster, const struct message 
     return true;
 }
 
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME: handler(cluster, message); return;
 static void on_message(struct cluster *cluster, const struct message *message) {
     if (leader_is_concerned(message) && !cluster_follow_leader(cluster, message)) return;
     switch (message->header.kind) {
@@ -518,16 +520,11 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     /* Drop replies and queries that were addressed to this daemon before it was declared dead and
      * registered again. */
     if (message->header.to_incarnation != cluster->incarnation) return;
-    if (message->header.kind == MESSAGE_PEER_QUERY)
-        sql_peer_on_query(cluster, message);
-    else if (message->header.kind == MESSAGE_DEADLOCK_SIDE)
-        lock_report_on_deadlock_side(cluster, message);
-    else if (message->header.kind == MESSAGE_EXPEDITE)
-        committers_on_expedite(cluster, message);
-    else if (message->header.kind == MESSAGE_RETURNED)
-        recall_on_returned(cluster, message);
-    else
-        on_answer(cluster, message);
+    switch (message->header.kind) {
+        SQL_NODE_MESSAGES(CASE_HANDLE)
+    case MESSAGE_EXPEDITE: committers_on_expedite(cluster, message); return;
+    }
+    on_answer(cluster, message);
 }
 
 static void on_deadline(struct cluster *cluster) {

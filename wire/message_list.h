@@ -10,7 +10,7 @@
  *              repeats the message on a timer, and a shard then sends no refusal.
  *     handler  The receiver's function. Only the receiver expands this column.
  *
- * The last two groups have fewer columns. Every macro that reads an entry ends with `...`, so a
+ * The last group has fewer columns. Every macro that reads an entry ends with `...`, so a
  * group can get a further column without a change to them.
  *
  * docs/internals/adding-a-message.md explains how to add a field or a message.
@@ -113,15 +113,24 @@
     M(104, LEARNED, learned, NONE, dictionary_on_learned)                                          \
     M(109, DICTIONARY_NEXT, dictionary_next, NONE, dictionary_on_next)
 
-/* These requests go to other nodes, which dispatch them by hand. */
-#define NODE_REQUESTS(M)                                                                           \
-    M(215, BINLOG_LIST, binlog_list, BINLOG_LISTED)                                                \
-    M(217, BINLOG_LOCATE, binlog_locate, BINLOG_LOCATED)                                           \
-    M(219, BINLOG_READ, binlog_read, BINLOG_BYTES)                                                 \
-    M(221, BINLOG_PURGE, binlog_purge, BINLOG_PURGED)                                              \
-    M(224, BINLOG_COPY, binlog_copy, BINLOG_COPIED)                                                \
-    M(90, PEER_QUERY, peer_query, PEER_ANSWER)                                                     \
-    M(105, STATUS_REQUEST, status_request, STATUS_REPLY)
+/* A storage node itself serves these. Nodes of the other kinds answer STATUS_REQUEST too. */
+#define STORAGE_NODE_MESSAGES(M)                                                                   \
+    M(74, DISK_REPORT, disk_report, NONE, disk_watch_on_report)                                    \
+    M(105, STATUS_REQUEST, status_request, STATUS_REPLY, agent_on_status_request)
+
+/* A stream node serves these. Each has the field `generation`. */
+#define STREAM_NODE_MESSAGES(M)                                                                    \
+    M(215, BINLOG_LIST, binlog_list, BINLOG_LISTED, list_attempt)                                  \
+    M(217, BINLOG_LOCATE, binlog_locate, BINLOG_LOCATED, locate_attempt)                           \
+    M(219, BINLOG_READ, binlog_read, BINLOG_BYTES, read_attempt)                                   \
+    M(221, BINLOG_PURGE, binlog_purge, BINLOG_PURGED, purge_attempt)                               \
+    M(224, BINLOG_COPY, binlog_copy, BINLOG_COPIED, copy_attempt)
+
+/* A SQL daemon serves these, if they are addressed to its present incarnation. */
+#define SQL_NODE_MESSAGES(M)                                                                       \
+    M(90, PEER_QUERY, peer_query, PEER_ANSWER, sql_peer_on_query)                                  \
+    M(154, RETURNED, returned, NONE, recall_on_returned)                                           \
+    M(238, DEADLOCK_SIDE, deadlock_side, NONE, lock_report_on_deadlock_side)
 
 /* These are the replies to RPCs, and the messages that nodes or drivers dispatch by hand. */
 #define OTHER_MESSAGES(M)                                                                          \
@@ -139,13 +148,11 @@
     M(37, LOCK_WAIT_LIST, lock_wait_list)                                                          \
     M(44, HORIZON, horizon)                                                                        \
     M(69, LEADER_CHECKED, leader_checked)                                                          \
-    M(74, DISK_REPORT, disk_report)                                                                \
     M(75, DISK_FULL, disk_full)                                                                    \
     M(158, READ_FAILED, read_failed)                                                               \
     M(206, LOG_RECORDS, log_records)                                                               \
     M(208, LOG_COVERED, log_covered)                                                               \
     M(209, LOG_RELEASE, log_release)                                                               \
-    M(154, RETURNED, returned)                                                                     \
     M(157, RESTART, restart)                                                                       \
     M(216, BINLOG_LISTED, binlog_listed)                                                           \
     M(218, BINLOG_LOCATED, binlog_located)                                                         \
@@ -153,7 +160,6 @@
     M(222, BINLOG_PURGED, binlog_purged)                                                           \
     M(225, BINLOG_COPIED, binlog_copied)                                                           \
     M(237, LOCK_REPORTED, lock_reported)                                                           \
-    M(238, DEADLOCK_SIDE, deadlock_side)                                                           \
     M(111, CHALLENGE, challenge)                                                                   \
     M(80, HELLO, hello)                                                                            \
     M(81, PEER, peer)                                                                              \
@@ -174,7 +180,8 @@
     M(106, STATUS_REPLY, status_reply)
 
 #define SHARD_MESSAGES(M) PRIMARY_MESSAGES(M) SYSTEM_SHARD_MESSAGES(M) REPLICA_MESSAGES(M)
-#define REQUEST_LIST(M)   SHARD_MESSAGES(M) CONTROLLER_MESSAGES(M) NODE_REQUESTS(M)
+#define NODE_MESSAGES(M)  STORAGE_NODE_MESSAGES(M) STREAM_NODE_MESSAGES(M) SQL_NODE_MESSAGES(M)
+#define REQUEST_LIST(M)   SHARD_MESSAGES(M) CONTROLLER_MESSAGES(M) NODE_MESSAGES(M)
 #define MESSAGE_LIST(M)   REQUEST_LIST(M) OTHER_MESSAGES(M)
 
 #endif

@@ -333,19 +333,17 @@ static void on_configuration(struct binlog_files *files) {
     if (!is_same) files_reopen(files);
 }
 
+#define CASE_REQUEST(number, NAME, ...)                                                            \
+    case MESSAGE_##NAME: requests_on_message(files, message); return false;
 static bool on_message(struct binlog_files *files, const struct message *message) {
     if (!membership_on_message(files, message)) return false;
     switch (message->header.kind) {
+        STREAM_NODE_MESSAGES(CASE_REQUEST)
     case MESSAGE_CONFIGURATION: on_configuration(files); return true;
     case MESSAGE_PEER:
         if (message->peer.peer_state != PEER_OPEN) requests_forget(files, message->peer.node);
         if (message->peer.peer_state == PEER_OPEN) copy_on_connected(files, message->peer.node);
         return true;
-    case MESSAGE_BINLOG_LIST:
-    case MESSAGE_BINLOG_LOCATE:
-    case MESSAGE_BINLOG_READ:
-    case MESSAGE_BINLOG_PURGE:
-    case MESSAGE_BINLOG_COPY: requests_on_message(files, message); return false;
     case MESSAGE_BINLOG_COPIED:
         if (files->machine.state == FILES_COPYING) copy_on_reply(files, message);
         return false;

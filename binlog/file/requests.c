@@ -333,14 +333,11 @@ static enum status purge_attempt(struct binlog_files *files, struct request *req
 
 /* ---- all requests ---- */
 
+#define CASE_GENERATION(number, NAME, name, ...)                                                   \
+    case MESSAGE_##NAME: return message->name.generation;
 static uint32_t generation_of(const struct message *message) {
-    switch (message->header.kind) {
-    case MESSAGE_BINLOG_LIST: return message->binlog_list.generation;
-    case MESSAGE_BINLOG_LOCATE: return message->binlog_locate.generation;
-    case MESSAGE_BINLOG_READ: return message->binlog_read.generation;
-    case MESSAGE_BINLOG_PURGE: return message->binlog_purge.generation;
-    }
-    return message->binlog_copy.generation;
+    switch (message->header.kind) { STREAM_NODE_MESSAGES(CASE_GENERATION) }
+    UNREACHABLE();
 }
 
 static uint32_t wait_ms_of(const struct message *message) {
@@ -352,6 +349,8 @@ static uint32_t wait_ms_of(const struct message *message) {
     return 0;
 }
 
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME: return handler(files, request);
 static enum status request_attempt(struct binlog_files *files, struct request *request) {
     if (binlog_files_configuration(files) == NULL) return STATUS_UNAVAILABLE;
     const struct binlog_state *binlog = files_binlog(files);
@@ -359,13 +358,8 @@ static enum status request_attempt(struct binlog_files *files, struct request *r
     if (generation > binlog->generation) return STATUS_UNAVAILABLE;
     if (generation < binlog->generation || !binlog_is_on(binlog)) return STATUS_OLD_TERM;
     if (!binlog_files_serves(files)) return STATUS_UNAVAILABLE;
-    switch (request->message.header.kind) {
-    case MESSAGE_BINLOG_LIST: return list_attempt(files, request);
-    case MESSAGE_BINLOG_LOCATE: return locate_attempt(files, request);
-    case MESSAGE_BINLOG_READ: return read_attempt(files, request);
-    case MESSAGE_BINLOG_PURGE: return purge_attempt(files, request);
-    }
-    return copy_attempt(files, request);
+    switch (request->message.header.kind) { STREAM_NODE_MESSAGES(CASE_HANDLE) }
+    UNREACHABLE();
 }
 
 static void request_advance(struct binlog_files *files, struct request *request) {

@@ -341,26 +341,29 @@ bool agent_follow_leader(struct store *store, const struct message *message, str
     return news == LEADER_DELIVER || news == LEADER_CHANGED;
 }
 
+static void agent_on_status_request(struct store *store, const struct message *message,
+                                    struct effects *out) {
+    struct json_builder json = json_build_object(out->arena);
+    store_describe(store, &json);
+    struct message *answer = effects_answer(out, message, MESSAGE_STATUS_REPLY);
+    answer->status_reply =
+        (struct status_reply){message->status_request.nonce, json_build_text(&json)};
+}
+
+#define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
+    case MESSAGE_##NAME: handler(store, message, out); return;
 void agent_on_message(struct store *store, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == 0);
     switch (message->header.kind) {
+        STORAGE_NODE_MESSAGES(CASE_HANDLE)
     case MESSAGE_REGISTERED: agent_on_registered(store, &message->registered, out); return;
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
     case MESSAGE_RESTART: drain_on_restart(store, message); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
-    case MESSAGE_DISK_REPORT: disk_watch_on_report(store, message, out); return;
     case MESSAGE_ADMIN:
         if (message->admin.command == ADMIN_LIMIT_MEMORY) agent_on_limit(store, message, out);
         return;
-    case MESSAGE_STATUS_REQUEST: {
-        struct json_builder json = json_build_object(out->arena);
-        store_describe(store, &json);
-        struct message *answer = effects_answer(out, message, MESSAGE_STATUS_REPLY);
-        answer->status_reply =
-            (struct status_reply){message->status_request.nonce, json_build_text(&json)};
-        return;
-    }
     default: return; /* a storage node serves no other kind of message */
     }
 }
