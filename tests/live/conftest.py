@@ -42,6 +42,8 @@ def pytest_sessionfinish(session, exitstatus):
 
 def pytest_configure():
     os.umask(0o022)  # Tessera refuses a data directory that its group can write.
+    # Each TLS client would parse all public certificate authorities, which is most of the cost of a `mariadb` process.
+    os.environ["SSL_CERT_FILE"] = os.devnull
     # meson ends a test that exceeds its timeout with SIGTERM. Treating that like Ctrl-C lets the
     # fixtures stop their daemons, which are not in the test's process group.
     signal.signal(signal.SIGTERM, signal.default_int_handler)

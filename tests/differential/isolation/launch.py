@@ -14,7 +14,7 @@ import live  # noqa: E402
 import variants  # noqa: E402, F401
 
 MYSQL_PACKAGES = ("mysql-server=8.4.2", "mysql-client=8.4.2")
-MYSQL_CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera", "mysql-8.4.2")
+MYSQL_CACHE = os.path.join(live.CACHE, "mysql-8.4.2")
 NO_MYSQL = f"""This test compares Tessera with MySQL 8.4, and found no MySQL. Do one of the following:
   - install micromamba, and the test fetches {MYSQL_PACKAGES[0]} from conda-forge into {MYSQL_CACHE};
   - set MYSQL_DIRECTORY to an installation of MySQL 8.4, which has bin/mysqld;
@@ -34,7 +34,8 @@ def mysql_directory():
     if not os.path.exists(os.path.join(MYSQL_CACHE, "bin", "mysqlbinlog")):
         if shutil.which("micromamba") is None:
             sys.exit(NO_MYSQL)
-        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", *MYSQL_PACKAGES], timeout=500)
+        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", *MYSQL_PACKAGES], timeout=500,
+                       env=live.DOWNLOAD_ENVIRONMENT)
     return MYSQL_CACHE
 
 

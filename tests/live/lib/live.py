@@ -24,6 +24,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.a
 BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
 PROGRAMS = os.path.join(ROOT, "tests", "live", "programs")
 TOOL = os.path.join(BUILD, "bin", "tessera")
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera")
+# conftest.py hides the public certificate authorities from the tests, but package managers need them.
+DOWNLOAD_ENVIRONMENT = dict(os.environ)
 
 # The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster.
 HEALTHY, DEGRADED, UNAVAILABLE = VERDICTS = (0, 5, 6)
@@ -222,12 +225,12 @@ def output_of(command, timeout=400, **options):
 def conda_installation(variable, program, *packages):
     """Returns a directory that has bin/PROGRAM: the one that the environment variable names, or else one in the user's
     cache. If necessary, micromamba installs the packages there from conda-forge. Returns None if micromamba is missing."""
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    directory = os.environ.get(variable) or os.path.join(cache, "tessera", program)
+    directory = os.environ.get(variable) or os.path.join(CACHE, program)
     if not os.path.exists(f"{directory}/bin/{program}"):
         if shutil.which("micromamba") is None:
             return None
-        output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", *packages], timeout=500)
+        output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", *packages], timeout=500,
+                  env=DOWNLOAD_ENVIRONMENT)
     return directory
 
 
@@ -240,7 +243,7 @@ def install_node_packages(*more):
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Two test files may get here at the same time.
         if not all(os.path.isdir(os.path.join(live, "node_modules", package.rsplit("@", 1)[0])) for package in packages):
-            output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *packages], cwd=live, timeout=400)
+            output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *packages], cwd=live, env=DOWNLOAD_ENVIRONMENT)
 
 
 def node_program(name, *arguments):
