@@ -149,7 +149,7 @@ def write(name, path):
     if name == "encrypted":
         pathlib.Path(PLACE, "master.key").write_text("0123456789abcdef" * 4 + "\n")
         os.chmod(f"{PLACE}/master.key", 0o600)
-    cluster = Cluster(*DEPLOYMENTS[name], *key_options(PLACE), "--no-console")
+    cluster = Cluster(*DEPLOYMENTS[name], *key_options(PLACE), "--no-console", own_rsa_pair=True)
     os.rmdir(cluster.directory)
     cluster.directory, cluster.data = PLACE, f"{PLACE}/data"
     cluster.options += ("--redis-port", str(redis_port(cluster)))

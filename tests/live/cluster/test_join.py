@@ -22,13 +22,14 @@ class Machine(Cluster):
 
     def join(self, invitation, *options, check=True):
         size = () if "--witness" in options else ("--storage", "1")
-        output = self.tool("join", *invitation, *self.host, "--port", str(self.port), "--memory", "256M", *size, *options, check=False)
+        run = self.create if check else self.tool  # A refused host must leave no files.
+        output = run("join", *invitation, *self.host, "--port", str(self.port), "--memory", "256M", *size, *options, check=False)
         assert not check or "see all hosts with" in output, output
         return output
 
     def found(self):
         """Creates a cluster in which spares stay spares."""
-        self.tool("up", "--background", "--port", str(self.port), "--memory", "256M", *self.options, *self.host)
+        self.create("up", "--background", "--port", str(self.port), "--memory", "256M", *self.options, *self.host)
         self.tool("scale", "--pause")
         return self
 

@@ -4,6 +4,7 @@ The environment variable BUILD names the build directory (default: build). Every
 the loopback interface, and is stopped by the test that started it.
 """
 import collections
+import concurrent.futures
 import contextlib
 import fcntl
 import glob
@@ -18,6 +19,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -76,6 +78,22 @@ def free_port():
             return port
 
 
+RSA_FILES = ("public_key.pem", "private_key.pem")
+
+
+def cached_rsa_pair():
+    """Returns a directory with RSA_FILES. The first test on a machine generates them."""
+    directory = os.path.join(CACHE, "test-rsa-pair")
+    public, private = (os.path.join(directory, name) for name in RSA_FILES)
+    os.makedirs(directory, mode=0o700, exist_ok=True)
+    with open(os.path.join(directory, "lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(public):
+            output_of(["openssl", "genrsa", "-out", private, "2048"])
+            output_of(["openssl", "rsa", "-in", private, "-pubout", "-out", public])
+    return directory
+
+
 class Cluster:
     """A private cluster in a temporary directory. `with Cluster(*options) as cluster:` starts it
     with these options of `tessera up`, and clients connect to cluster.port.
@@ -84,17 +102,18 @@ class Cluster:
     for each replica of a group, so that every storage daemon is a primary.
 
     With eviction="always" or "random", rows leave memory although it is not short.
+    With own_rsa_pair=True, the cluster generates its RSA key pair, as that of a user does.
     """
 
     running = []  # conftest.py shows the logs of these clusters when a test fails.
 
-    def __init__(self, *options, build=None, eviction=None):
+    def __init__(self, *options, build=None, eviction=None, own_rsa_pair=False):
         if "--embedded" not in options:
             replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
             options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
         self.options, self.directory, self.port = options, tempfile.mkdtemp(prefix="tessera-live-"), free_port()
         self.data = os.path.join(self.directory, "data")
-        self.build = build or BUILD
+        self.build, self.own_rsa_pair = build or BUILD, own_rsa_pair
         self.environment = {"TESSERA_TEST_EVICTION": eviction} if eviction else {}
 
     def tool(self, *arguments, check=True, timeout=120):
@@ -106,9 +125,42 @@ class Cluster:
             run.check_returncode()
         return run.stdout
 
+    def create(self, *arguments, check=True):
+        """Runs an `up` or a `join` that creates the data directory, and gives the new host the cached RSA key pair.
+        Generating a pair takes more processor time than all the rest of a start."""
+        if self.own_rsa_pair:
+            return self.tool(*arguments, check=check)
+        has_ended = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            supply = pool.submit(self.supply_rsa_pair, cached_rsa_pair(), has_ended)
+            try:
+                output = self.tool(*arguments, check=check)
+            finally:
+                has_ended.set()
+        supply.result()
+        return output
+
+    def supply_rsa_pair(self, source, has_ended):
+        """The tool refuses tls/ in a directory without cluster.conf, so the pair cannot be there in advance. This thread
+        stores it as another SQL daemon of the host would (RSA-1). If a daemon comes first, its pair stays."""
+        while not os.path.exists(f"{self.data}/cluster.conf"):
+            if has_ended.wait(0.003):
+                return
+        with contextlib.suppress(FileExistsError):
+            os.mkdir(f"{self.data}/tls", 0o700)
+        with open(os.open(f"{self.data}/tls/private_key.lock", os.O_WRONLY | os.O_CREAT, 0o600), "w") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            if not os.path.exists(f"{self.data}/tls/private_key.pem"):
+                for name in RSA_FILES:  # A daemon reads without the lock, so it must not see half a file.
+                    copy = shutil.copy(f"{source}/{name}", self.directory)
+                    os.chmod(copy, 0o600)
+                    os.rename(copy, f"{self.data}/tls/{name}")
+
     def up(self):
-        self.tool("up", "--background", *(() if os.path.exists(self.data) else ("--port", str(self.port))),
-                  *(() if os.path.exists(self.data) else self.options))
+        if os.path.exists(self.data):
+            self.tool("up", "--background")
+        else:
+            self.create("up", "--background", "--port", str(self.port), *self.options)
 
     def status(self):
         status = json.loads(self.tool("status", "--json"))
@@ -287,7 +339,7 @@ def resident_kb(pid):
 
 def wait_until_idle(pids):
     """Waits until every thread of the processes mostly sleeps for half a second. A new SQL daemon
-    generates its RSA key in the background, which must not count as the cost of being idle."""
+    may generate its RSA key in the background, which must not count as the cost of being idle."""
     def is_runnable(path):
         with contextlib.suppress(OSError), open(path) as stat:
             return stat.read().rsplit(")", 1)[1].split()[0] == "R"

@@ -7,10 +7,16 @@ import subprocess
 import pytest
 
 from commands import at, attempt, sql, succeeds
-from live import wait_until
+from live import EMBEDDED, Cluster, wait_until
 
 WHO = "SELECT CURRENT_USER()"
 DENIED = "ERROR 1045 (28000)"
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*EMBEDDED, own_rsa_pair=True) as embedded:
+        yield embedded
 
 
 @pytest.fixture(scope="module")
