@@ -21,6 +21,7 @@ import sys
 import tempfile
 import threading
 import time
+from resource import RUSAGE_CHILDREN, getrusage
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
@@ -315,15 +316,28 @@ def eviction_of(seed):
     return os.environ.get("TESSERA_TEST_EVICTION") or (None, None, "always", "random")[seed % 4]
 
 
+def own_cpu_seconds():
+    """Returns the processor time of this thread and of the child processes that have ended."""
+    children = getrusage(RUSAGE_CHILDREN)
+    return time.thread_time() + children.ru_utime + children.ru_stime
+
+
 def wait_until(condition, seconds=30):
     """Polls until the condition is true, and returns whether that happened in time. The bound only
-    ends a test that hangs, so it should be generous."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    ends a test that hangs, so it should be generous.
+
+    Most waits are short, so the pauses begin at 10 ms and grow with the wait. They stop growing at 0.1 s, or when
+    polling takes only 5% of a core. That matters for `tessera status`, which opens a connection to every daemon.
+    """
+    start = time.monotonic()
+    while True:
+        cpu_before = own_cpu_seconds()
         if condition():
             return True
-        time.sleep(0.1)
-    return False
+        waited, cost = time.monotonic() - start, own_cpu_seconds() - cpu_before
+        if waited >= seconds:
+            return False
+        time.sleep(min(0.01 + waited / 3, max(0.1, 20 * cost), 1, seconds - waited))
 
 
 def cpu_seconds(pid):
