@@ -90,7 +90,7 @@ def files_of(data):
 @contextlib.contextmanager
 def replaced(path, plant):
     """Puts something else in the place of a file or directory for a while."""
-    aside = os.path.join(tempfile.mkdtemp(), "aside")
+    aside = os.path.join(tempfile.mkdtemp(dir="/tmp"), "aside")  # TMPDIR may be on another file system than `path`.
     os.rename(path, aside)
     try:
         plant(path, aside)
