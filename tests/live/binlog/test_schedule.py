@@ -183,9 +183,10 @@ def test_a_killed_rehearsal_leaves_no_files(monkeypatch):
 
 def test_a_failing_backup_is_reported():
     with Cluster(*EMBEDDED) as cluster:
-        cluster.mysql("CREATE USER weak@localhost")
+        # The archiver needs BACKUP_ADMIN to begin a backup, which then fails for lack of SELECT.
+        cluster.mysql("CREATE USER weak@localhost; GRANT BACKUP_ADMIN ON *.* TO weak@localhost")
         cluster.tool("backup", "schedule", f"{cluster.directory}/store", "--user", "weak", "--upload-every", "1s")
-        assert wait_until(lambda: "the last backup has failed" in cluster.tool("status"))
+        assert wait_until(lambda: "the last backup has failed" in cluster.tool("status")), cluster.tool("status")
 
 
 def test_an_interrupted_replay_continues():
