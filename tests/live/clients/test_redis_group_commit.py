@@ -50,7 +50,7 @@ class Scene:
         """Sends a command or a list of them on a new connection, and returns it when it has this state."""
         client = self.connect(*login)
         client.send([commands] if isinstance(commands, str) else commands)
-        wait_until(lambda: self.state(client) == state)
+        assert wait_until(lambda: self.state(client) == state)
         return client
 
     def lead(self, commands, login=()):
@@ -85,13 +85,16 @@ def stalled_commit(scene):
         scene.lock()
         clients = [scene.lead("INCR k"), scene.start("INCR k"), scene.start("INCR k")]
         scene.unlock()
-        wait_until(lambda: scene.state(clients[0]) == "User lock")
+        assert wait_until(lambda: scene.state(clients[0]) == "User lock")
         yield clients, lambda: scene.sql("DO RELEASE_LOCK('gate')")
     finally:
         scene.sql("DO RELEASE_LOCK('gate')", "DROP TRIGGER redis.stall")
 
 
 def test_queued_writes_share_one_commit_and_get_their_own_replies(scene):
+    # The purge of expired rows commits every second. read_only stops it, and root may still write.
+    scene.sql("SET GLOBAL read_only = ON")
+    scene.stack.callback(scene.sql, "SET GLOBAL read_only = OFF")
     scene.lock()
     counters = [scene.lead("INCR k")] + [scene.start("INCR k") for _ in range(19)]
     wrong, limiter = scene.start("HSET k f v"), scene.start(["MULTI", "INCR k", "EXPIRE k 1000", "EXEC"])
