@@ -46,12 +46,15 @@ def test_one_machine_refuses_its_old_secret():
 
 def test_an_interrupted_rotation_works_and_is_finished_from_another_host():
     with Machine("first") as first, Machine("second") as second:
-        second.join(first.found().invite())
+        patient = ("--timeout-scale", "5")  # On a busy machine, a late answer would interrupt an earlier step.
+        first.options += patient
+        second.join(first.found().invite(), *patient)
         old = credentials(first)
         file(first, "certificates/ca-next.pem").mkdir()
-        assert "has not taken the change" in first.tool("rotate-secret", "--ca", check=False)
+        output = first.tool("rotate-secret", "--ca", check=False)
+        assert "accept the new secret" in output and "has not taken the change" in output, output
         file(first, "certificates/ca-next.pem").rmdir()
-        assert all(one != other for one, other in zip(credentials(first), credentials(second)))
+        assert all(one != other for one, other in zip(credentials(first), credentials(second))), output
         second.tool("restart", "sql2")
         second.mysql("CREATE DATABASE d")
         second.tool("rotate-secret")
