@@ -15,15 +15,15 @@ def hosts_with_rows(machine):
     return sorted(node["host"] for node in machine.report()["nodes"] if node["shards"])
 
 
-def leader(machine):
+def leader(report):
     """Returns the status of the leading controller, or an empty one."""
-    metas = [node["detail"].get("meta", {}) for node in machine.report()["nodes"]]
+    metas = [node["detail"].get("meta", {}) for node in report["nodes"]]
     return next((meta for meta in metas if meta.get("state") in ("leading", "deciding")), {})
 
 
 def is_calm(machine):
-    meta = leader(machine)
-    return meta.get("store_is_shared") and meta["moves"]["is_complete"] and machine.report()["health"] == "healthy"
+    meta = leader(report := machine.report())
+    return meta.get("store_is_shared") and meta["moves"]["is_complete"] and report["health"] == "healthy"
 
 
 def processes(machine):

@@ -32,8 +32,8 @@ def backup_reads(machine):
 
 
 def found(machine, zone):
-    machine.tool("up", "--background", "--port", str(machine.port), "--memory", "256M", "--storage", "2", "--shards", "2", "--sql", "1",
-                 *machine.host, "--zone", zone)
+    machine.create("up", "--background", "--port", str(machine.port), "--memory", "256M", "--storage", "2", "--shards", "2", "--sql", "1",
+                   *machine.host, "--zone", zone)
     machine.tool("scale", "--pause")
 
 
@@ -70,6 +70,21 @@ def machines():
         assert wait_until(lambda: [host[0] for host in hosts_with(a1, lambda node: node["shards"])] == ["a", "b", "c"], 90)
         shows(a1, "The cluster is healthy")
         yield a1, a2, b1, c1
+
+
+def test_a_witness_in_a_third_zone_takes_the_vote_of_a_crowded_one():
+    """This test comes first, so that the four hosts of the other tests do not idle beside it."""
+    with Machine("a1") as a1, Machine("a2") as a2, Machine("b1") as b1, Machine("c1") as c1:
+        found(a1, "a")
+        a2.join(a1.invite(), "--sql", "1", "--zone", "a")
+        b1.join(a1.invite(), "--witness", "--zone", "b")
+        has_whole_etcd(a1)
+        shows(a1, "are in one zone, so its loss loses rows")
+        assert "would add nothing" in c1.join(a1.invite(), "--witness", "--zone", "b", check=False)
+        c1.join(a1.invite(), "--witness", "--zone", "c")
+        has_whole_etcd(c1)
+        assert hosts_with(a1, lambda node: node["role"] == "meta") == ["a1", "b1", "c1"]
+        assert wait_until(lambda: not etcd_processes(a2))
 
 
 def test_replicas_and_votes_spread_over_the_zones(machines):
@@ -126,17 +141,3 @@ def test_the_cluster_survives_the_zone_that_had_two_votes(machines):
     for machine in (a1, a2):
         machine.up()
     shows(b1, "The cluster is healthy")
-
-
-def test_a_witness_in_a_third_zone_takes_the_vote_of_a_crowded_one():
-    with Machine("a1") as a1, Machine("a2") as a2, Machine("b1") as b1, Machine("c1") as c1:
-        found(a1, "a")
-        a2.join(a1.invite(), "--sql", "1", "--zone", "a")
-        b1.join(a1.invite(), "--witness", "--zone", "b")
-        has_whole_etcd(a1)
-        shows(a1, "are in one zone, so its loss loses rows")
-        assert "would add nothing" in c1.join(a1.invite(), "--witness", "--zone", "b", check=False)
-        c1.join(a1.invite(), "--witness", "--zone", "c")
-        has_whole_etcd(c1)
-        assert hosts_with(a1, lambda node: node["role"] == "meta") == ["a1", "b1", "c1"]
-        assert wait_until(lambda: not etcd_processes(a2))

@@ -17,7 +17,9 @@ pytestmark = pytest.mark.usefixtures("tessera_only")
 
 
 def promtool(*arguments, text=None):
-    done = subprocess.run(["promtool", *map(str, arguments)], input=text, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    # With its small heap, promtool would spend much of its time on garbage collection.
+    done = subprocess.run(["promtool", *map(str, arguments)], input=text, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          env={**os.environ, "GOGC": "800"})
     assert done.returncode == 0, done.stdout
 
 

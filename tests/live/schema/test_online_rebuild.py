@@ -317,10 +317,11 @@ def test_a_unique_index_waits_for_a_locked_row_without_locking_its_neighbours(co
         while alter.is_alive() and other(progress) in ((), ((0,),)):
             pass
         holder("BEGIN", f"SELECT id FROM t WHERE id = {count} FOR UPDATE")
-        is_stopped = wait_until(lambda: other(progress) == ((2 * count - 1,),), 30)
+        wait_until(lambda: other(progress) == ((2 * count - 1,),) or not alter.is_alive() or
+                   alter.state(other) == "Waiting for table metadata lock")
+        is_stopped = other(progress) == ((2 * count - 1,),)
         if is_stopped:
             assert other("SELECT done, total, percent, per_second > 0 FROM tessera.operations") == ((2 * count - 1, 2 * count, 99, 1),)
-        if is_stopped:
             other(f"SELECT id FROM t WHERE id BETWEEN {count - 1000} AND {count - 1} FOR UPDATE NOWAIT")
         holder("COMMIT")
         alter.join(300)

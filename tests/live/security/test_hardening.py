@@ -23,7 +23,7 @@ def largest_stack_step(path):
     if platform.machine() != "x86_64":
         return 0
     code = output_of(["objdump", "--disassemble", "--no-show-raw-insn", path])
-    return max(int(size, 16) for size in re.findall(r"\bsub +\$0x([0-9a-f]{1,8}),%rsp", code))
+    return max(int(size, 16) for size in re.findall(r"\tsub +\$0x([0-9a-f]{1,8}),%rsp", code))
 
 
 @pytest.fixture(scope="module", params=PROGRAMS)
