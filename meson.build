@@ -72,7 +72,7 @@ endif
 # clang-tidy, which cannot read gcc's format. ccache identifies a precompiled header by its preprocessed
 # text, and would miss a changed macro, so a build with ccache has none.
 pch = {}
-foreach name : ['cluster', 'expr', 'meta', 'session', 'storage', 'tool', 'wire']
+foreach name : ['cluster', 'expr', 'meta', 'server', 'session', 'storage', 'tool']
     pch += {name: cc.cmd_array()[0].contains('ccache') ? [] : '../etc/build/pch/pch_' + name + '.h'}
 endforeach
 

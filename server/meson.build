@@ -78,6 +78,6 @@ server_compiled_with = []
 foreach below : server_below
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
 endforeach
-server_lib = static_library('tessera_server', server_sources, sql_headers, c_pch: pch['wire'],
+server_lib = static_library('tessera_server', server_sources, sql_headers, c_pch: pch['server'],
     c_args: frame_args, dependencies: server_compiled_with)
 server_dep = declare_dependency(link_with: server_lib, dependencies: [io_dep, wire_dep, row_dep, base_dep])

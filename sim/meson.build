@@ -86,7 +86,7 @@ sim_sources = files(
 )
 
 sim_below = [sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep, base_dep]
-sim_lib = static_library('tessera_sim', sim_sources, c_pch: pch['wire'], dependencies: sim_below)
+sim_lib = static_library('tessera_sim', sim_sources, dependencies: sim_below)
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: sim_below)
 
 # The files with planted faults are compiled a second time (core/planted_fault.h). A program that

@@ -1,4 +1,4 @@
-/* The precompiled headers that most files of server/ and sim/ include. */
+/* The precompiled headers that most files of server/ include. */
 #include "base/wait.h"
 #include "row/table/table.h"
 #include "wire/configuration.h"
