@@ -28,6 +28,7 @@ sim_sources = files(
     'fault/lost_group.c',
     'fault/disk_trouble.c',
     'fault/election.c',
+    'fault/failover.c',
     'fault/file_damage.c',
     'fault/job_crash.c',
     'fault/link_cut.c',

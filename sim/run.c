@@ -26,6 +26,7 @@
 #include "sim/fault/cluster_stop.h"
 #include "sim/fault/daemon_pause.h"
 #include "sim/fault/disk_trouble.h"
+#include "sim/fault/failover.h"
 #include "sim/fault/file_damage.h"
 #include "sim/fault/link_cut.h"
 #include "sim/fault/lost_group.h"
@@ -641,6 +642,8 @@ static void run_faults(struct run *run, struct outage_counts *outages) {
         busy_with_host_losses(run);
     else if (run->has[FEATURE_PLANNED])
         planned_run(&run->members, &run->planned);
+    else if (run->has[FEATURE_FAILOVERS])
+        run->faults += failover_run(run->sim_cluster);
     else if (run->has[FEATURE_POWER])
         busy_with_power_failures(run);
     else

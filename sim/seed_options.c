@@ -7,6 +7,7 @@
 #include "sim/seed_options.h"
 
 #include "sim/fault/election.h"
+#include "sim/fault/failover.h"
 #include "sim/operator/binlog.h"
 #include "sim/operator/buckets.h"
 #include "sim/operator/elastic.h"
@@ -204,6 +205,7 @@ struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins) {
     draw_workloads(&options);
     if (options.has[FEATURE_BULK]) draw_bulk(&options);
     if (options.has[FEATURE_CONTROLLERS]) elections_draw(&options);
+    if (options.has[FEATURE_FAILOVERS]) failover_draw(&options);
     if (options.has[FEATURE_MEMBERS]) draw_members(&options);
     if (options.has[FEATURE_HOSTS]) draw_hosts(&options);
     if (options.has[FEATURE_UNEQUAL]) unequal_draw(&options);

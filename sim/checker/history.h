@@ -68,7 +68,7 @@ enum history_outcome {
     F(STEP, "long step")          /* a step did too much work (CHECKER-4) */                       \
     F(SIZE, "size")               /* a message or write is too big (CHECKER-5) */                  \
     F(MEMORY, "memory")           /* old row versions pile up (CHECKER-6) */                       \
-    F(REPLICAS, "replicas")       /* replicas differ at the same log position */                   \
+    F(REPLICAS, "replicas")       /* replicas differ, or one has run ahead */                      \
     F(CHECKSUM, "checksum")       /* the replicas' own comparison has found a difference */        \
     F(DISK, "disk")               /* a full or stalled disk was handled wrongly */                 \
     F(REST, "rest")               /* an idle cluster still has locks or work */                    \
@@ -82,7 +82,7 @@ enum history_outcome {
     F(TOLERANCE, "tolerance")     /* the cluster needed a host that was said to be dispensable */  \
     F(QUORUM, "quorum")           /* a planned change took a member that etcd needed */            \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
-    F(DELAY, "delay")             /* a planned change has delayed a request */                     \
+    F(DELAY, "delay")             /* a request took longer than is promised */                     \
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
     F(MOVE, "move")               /* both stores of the placement were in use */                   \
@@ -107,10 +107,10 @@ struct history_counter {
 };
 
 /* The measurements that the key-value clients make during planned changes
- * (sim/operator/planned.h). */
+ * (sim/operator/planned.h) and failovers (sim/fault/failover.h). */
 struct history_probes {
     bool is_on;
-    /* The slowest action that needs no other client's lock, how long it took, and when it ended. */
+    /* The slowest of the timed actions, how long it took, and when it ended. */
     const char *longest;
     uint64_t longest_us, longest_end_us;
     uint64_t hold_until_us; /* One client keeps a transaction open until then. */

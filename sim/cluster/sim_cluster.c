@@ -400,6 +400,10 @@ void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t sql_node) {
 void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t sql_node) {
     sim_cluster->phases[sql_node] = WORKLOAD_BUSY;
 }
+void sim_cluster_time_clients(struct sim_cluster *sim_cluster) {
+    sim_cluster_set_phase(sim_cluster, WORKLOAD_TIMED);
+}
+
 void sim_cluster_spread(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_SPREAD);
 }

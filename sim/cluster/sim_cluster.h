@@ -196,6 +196,8 @@ void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t sql_node);
 bool sim_cluster_drain_sql_node(struct sim_cluster *sim_cluster, uint32_t sql_node);
 /* Gives all SQL daemons a light load without hot rows or scans. The tables must exist. */
 void sim_cluster_spread(struct sim_cluster *sim_cluster);
+/* Makes the key-value clients time their actions in history.probes. The tables must exist. */
+void sim_cluster_time_clients(struct sim_cluster *sim_cluster);
 /* Tells all clients to finish their transactions and to start no new ones. */
 void sim_cluster_quiet(struct sim_cluster *sim_cluster);
 /* Returns whether all clients are between transactions. */

@@ -26,6 +26,8 @@ const struct sim_world sim_worlds[] = {
     {"backups", "backups"},
     {"partitions", "partitions"},
     {"controllers", "controllers"},
+    {"failovers", "failovers"},
+    {"takeovers", "failovers controllers several-hosts"},
     {"scaled", "scaled-timeouts"},
     {"disks", "disk-trouble"},
     {"restarts", "restarts"},

@@ -73,9 +73,7 @@ static void isolate_host(struct sim_cluster *sim_cluster, uint32_t host) {
     sim_rejoin_all(sim);
 }
 
-/* The host is away for a random time, so some of its old connections are still open at their other
- * end when it connects again. */
-static void cycle_power(struct sim_cluster *sim_cluster, uint32_t host, struct random *random) {
+void partition_power_off(struct sim_cluster *sim_cluster, uint32_t host) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     uint32_t count = sim_cluster_process_count(sim_cluster);
     uint64_t inside = processes_of(sim_cluster, host);
@@ -88,6 +86,15 @@ static void cycle_power(struct sim_cluster *sim_cluster, uint32_t host, struct r
         else
             sim_kill(sim, process);
     }
+}
+
+/* The host is away for a random time, so some of its old connections are still open at their other
+ * end when it connects again. */
+static void cycle_power(struct sim_cluster *sim_cluster, uint32_t host, struct random *random) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    uint32_t count = sim_cluster_process_count(sim_cluster);
+    uint64_t inside = processes_of(sim_cluster, host);
+    partition_power_off(sim_cluster, host);
     uint64_t away_us = random_range(random, FAILOVER_US / 10, 2 * FAILOVER_US);
     sim_run_for(sim, MIN(away_us, (uint64_t)FAILOVER_US));
     if (away_us >= FAILOVER_US && (inside & BIT(CONTROLLER_PROCESS)) == 0 &&

@@ -19,5 +19,7 @@ struct partition_counts {
 /* Runs one of the two faults if the cluster has several hosts and all replicas get in sync. All
  * processes run and all links work afterwards, but the clients may have stopped. */
 void partition_run(struct sim_cluster *sim_cluster, struct partition_counts *counts);
+/* Ends all processes of a host, and leaves their connections half-open until sim_rejoin_all. */
+void partition_power_off(struct sim_cluster *sim_cluster, uint32_t host);
 
 #endif

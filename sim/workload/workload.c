@@ -20,6 +20,7 @@
 
 #define PAUSE_US_MAX    4000
 #define SPREAD_PAUSE_US 20000
+#define RETRY_US        1000
 #define READY_US        200000
 #define LOCK_WAIT_MS    1000
 #define INSERT_ROWS_MAX 50
@@ -96,6 +97,7 @@ static enum history_outcome kv_close(struct kv_txn *kv) {
     history->unknowns += outcome == HISTORY_IN_DOUBT;
     schema_release(client->options.cluster, kv->schema);
     arena_reset(&client->arena);
+    client->status = kv->status;
     client->is_busy = false;
     return outcome;
 }
@@ -681,13 +683,26 @@ static void change_schema(struct workload_client *client) {
     client->is_busy = false;
 }
 
+struct probe {
+    const char *name;
+    void (*run)(struct workload_client *client);
+};
+
+static void probe_note_time(struct workload_client *client, const struct probe *probe,
+                            uint64_t began_us) {
+    struct history_probes *probes = &client->options.history->probes;
+    if (client->waiter.now_us - began_us <= probes->longest_us) return;
+    probes->longest = probe->name;
+    probes->longest_us = client->waiter.now_us - began_us;
+    probes->longest_end_us = client->waiter.now_us;
+}
+
+/* Times an action that needs no other client's lock. */
 static void run_probe(struct workload_client *client) {
-    static const struct {
-        const char *name;
-        void (*run)(struct workload_client *client);
-    } actions[] = {{"an insert", insert_ledger}, {"an insert", insert_ledger},
-                   {"a read", read_counter},     {"a read", read_ledger},
-                   {"a scan", sum_accounts},     {"a schema change", change_schema}};
+    static const struct probe actions[] = {
+        {"an insert", insert_ledger}, {"an insert", insert_ledger},
+        {"a read", read_counter},     {"a read", read_ledger},
+        {"a scan", sum_accounts},     {"a schema change", change_schema}};
     struct history_probes *probes = &client->options.history->probes;
     uint64_t began_us = client->waiter.now_us;
     if (!probes->is_held && began_us < probes->hold_until_us) {
@@ -696,10 +711,37 @@ static void run_probe(struct workload_client *client) {
     }
     uint64_t index = random_below(&client->random, ARRAY_COUNT(actions));
     actions[index].run(client);
-    if (client->waiter.now_us - began_us <= probes->longest_us) return;
-    probes->longest = actions[index].name;
-    probes->longest_us = client->waiter.now_us - began_us;
-    probes->longest_end_us = client->waiter.now_us;
+    probe_note_time(client, &actions[index], began_us);
+}
+
+/* ---- Probes of failovers (sim/fault/failover.h) ---- */
+
+/* FAILOVER-6 */
+static void insert_autocommit(struct workload_client *client) {
+    insert_rows(client, 1);
+    if (client->status == STATUS_ABORTED)
+        history_violation(client->options.history, FOUND_REFUSAL,
+                          "an autocommit insert was aborted and not repeated");
+}
+
+/* Repeats an action until it succeeds, as an application would, and times all attempts together. */
+static void run_timed_action(struct workload_client *client) {
+    static const struct probe actions[] = {{"an insert", insert_autocommit},
+                                           {"an insert of several rows", insert_ledger},
+                                           {"an increment", increment},
+                                           {"a read", read_counter},
+                                           {"a scan", sum_accounts}};
+    const struct probe *action = &actions[random_below(&client->random, ARRAY_COUNT(actions))];
+    const uint64_t began_us = client->waiter.now_us;
+    for (;;) {
+        client->status = STATUS_UNAVAILABLE;
+        action->run(client);
+        if (client->status == STATUS_OK) break;
+        client->is_busy = true;
+        rest(client, RETRY_US);
+    }
+    probe_note_time(client, action, began_us);
+    rest(client, random_below(&client->random, SPREAD_PAUSE_US));
 }
 
 /* ---- The client ---- */
@@ -733,10 +775,15 @@ static void run_spread_action(struct workload_client *client) {
 
 static void client_turn(struct workload_client *client) {
     const struct workload_options *options = &client->options;
+    if (*options->phase ==
+        WORKLOAD_TIMED) { /* A daemon that is not ready delays its clients too. */
+        run_timed_action(client);
+        return;
+    }
     enum status ready = cluster_wait_ready(options->cluster, &client->waiter, READY_US);
     if (ready != STATUS_OK) {
         options->history->refusals++;
-        rest(client, 1000);
+        rest(client, RETRY_US);
         return;
     }
     if (*options->phase == WORKLOAD_AUDIT && options->audits && !*options->is_audited) {

@@ -4,6 +4,7 @@
 #define SIM_WORKLOAD_WORKLOAD_H
 
 #include "base/random.h"
+#include "base/status.h"
 #include "base/wait.h"
 #include "sim/checker/history.h"
 
@@ -13,6 +14,7 @@ enum workload_phase {
     WORKLOAD_BUSY,
     WORKLOAD_WATCH,  /* Each key-value client keeps reading one counter, and SQL clients wait. */
     WORKLOAD_SPREAD, /* The key-value clients slowly use rows by key, and none is hot. */
+    WORKLOAD_TIMED,  /* The key-value clients measure how long each action takes to succeed. */
     WORKLOAD_QUIET,
     WORKLOAD_AUDIT,
 };
@@ -39,8 +41,9 @@ struct workload_client {
     struct arena arena; /* Reset after each transaction. */
     uint64_t floor;     /* The lower bound for the session's next commit timestamp (T4). */
     void *stack;
-    bool is_busy;  /* True while a transaction or a schema change is in progress. */
-    bool has_rows; /* True once the client knows that the accounts and counters are loaded. */
+    enum status status; /* How the last transaction has ended. */
+    bool is_busy;       /* True while a transaction or a schema change is in progress. */
+    bool has_rows;      /* True once the client knows that the accounts and counters are loaded. */
 };
 
 void workload_open(struct workload_client *client, const struct workload_options *options);
