@@ -446,6 +446,21 @@ const char *inspect_retired_need(const struct store *store, uint16_t shard_id) {
     return lock_count(shard->locks) > 0 ? "locks" : NULL;
 }
 
+const char *inspect_log_flaw(const struct store *primary_store, const struct store *backup_store,
+                             uint16_t shard_id) {
+    if (!primary_store->common.is_recovered || !backup_store->common.is_recovered) return NULL;
+    const struct shard *primary = store_shard(primary_store, shard_id);
+    const struct shard *backup = store_shard(backup_store, shard_id);
+    if (primary == NULL || backup == NULL || primary->role.state <= SHARD_EQUALISING) return NULL;
+    if (backup->role.state != SHARD_BACKUP || backup->term > primary->term) return NULL;
+    const struct configuration_replica *in_sync =
+        configuration_replica_find(&primary->configured, backup->store->options.node);
+    if (in_sync == NULL || in_sync->incarnation != backup->store->incarnation) return NULL;
+    if (backup->log.appended < primary->term_position) return "lacks the primary's TERM record";
+    return backup->log.applied > primary->log.confirmed ? "has applied an unconfirmed record"
+                                                        : NULL;
+}
+
 bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const struct store *other,
                            uint16_t other_id) {
     if (!store->common.is_recovered || !other->common.is_recovered) return false;

@@ -159,6 +159,10 @@ const char *inspect_retired_need(const struct store *store, uint16_t shard_id);
  * that the replica of `other_id` in `other` has committed. */
 bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const struct store *other,
                            uint16_t other_id);
+/* Returns how the logs of a shard's primary and of an in-sync backup contradict R3 or R4. Returns
+ * NULL if they do not, or if the two stores do not have these roles. */
+const char *inspect_log_flaw(const struct store *primary_store, const struct store *backup_store,
+                             uint16_t shard_id);
 /* Returns the store's fragment of a table in a shard, or NULL if it has none. */
 const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
                                            uint32_t table_id);

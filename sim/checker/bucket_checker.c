@@ -96,6 +96,17 @@ static void retired_check(struct bucket_checker *checker, uint16_t shard) {
     checker->retired_count++;
 }
 
+/* BUCKET-CHECKER-5 */
+static void version_check(struct bucket_checker *checker, uint16_t shard) {
+    const struct bucket_shard *known = &checker->shards[shard];
+    if (known->configured_version != known->version) return;
+    const struct bucket_set mapped = bucket_set_of_shard(checker->map, shard);
+    if (!bucket_set_equals(&mapped, &known->owned))
+        history_violation(checker->history, FOUND_BUCKETS,
+                          "the map gives shard %u other buckets than it owns at version %u", shard,
+                          known->version);
+}
+
 void bucket_checker_on_configuration(struct bucket_checker *checker,
                                      const struct cluster_configuration *configuration) {
     if (configuration->map_count == 0) return;
@@ -110,6 +121,7 @@ void bucket_checker_on_configuration(struct bucket_checker *checker,
         known->is_configured = true;
         known->primary = entry->primary;
         known->configured_version = entry->ownership_version;
+        version_check(checker, entry->shard);
     }
     checker->has_map = true;
     for (uint16_t shard = SHARD_SYSTEM; shard < SIM_SHARDS_MAX; shard++)

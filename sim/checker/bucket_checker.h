@@ -11,6 +11,8 @@
  *       (E10).
  *   (BUCKET-CHECKER-4) Once the moves have ended, every bucket has an owner, the map names that
  *       owner, and no replica stores a row of a bucket that it does not own.
+ *   (BUCKET-CHECKER-5) A configuration that names a shard's ownership version gives the shard
+ *       exactly the buckets of that version (E11).
  */
 #ifndef SIM_CHECKER_BUCKET_CHECKER_H
 #define SIM_CHECKER_BUCKET_CHECKER_H

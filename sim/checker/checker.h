@@ -18,9 +18,11 @@
  *   (CHECKER-7) The background comparison of the replicas reports no difference (R11).
  *   (CHECKER-8) A replica discards confirmed records only after a power failure that may have cost
  *       its shard those records (D5).
+ *   (CHECKER-9) An in-sync backup has applied only what its primary has confirmed (R3). It has the
+ *       TERM record of a primary that has finished making the logs equal (R4).
  *
- * CHECKER-4 and CHECKER-6 read counters inside the node. The other checks see only the effects of a
- * step, so they do not depend on how the node implements a rule.
+ * CHECKER-4, CHECKER-6 and CHECKER-9 look inside the nodes. The other checks see only the effects
+ * of a step, so they do not depend on how the node implements a rule.
  */
 #ifndef SIM_CHECKER_CHECKER_H
 #define SIM_CHECKER_CHECKER_H

@@ -93,6 +93,24 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
     }
 }
 
+/* Checks CHECKER-9 for a primary and each backup to which it sends records. */
+static void check_backups(struct sim_cluster *sim_cluster, uint16_t node,
+                          const struct effects *effects) {
+    for (uint32_t i = 0; i < effects->count; i++) {
+        if (effects->list[i].kind != EFFECT_SEND) continue;
+        const struct message_header *header = &effects->list[i].message->header;
+        if (header->kind != MESSAGE_APPEND) continue;
+        const struct store *backup = sim_machine_of(sim_cluster->sim, header->to_node);
+        if (backup == NULL) continue;
+        const char *flaw =
+            inspect_log_flaw(sim_machine_of(sim_cluster->sim, node), backup, header->shard);
+        if (flaw != NULL)
+            history_violation(&sim_cluster->history, FOUND_REPLICAS,
+                              "node %u, a backup of shard %u, %s", header->to_node, header->shard,
+                              flaw);
+    }
+}
+
 static void sim_cluster_observe(void *context, uint16_t node, const struct message *message,
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
@@ -124,6 +142,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
         order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
+    check_backups(sim_cluster, node, effects);
     struct inspect_store store;
     bool serves = inspect_store(sim_machine_of(sim_cluster->sim, node), &store);
     if (!can_learn_gc_horizon(sim_cluster, node))

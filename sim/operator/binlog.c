@@ -73,6 +73,10 @@ static void stream_check(struct binlogs *binlogs) {
     CHECK(yielding_sort(&sort) == STATUS_OK);
     struct binlog_model model;
     binlog_model_open(&model, history_of(binlogs), &binlogs->source);
+    const bool *has = sim_cluster_options(binlogs->sim_cluster)->has;
+    model.source_has_gtids = !has[FEATURE_BY_POSITION];
+    /* A cluster that has begun to follow a source may reserve no GTID (S10). */
+    if (!binlogs->may_begin_empty && !has[FEATURE_APPLIER]) model.own_number = 1;
     uint32_t next = 0;
     for (uint32_t file = 0; file < binlogs->file_count && !model.has_failed; file++) {
         size_t offset = 0;
@@ -286,6 +290,7 @@ static void operate(struct binlogs *binlogs) {
     const uint64_t now_us = sim_now(sim_of(binlogs));
     if (binlogs->command_us > now_us) return;
     if (!binlog_is_on(state) && now_us >= binlogs->on_us) {
+        binlogs->may_begin_empty |= history_of(binlogs)->ledger_count == 0;
         command_send(binlogs, ADMIN_BINLOG_ON);
     } else if (state->stage == BINLOG_RUNNING && binlogs->off_us != 0 &&
                now_us >= binlogs->off_us) {

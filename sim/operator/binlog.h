@@ -58,6 +58,7 @@ struct binlogs {
     uint64_t request_id, poll_us;
     /* The operator's plans. A time of 0 stands for never. */
     uint64_t on_us, off_us, wipe_us, command_us;
+    bool may_begin_empty;      /* The binlog was turned on before a client had used a table. */
     uint32_t ended_generation; /* The stream that the operator has turned off. */
     uint64_t pulse_us_max;     /* The longest wait for a pulse since it was last reset. */
     uint64_t pulse_goal;       /* The count of pulses that is awaited. */

@@ -1,8 +1,6 @@
 /* applier_client.c: the workload of the applier. The invariants are in applier_client.h. */
 #include "sim/workload/applier_client.h"
 
-#include "cluster/binlog/client.h"
-
 #define PAUSE_US_MAX 20000
 #define POLL_US      20000
 /* Executed_Gtid_Set fails after waiting this long for a stream node (docs/reference/binlog.md). */
@@ -104,12 +102,6 @@ static int64_t entry_count_after(uint64_t last) {
     return count;
 }
 
-/* Returns the generation of the cluster's own binlog, or 0 if none is running. */
-static uint32_t running_stream(const struct sql_client *reader) {
-    const struct binlog_state *state = cluster_binlog(reader->options.common.cluster);
-    return state != NULL && state->stage == BINLOG_RUNNING ? state->generation : 0;
-}
-
 /* With a binlog, gtid_executed needs a stream node, and a stream that began before the snapshot.
  * The stream may have ended although this daemon has not heard of that from the controller. */
 static void check_refusal(struct sql_client *reader, const char *refusal, uint32_t stream_before) {
@@ -122,7 +114,7 @@ static void check_refusal(struct sql_client *reader, const char *refusal, uint32
 static void check_snapshot(struct sql_client *reader) {
     struct history *history = reader->options.common.history;
     struct sql_client_answer rows = sql_answer_new(reader), gtids = sql_answer_new(reader);
-    const uint32_t stream = running_stream(reader);
+    const uint32_t stream = sql_running_stream(reader);
     gtids.judged_error = ER_UNKNOWN_ERROR;
     bool is_whole =
         sql_run(&rows, "START TRANSACTION WITH CONSISTENT SNAPSHOT") &&
@@ -164,6 +156,10 @@ static void reader_turn(struct sql_client *reader) {
         show_status(reader);
         if (choice == 0) (void)sql_run(&answer, "STOP REPLICA");
         (void)sql_run(&answer, "START REPLICA");
+    } else if (choice < 8) {
+        if (sql_run(&answer, "SELECT id FROM followed.halfway")) /* APPLIER-CLIENT-3 */
+            history_violation(sql_history(reader), FOUND_APPLIER,
+                              "a client reads a table that the source has never shown");
     } else {
         check_snapshot(reader);
     }

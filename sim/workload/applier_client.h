@@ -6,7 +6,8 @@
  *   (APPLIER-CLIENT-1) Every snapshot has the rows of a prefix of the source's transactions, each
  *       once, and gtid_executed at that snapshot names the same prefix.
  *   (APPLIER-CLIENT-2) The channel never ends with an error. It would if a DDL statement or a row
- *       change were repeated or left out. */
+ *       change were repeated or left out.
+ *   (APPLIER-CLIENT-3) No client finds the table of a CREATE TABLE .. SELECT that fails (A4). */
 #ifndef SIM_WORKLOAD_APPLIER_CLIENT_H
 #define SIM_WORKLOAD_APPLIER_CLIENT_H
 

@@ -237,6 +237,7 @@ static void twice_check(struct binlog_model *model, const struct model_table *ta
                         const struct binlog_cell *image) {
     if (value_is_null(&image[3].value) || image[3].value.i != 2 * image[1].value.i)
         model_fail(model, table, "an image has a wrong value in a VIRTUAL column");
+    if (!model->has_locale) model_fail(model, table, "BEGIN lacks the locale of the session");
 }
 
 /* Returns the row of an image, and checks BINLOG-MODEL-6. */
@@ -322,6 +323,8 @@ static void model_apply_rows(struct binlog_model *model, struct table_maps *maps
         return;
     }
     struct model_table *table = table_of(model, map->database, map->name);
+    if ((rows.flags & BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS) == 0)
+        model_fail(model, table, "a replica would check foreign keys, and repeat their cascades");
     struct binlog_row row;
     enum status status;
     while ((status = binlog_rows_next(&rows, map, &model->txn_arena, &row)) == STATUS_OK) {
@@ -359,6 +362,7 @@ static bool model_apply_event(struct binlog_model *model, struct table_maps *map
                               const struct binlog_event *event) {
     const uint8_t type = event->header.type;
     if (type == BINLOG_QUERY) {
+        model->has_locale = event->query.time_names != 0;
         if (slice_equal(event->query.text, SLICE_LITERAL("BEGIN"))) return false;
         /* The stream may begin between a statement of the source and the commit of its GTID. */
         if (slice_equal(event->query.text, SLICE_LITERAL("COMMIT")) && model->source_number != 0)
@@ -387,6 +391,8 @@ static void identity_check(struct binlog_model *model, const struct binlog_event
     uint64_t *last = keeps_gtid ? &model->source_number : &model->own_number;
     if (*last != 0 && number != *last + 1) model_fail(model, NULL, "its GTID is not the next one");
     if (is_applied && !keeps_gtid) {
+        if (model->entry_sum != 0 && model->source_has_gtids)
+            model_fail(model, NULL, "it has lost the GTID of its source");
         if (model->entry_sum != 0 && model->entry_sum <= model->source_number)
             model_fail(model, NULL, "it repeats an anonymous transaction of the source");
         model->source_number = MAX(model->source_number, model->entry_sum);

@@ -22,6 +22,10 @@
  *       expression, also in a row that is older than the column (S3a).
  *   (BINLOG-MODEL-7) A new AUTO_INCREMENT key counts through the last rows that the binlog has
  *       inserted, so it does not depend on the order in which a consumer had them before (S5b).
+ *   (BINLOG-MODEL-8) A rows event turns the checks of foreign keys off (S4a). A transaction that
+ *       writes a generated column has its session's locale (S4b).
+ *   (BINLOG-MODEL-9) The source's rows keep their GTIDs (A2). In a stream that is younger than a
+ *       database, the cluster's own GTIDs begin at 2 (S10).
  */
 #ifndef SIM_WORKLOAD_BINLOG_MODEL_H
 #define SIM_WORKLOAD_BINLOG_MODEL_H
@@ -55,6 +59,8 @@ struct binlog_model {
     uint64_t row_count, statement_count;
     /* The samples that it has compared with a table, and those of them with all rows known. */
     uint64_t compared_count, whole_count;
+    bool source_has_gtids; /* The caller sets this, and own_number if a GTID is reserved. */
+    bool has_locale;       /* The current transaction names another locale than the default. */
     bool has_failed;
 };
 

@@ -169,6 +169,24 @@ static void read_and_compare(struct sql_client *client) {
     sql_roll_back(&answer);
 }
 
+/* EXPIRY-CLIENT-7 */
+static void read_as_dump(struct sql_client *client) {
+    struct sql_client_answer dumped = sql_answer_new(client), stored = sql_answer_new(client);
+    const uint32_t stream = sql_running_stream(client);
+    dumped.judged_error = ER_UNKNOWN_ERROR; /* No stream node may be able to give the position. */
+    if (sql_run(&stored, "START TRANSACTION WITH CONSISTENT SNAPSHOT") &&
+        sql_run(&dumped, "SELECT LENGTH(@@gtid_executed)") &&
+        sql_run(&dumped, "SELECT COUNT(*) FROM leases") &&
+        sql_run(&stored, "SET tessera_show_expired_rows = ON") &&
+        sql_run(&stored, "SELECT COUNT(*) FROM leases") && sql_running_stream(client) == stream &&
+        dumped.numbers[0] != stored.numbers[0])
+        history_violation(sql_history(client), FOUND_BINLOG,
+                          "a dump has %" PRId64 " of the %" PRId64 " rows at its position",
+                          dumped.numbers[0], stored.numbers[0]);
+    sql_roll_back(&stored);
+    (void)sql_run(&stored, "SET tessera_show_expired_rows = OFF");
+}
+
 /* ---- Altering and auditing ---- */
 
 static void alter_leases(struct sql_client *client) {
@@ -222,6 +240,8 @@ static void expiry_turn(struct sql_client *client) {
         alter_leases(client);
     else if (random_chance(&client->random, 0.6))
         write_both(client);
+    else if (sql_running_stream(client) != 0 && random_chance(&client->random, 0.1))
+        read_as_dump(client);
     else
         read_and_compare(client);
 }

@@ -13,6 +13,8 @@
  *   (EXPIRY-CLIENT-4) An insert is a duplicate exactly if a live row has one of its unique keys.
  *   (EXPIRY-CLIENT-5) After the faults have ended, the purge deletes every expired row.
  *   (EXPIRY-CLIENT-6) A renewal fails if its row has expired when COMMIT is issued.
+ *   (EXPIRY-CLIENT-7) A snapshot that has asked for its position in the binlog also shows the
+ *       expired rows that are still stored (S7a).
  */
 #ifndef SIM_WORKLOAD_EXPIRY_CLIENT_H
 #define SIM_WORKLOAD_EXPIRY_CLIENT_H

@@ -38,8 +38,24 @@ static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t hi
     return (uint32_t)random_range(&client->random, low, high);
 }
 
+/* JOIN-CLIENT-3 */
+static void change_run_length(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    const uint32_t cart = some_number(client, 1, CART_COUNT);
+    if (sql_run(&answer, "ALTER TABLE notes SHARD_RUN_LENGTH = %u",
+                1u << some_number(client, 1, 4)) &&
+        sql_run(&answer,
+                "SELECT COUNT(*), (SELECT COUNT(*) FROM notes WHERE cart + 0 = %u) FROM notes "
+                "WHERE cart = %u",
+                cart, cart) &&
+        answer.numbers[0] != answer.numbers[1])
+        history_violation(sql_history(client), FOUND_ROUTING,
+                          "a lookup misses note %u after a change of the run length", cart);
+}
+
 static void change_schema(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
+    if (random_chance(&client->random, 0.2)) change_run_length(client);
     if (random_chance(&client->random, 0.5)) {
         if (!sql_run(&answer, "CREATE INDEX by_amount ON items (cart, amount)"))
             (void)sql_run(&answer, "DROP INDEX by_amount ON items");

@@ -8,6 +8,7 @@
  *       of the two tables therefore finds the same sum as a scan of the carts.
  *   (JOIN-CLIENT-2) Within a transaction, a join gives the same result in the shards as in the SQL
  *       daemon. That also holds after the transaction's own writes.
+ *   (JOIN-CLIENT-3) After `notes` has got another run length, a lookup agrees with a scan (K2).
  */
 #ifndef SIM_WORKLOAD_JOIN_CLIENT_H
 #define SIM_WORKLOAD_JOIN_CLIENT_H

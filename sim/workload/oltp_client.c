@@ -65,11 +65,25 @@ static bool insert_code(struct sql_client_answer *answer, uint32_t code) {
                    some_kind(oltp_client_of(answer->sql_client)));
 }
 
+/* Checks OLTP-CLIENT-10. The probes are on only in phases without faults, in which no SQL daemon
+ * can wrongly take itself for the only one and cache values (SEQUENCE-5). */
+static void check_id_order(struct oltp_client *client, uint64_t id, uint64_t earlier_id) {
+    struct history *history = sql_history(&client->sql_client);
+    client->history->id_max = MAX(client->history->id_max, id);
+    if (history->probes.is_on && id <= earlier_id)
+        history_violation(history, FOUND_COUNT, "oltp: id %lu was given after id %lu",
+                          (unsigned long)id, (unsigned long)earlier_id);
+}
+
 static void insert_one(struct oltp_client *client) {
     uint32_t code;
     if (!code_draw(client, &code)) return;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    if (insert_code(&answer, code)) code_at(client, code)->id = (int64_t)answer.last_insert_id;
+    const uint64_t earlier_id = client->history->id_max;
+    if (insert_code(&answer, code)) {
+        code_at(client, code)->id = (int64_t)answer.last_insert_id;
+        check_id_order(client, answer.last_insert_id, earlier_id);
+    }
     code_at(client, code)->outcome = (uint8_t)sql_outcome_of(&answer);
     code_own(client, code);
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
@@ -86,6 +100,9 @@ static void insert_some(struct oltp_client *client) {
         is_whole = insert_code(&answer, codes[i]);
         code_at(client, codes[i])->id = (int64_t)answer.last_insert_id;
     }
+    /* One shard refuses the duplicate, and the others must undo their part of it (X9). */
+    if (is_whole && random_chance(&client->sql_client.random, 0.3))
+        is_whole = !insert_code(&answer, codes[0]) && answer.error == ER_DUP_ENTRY;
     enum history_outcome outcome = HISTORY_ABSENT;
     if (is_whole && random_chance(&client->sql_client.random, 0.8)) {
         (void)sql_run(&answer, "COMMIT");

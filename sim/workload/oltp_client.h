@@ -16,14 +16,16 @@
  *
  *   (OLTP-CLIENT-1) An acknowledged code exists, with the id that the client was given. An aborted
  *       or deleted code does not. This holds for lookups by either key and for the final scan.
- *   (OLTP-CLIENT-2) An INSERT of an existing code fails.
+ *   (OLTP-CLIENT-2) An INSERT of an existing code fails, and leaves nothing in its transaction.
  *   (OLTP-CLIENT-3) Within one snapshot, every index returns the same rows as the table (V2).
  *   (OLTP-CLIENT-4) The bank has the same sum in every snapshot.
  *   (OLTP-CLIENT-5) No two rows get the same LAST_INSERT_ID.
  *   (OLTP-CLIENT-6) An added column has its default value in every row.
  *   (OLTP-CLIENT-7) No snapshot has a review without its parent row.
  *   (OLTP-CLIENT-8) No room is booked twice for the same night (X12).
- *   (OLTP-CLIENT-9) While the foreign key exists, every box has its rack. */
+ *   (OLTP-CLIENT-9) While the foreign key exists, every box has its rack.
+ *   (OLTP-CLIENT-10) Without faults, an INSERT gets a larger id than all that have ended before it
+ *       began, on any SQL daemon (X11). */
 #ifndef SIM_WORKLOAD_OLTP_CLIENT_H
 #define SIM_WORKLOAD_OLTP_CLIENT_H
 
@@ -43,6 +45,7 @@ struct oltp_code {
 struct oltp_history {
     struct oltp_code codes[OLTP_CODES_MAX];
     uint32_t code_count;
+    uint64_t id_max; /* The largest id that an autocommit INSERT has returned. */
     bool is_audited;
 };
 

@@ -35,6 +35,7 @@ static void make_tables(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     client->has_tables =
         sql_run(&answer, "SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1") &&
+        sql_run(&answer, "SET lc_time_names = 'de_DE'") && /* BINLOG-MODEL-8 */
         sql_run(&answer, "CREATE DATABASE IF NOT EXISTS shop") && sql_run(&answer, "USE shop") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.seat " SEAT_COLUMNS) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.ticket " TICKET_COLUMNS) &&

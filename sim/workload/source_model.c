@@ -25,13 +25,17 @@ static const struct later_ddl {
     const char *table;
     enum change_item_kind kind;
     uint16_t column_count; /* Of the new definition. */
-} later_ddls[] = {{"CREATE TABLE made LIKE only_on_source", "made", CHANGE_CREATE_TABLE, 1},
-                  {.text = "ALTER TABLE journal ADD INDEX by_n (n)"},
-                  {"ALTER TABLE made ADD n BIGINT UNIQUE", "made", CHANGE_ALTER_TABLE, 2},
-                  {"RENAME TABLE made TO renamed", "made", CHANGE_RENAME, 0},
-                  {.text = "ALTER TABLE renamed DROP INDEX n"},
-                  {.text = "ALTER TABLE journal DROP INDEX by_n"},
-                  {"DROP TABLE renamed", "renamed", CHANGE_DROP_TABLE, 0}};
+    bool is_unfinished; /* The statement fails later, so the source never shows the table (A4). */
+} later_ddls[] = {
+    {"CREATE TABLE made LIKE only_on_source", "made", CHANGE_CREATE_TABLE, 1, false},
+    {.text = "ALTER TABLE journal ADD INDEX by_n (n)"},
+    {"CREATE TABLE halfway (id BIGINT PRIMARY KEY)", "halfway", CHANGE_CREATE_TABLE, 1, true},
+    {"ALTER TABLE made ADD n BIGINT UNIQUE", "made", CHANGE_ALTER_TABLE, 2, false},
+    {"RENAME TABLE made TO renamed", "made", CHANGE_RENAME, 0, false},
+    {.text = "ALTER TABLE renamed DROP INDEX n"},
+    {.text = "ALTER TABLE journal DROP INDEX by_n"},
+    {"DROP TABLE halfway", "halfway", CHANGE_DROP_TABLE, 0, false},
+    {"DROP TABLE renamed", "renamed", CHANGE_DROP_TABLE, 0, false}};
 enum { FILLING = ARRAY_COUNT(first_statements) + 1 }; /* This one inserts the counters. */
 
 bool source_model_has_rows(uint64_t number) { return number > FILLING && number % DDL_PERIOD != 0; }
@@ -49,8 +53,8 @@ static void put_statement(struct binlog_writer *writer, const char *text) {
                                                     .database = SLICE_LITERAL("followed")});
 }
 
-/* Encodes the table `made` with its first columns, each of which has an index. */
-static struct slice made_definition(uint16_t column_count, struct arena *arena) {
+/* Encodes a table with its first columns, each of which has an index. */
+static struct slice made_definition(const char *name, uint16_t column_count, struct arena *arena) {
     const struct column_definition columns[] = {
         {.name = SLICE_LITERAL("id"), .type = column_type_bigint(COLUMN_NOT_NULL)},
         {.name = SLICE_LITERAL("n"), .type = column_type_bigint(0), .default_kind = DEFAULT_VALUE}};
@@ -59,7 +63,7 @@ static struct slice made_definition(uint16_t column_count, struct arena *arena) 
         {.name = SLICE_LITERAL("PRIMARY"), .part_count = 1, .parts = &parts[0]},
         {.name = SLICE_LITERAL("n"), .kind = INDEX_UNIQUE, .part_count = 1, .parts = &parts[1]}};
     const struct table_definition table = {.database = SLICE_LITERAL("followed"),
-                                           .name = SLICE_LITERAL("made"),
+                                           .name = slice_of_text(name),
                                            .collation = COLLATION_DEFAULT,
                                            .collation_weights_version = COLLATION_WEIGHTS_VERSION,
                                            .column_count = column_count,
@@ -75,8 +79,9 @@ static struct slice made_definition(uint16_t column_count, struct arena *arena) 
 static void put_later_ddl(struct binlog_writer *writer, const struct later_ddl *ddl) {
     struct arena *arena = writer->out->arena;
     struct change_item item = {.kind = ddl->kind, .entry.database = SLICE_LITERAL("followed")};
-    if (ddl->column_count > 0) item.after = made_definition(ddl->column_count, arena);
-    if (ddl->kind == CHANGE_ALTER_TABLE) item.before = made_definition(1, arena);
+    if (ddl->column_count > 0) item.after = made_definition(ddl->table, ddl->column_count, arena);
+    if (ddl->kind == CHANGE_ALTER_TABLE) item.before = made_definition(ddl->table, 1, arena);
+    if (ddl->is_unfinished) item.details = CHANGE_UNFINISHED;
     if (ddl->kind == CHANGE_RENAME)
         item.other = (struct change_name){item.entry.database, SLICE_LITERAL("renamed")};
     if (ddl->table != NULL) {

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cluster/binlog/client.h"
 #include "cluster/cluster.h"
 #include "row/text/collation.h"
 #include "sim/core/feature.h"
@@ -285,6 +286,11 @@ static bool has_session(struct sql_client *sql_client) {
     sql_client->session = session_open(options->server, &session);
     if (options->draws_settings) draw_settings(sql_client);
     return true;
+}
+
+uint32_t sql_running_stream(const struct sql_client *client) {
+    const struct binlog_state *state = cluster_binlog(client->options.common.cluster);
+    return state != NULL && state->stage == BINLOG_RUNNING ? state->generation : 0;
 }
 
 bool sql_client_reconnect(struct sql_client *sql_client) {

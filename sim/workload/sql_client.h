@@ -75,6 +75,8 @@ void sql_client_forget(struct sql_client *sql_client);
 bool sql_client_reconnect(struct sql_client *sql_client);
 /* Returns whether the client's SQL daemon knows an unlocked account for this user. */
 bool sql_client_can_log_in(struct sql_client *client, const char *user);
+/* Returns the generation of the binlog that the client's SQL daemon knows as running, or 0. */
+uint32_t sql_running_stream(const struct sql_client *client);
 /* Suspends the client for `us` of virtual time. An open transaction stays open. */
 void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 
