@@ -19,6 +19,7 @@
 #include "cluster/transaction.h"
 #include "row/format/stub.h"
 
+#include "base/planted.h"
 #include "cluster/txn/committer.h"
 #include "row/json/json_histogram.h"
 
@@ -205,7 +206,10 @@ void cluster_changed(struct cluster *cluster) {
 enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,
                                 enum wait_reason reason, uint64_t deadline_us) {
     struct change_waiter waiting = {.waiter = waiter};
-    list_push_last(&cluster->change_waiters, &waiting.link);
+    if (PLANTED(LATE_REROUTING) && reason == WAIT_FAILOVER)
+        deadline_us = cluster->now_us + 100000;
+    else
+        list_push_last(&cluster->change_waiters, &waiting.link);
     uint64_t deadline_before = waiter->deadline_us;
     waiter->deadline_us = MIN(deadline_before, deadline_us);
     enum wait_result result = waiter_wait(waiter, reason);

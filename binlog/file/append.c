@@ -12,6 +12,7 @@
  */
 #include "base/codec/crc32c.h"
 #include "base/grow.h"
+#include "base/planted.h"
 #include "binlog/file/private.h"
 #include "binlog/format/event.h"
 
@@ -80,6 +81,7 @@ void binlog_files_found(struct binlog_files *files, uint64_t timestamp, uint32_t
     machine_move(&files->machine, FILES_WRITING);
     files->table.last_timestamp = timestamp;
     files->table.gtids = gtid_set_empty(&files->stream_arena);
+    if (PLANTED(HIDE_EARLIER_WRITES)) lacked_count = 0;
     gtid_set_add_range(&files->table.gtids,
                        &(struct gtid_range){gtid_source_of(files->uuid), 1, lacked_count});
     file_begin(files, 1, time_s);
@@ -134,6 +136,8 @@ void binlog_files_commit(struct binlog_files *files, const struct gtid *gtid, ui
     store_le32(entry + 28, entry_checksum(entry, table->txn_count));
     tail_append(&files->index, slice_of(entry, sizeof entry));
     files->requests.is_review_due = true;
-    if (newest->size >= files_binlog(files)->limits.file_bytes) /* BINLOG-STATE-3 */
+    uint64_t file_bytes = files_binlog(files)->limits.file_bytes;
+    if (PLANTED(OWN_FILE_SIZE)) file_bytes += files->options.node % 2 * KIB;
+    if (newest->size >= file_bytes) /* BINLOG-STATE-3 */
         binlog_files_rotate(files, time_s);
 }

@@ -7,6 +7,7 @@
  *   (REQUESTS-1) At most REQUESTS_MAX requests are open, and READS_MAX of them read from the disk.
  *       The node keeps nothing for a consumer between its requests.
  */
+#include "base/planted.h"
 #include "binlog/file/private.h"
 #include "wire/pack.h"
 
@@ -172,7 +173,8 @@ static enum status file_by_key(struct binlog_files *files, const struct binlog_l
                                const struct binlog_file **file_out) {
     const struct binlog_file *first, *file = files_newest(files);
     if (locate->by == BINLOG_BY_TIMESTAMP &&
-        (!files->has_closed || locate->value > files->closed_timestamp)) {
+        (!files->has_closed || locate->value > files->closed_timestamp) &&
+        !PLANTED(LOCATE_UNCLOSED)) {
         files->requests.wanted_timestamp = MAX(files->requests.wanted_timestamp, locate->value);
         return STATUS_TIMEOUT;
     }

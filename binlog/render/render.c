@@ -11,6 +11,7 @@
  * an event or a statement ends depends only on the rows, so both results are the same (RENDER-1).
  */
 #include "base/map.h"
+#include "base/planted.h"
 #include "binlog/format/session_state.h"
 #include "binlog/render/private.h"
 #include "row/type/temporal.h"
@@ -260,9 +261,10 @@ static enum status write_statement(struct renderer *renderer, const struct rende
         if (status != STATUS_OK) return status;
         is_last = !goes_on(renderer, table, statement, STATEMENT_BYTES);
         /* The rows include the effects of cascades, and parents may come after their children. */
-        binlog_rows_set_flags(writer, start,
-                              BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS |
-                                  (is_last ? BINLOG_ROWS_STATEMENT_END : 0));
+        binlog_rows_set_flags(
+            writer, start,
+            (PLANTED(CHECK_FOREIGN_KEYS) ? 0 : BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS) |
+                (is_last ? BINLOG_ROWS_STATEMENT_END : 0));
         binlog_event_end(writer, start);
         if (renderer->hidden.size > 0) insert_hidden(renderer, table, start);
     }

@@ -19,6 +19,7 @@
 
 #include "base/format_level.h"
 #include "base/machine.h"
+#include "base/planted.h"
 #include "binlog/stream/fetcher.h"
 #include "binlog/stream/relay.h"
 #include "row/json/json_build.h"
@@ -109,7 +110,8 @@ static void txn_identify(const struct stream_node *node, struct render_txn *txn)
     txn->number = binlog_files_count(node->files) + 1;
     txn->commit_us = node->stream.txn->wall_us;
     /* STREAM-NODE-4 */
-    txn->may_be_empty = origin->gtid.number != 0 && !gtid_set_contains(written, &origin->gtid);
+    txn->may_be_empty = origin->gtid.number != 0 && !gtid_set_contains(written, &origin->gtid) &&
+                        !PLANTED(REPLACE_GTID);
     if (!txn->may_be_empty) origin->gtid = (struct gtid){own, gtid_set_last(written, &own) + 1};
     if (origin->server_id == 0) origin->server_id = binlog_server_id(configuration->cluster_id);
     if (origin->commit_us == 0) origin->commit_us = txn->commit_us;

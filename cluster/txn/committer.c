@@ -20,6 +20,7 @@
 #include "cluster/txn/committer.h"
 
 #include "base/backoff.h"
+#include "base/planted.h"
 #include "cluster/binlog/client.h"
 #include "cluster/cluster_private.h"
 #include "cluster/transaction.h"
@@ -187,6 +188,7 @@ static struct slice committer_participants(const struct committer *committer) {
         uint32_t next = UINT32_MAX;
         for (uint32_t j = 0; j < committer->shard_count; j++)
             if (committer->shards[j].shard > last) next = MIN(next, committer->shards[j].shard);
+        if (PLANTED(OMIT_PARTICIPANT) && i + 1 == committer->shard_count) break;
         pack_u16(&packed, (uint16_t)next);
         last = next;
     }
@@ -411,7 +413,8 @@ static void committer_note_reason(struct committer *committer,
 static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {
     if (!shard_said_ok(shard)) {
         committer_note_reason(committer, shard);
-        if (committer->has_written) committer_move(committer, COMMITTER_RESOLVING);
+        if (committer->has_written && !PLANTED(PRESUME_ABORT))
+            committer_move(committer, COMMITTER_RESOLVING);
         /* The shard has not confirmed that it kept the transaction's locks. The transaction wrote
          * nothing, so it is safe to report an abort without asking for the outcome (X6). */
         else
@@ -482,6 +485,7 @@ static void on_prepared(struct committer *committer, struct committer_shard *sha
     shard->is_durable = shard->rpc.answer.prepared.is_durable != 0;
     shard->timestamp = shard->rpc.answer.prepared.timestamp;
     if (!shard->is_durable) rpc_reopen(committer->cluster, &shard->rpc);
+    if (PLANTED(ANSWER_FIRST_PREPARED)) committer_report(committer, shard->timestamp);
     if (COMMITTER_ALL(committer, is_prepared))
         committer_all_prepared(committer);
     else if (COMMITTER_ALL(committer, has_replied))

@@ -155,7 +155,7 @@ static uint64_t counter_cache_size(const struct cluster *cluster, const struct c
     /* Each violation must reach the system shard, where ALTER TABLE looks for it. */
     if ((counter->name & SEQUENCE_VIOLATION_BIT) != 0) return 0;
     if (counter->auto_id_cache != 0) return counter->auto_id_cache > 1 ? counter->auto_id_cache : 0;
-    return cluster->sequences.is_only_daemon ? counter->range_size : 0;
+    return cluster->sequences.is_only_daemon || PLANTED(CACHE_ALL_IDS) ? counter->range_size : 0;
 }
 
 /* Grants the allocation from the counter's cached values. Returns false if they do not suffice. */

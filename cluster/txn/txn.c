@@ -463,6 +463,7 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;
+        if (PLANTED(UNDO_ONE_SHARD) && i > 0) has_to = false;
         if (!has_to && !entry->is_waiting) continue;
         entry->is_waiting = false;
         struct message *message = txn_tell_shard(txn, entry, MESSAGE_ROLL_BACK);

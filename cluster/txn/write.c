@@ -302,7 +302,7 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
     if (status != STATUS_ABORTED) return status;
     /* The abort has released the locks under which the statement read these rows, so the writes
      * cannot simply be sent again. */
-    if (!batch->is_first_request) {
+    if (!batch->is_first_request || PLANTED(SKIP_RETRY)) {
         txn_abandon(txn);
         return STATUS_ABORTED;
     }

@@ -2,6 +2,7 @@
  *
  * alter_step.c computes the sequence of definitions that leads to the target of such a change.
  */
+#include "base/planted.h"
 #include "meta/job/job.h"
 #include "row/text/collation.h"
 
@@ -99,7 +100,7 @@ enum status alter_check(const struct table_definition *now, const struct table_d
     if (from.part_count != to->part_count ||
         now->partition_part_count != target->partition_part_count ||
         now->skipped_key_parts != target->skipped_key_parts ||
-        now->shard_run_bits != target->shard_run_bits)
+        (now->shard_run_bits != target->shard_run_bits && !PLANTED(REHASH_IN_PLACE)))
         return STATUS_UNSUPPORTED;
     return memcmp(from.parts, to->parts, from.part_count * sizeof *from.parts) == 0
                ? STATUS_OK

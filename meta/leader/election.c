@@ -196,6 +196,9 @@ static enum support support_of(const struct controller *controller) {
         election->missed_since_us +
             controller_scaled(controller, LEADER_TIMEOUT_US + tally.before * ELECTION_RANK_US))
         return SUPPORT_NONE;
+    if (PLANTED(LATE_ELECTION) &&
+        controller->now_us < election->missed_since_us + ELECTION_REQUEST_US)
+        return SUPPORT_NONE;
     if (PLANTED(SKIP_POLL)) return SUPPORT_FULL;
     if (tally.missing == 0 || 2 * (tally.missing + 1) <= tally.heard + 1) return SUPPORT_NONE;
     return 2 * (tally.controllers + 1) > election->controller_count ? SUPPORT_FULL : SUPPORT_NODES;

@@ -34,6 +34,7 @@
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
 #include "meta/member/membership.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 
 #define FAILURE_US  200000
@@ -269,7 +270,8 @@ static uint64_t member_silent_us(const struct controller *controller, const stru
     if (member->is_suspected_with_host &&
         !host_has_live_store(&controller->state.placement, node->host))
         return controller_scaled(controller, SQL_HOST_SILENT_US);
-    if (node->role == ROLE_SQL) return controller_scaled(controller, SQL_SILENT_US);
+    if (node->role == ROLE_SQL || PLANTED(LATE_TIMEOUT))
+        return controller_scaled(controller, SQL_SILENT_US);
     return MAX(controller_scaled(controller, FAILURE_US),
                MIN(PATIENCE * member->answer_us, controller_scaled(controller, SQL_SILENT_US)));
 }
@@ -279,7 +281,8 @@ static uint64_t member_silent_us(const struct controller *controller, const stru
 static uint64_t member_dead_at(const struct controller *controller, const struct member *member,
                                const struct meta_node *node) {
     if (node->node == controller->options.node || !node->is_live) return NEVER_US;
-    if (member->dead_incarnation == node->incarnation) return member->exit_noticed_us;
+    if (member->dead_incarnation == node->incarnation)
+        return member->exit_noticed_us + (PLANTED(LATE_DEATH) ? FAILURE_US / 2 : 0);
     bool is_suspect = member->suspect_since_us != NEVER_US;
     bool is_closed = member->closed_since_us != NEVER_US;
     uint64_t closed_us =

@@ -1,6 +1,7 @@
 /* bucket_map.c: updates the map from hash buckets to shards, as the shards report which buckets
  * they own. bucket_map.h has the invariants. */
 #include "meta/placement/bucket_map.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/member/membership.h"
 
@@ -137,7 +138,7 @@ static uint32_t version_follow(const struct follower *follower,
     const struct shard_report *report = report_pending(follower->controller, shard);
     if (report != NULL) {
         const struct bucket_set assigned = bucket_set_of_shard(follower->map, shard->shard);
-        if (bucket_set_equals(&assigned, &report->owned))
+        if (bucket_set_equals(&assigned, &report->owned) || PLANTED(TRUST_REPORTED_VERSION))
             return report->ownership.ownership_version;
     }
     return follower->is_changed[shard->shard] ? OWNERSHIP_UNSURE : shard->ownership_version;

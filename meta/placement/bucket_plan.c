@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "base/planted.h"
 #include "meta/placement/planner_private.h"
 
 /* A group or a shard, with the buckets that it has and those that it should have. */
@@ -122,6 +123,7 @@ static void groups_deal(struct dealer *dealer, struct arena *arena) {
                                 .weight = group_weight(planner, group, dealer->kept_count)};
         for (uint32_t k = 0; k < group->shard_count; k++)
             holder.present_count += dealer->present_counts[group->shard_places[k]];
+        if (PLANTED(FAVOUR_FIRST_GROUP) && i == 0) holder.weight++;
         if (holder.weight > 0) holders[count++] = holder;
     }
     groups_limit(planner, holders, count);

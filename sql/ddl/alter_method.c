@@ -18,6 +18,7 @@
  *       the largest one in the table. A counter can never decrease, because statements and caches
  *       in all SQL daemons hold ranges of it. So the table is rebuilt with a new counter.
  */
+#include "base/planted.h"
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
 #include "cluster/read.h"
@@ -183,12 +184,13 @@ static bool force_rebuilds(const struct ddl_alter *alter) {
 
 static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_clauses *clauses,
                            const struct table_definition *pending) {
-    bool moves_rows = (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
-                      partition_hash_changes(alter->old, pending) ||
-                      pending->partition_part_count != alter->old->partition_part_count ||
-                      pending->skipped_key_parts != alter->old->skipped_key_parts ||
-                      pending->shard_run_bits != alter->old->shard_run_bits ||
-                      table_option_difference(pending, alter->old, TRAIT_REBUILDS) != NULL;
+    bool moves_rows =
+        (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
+        partition_hash_changes(alter->old, pending) ||
+        pending->partition_part_count != alter->old->partition_part_count ||
+        pending->skipped_key_parts != alter->old->skipped_key_parts ||
+        (pending->shard_run_bits != alter->old->shard_run_bits && !PLANTED(REHASH_IN_PLACE)) ||
+        table_option_difference(pending, alter->old, TRAIT_REBUILDS) != NULL;
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
                     force_rebuilds(alter) || moves_rows ||
                     ddl_virtuals_need_rebuild(alter, pending);

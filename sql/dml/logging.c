@@ -115,7 +115,7 @@ static void note_state(struct dml_logging *logging) {
     if (reason != NULL) warn(logging, reason);
     struct buffer encoded = buffer_of(eval->arena);
     session_state_encode(&state, &encoded);
-    if (!slice_equal(buffer_slice(&encoded), noted))
+    if (!slice_equal(buffer_slice(&encoded), noted) && !PLANTED(OMIT_SESSION_STATE))
         txn_set_session_state(context->txn, buffer_slice(&encoded));
 }
 

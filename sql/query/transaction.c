@@ -26,6 +26,7 @@
  */
 #include "sql/query/transaction.h"
 
+#include "base/planted.h"
 #include "cluster/binlog/client.h"
 #include "cluster/database_quota.h"
 #include "cluster/expiry/expiry.h"
@@ -269,7 +270,7 @@ static bool seeds_consumer(struct session *session) {
                              PRIVILEGE(RELOAD) | PRIVILEGE(FLUSH_TABLES) | PRIVILEGE(SUPER);
     return (session->has_binlog_position || table_lock_has_all_read(session)) &&
            cluster_binlog(session_cluster(session)) != NULL &&
-           (privilege_global(session) & allowed) != 0;
+           (privilege_global(session) & allowed) != 0 && !PLANTED(DUMP_HIDES_EXPIRED);
 }
 
 static void span_open(struct session *session, struct transaction_span *span) {

@@ -540,7 +540,10 @@ static void redo_flush_now(struct redo *redo, struct effects *out) {
 void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out) {
     CHECK(now_us >= redo->now_us);
     redo->now_us = now_us;
-    redo_flush_now(redo, out);
+    if (PLANTED(COMMIT_TIMER) && now_us % REDO_SYNC_US != 0)
+        effects_deadline(out, now_us - now_us % REDO_SYNC_US + REDO_SYNC_US);
+    else
+        redo_flush_now(redo, out);
     effects_deadline(out, redo_deadline_us(redo));
 }
 

@@ -259,6 +259,7 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
         redo_sync_early(shard->store->redo, shard->id,
                         MIN(append->urgent_position, following->matched));
     shard_log_confirm(shard, MIN(append->confirmed_position, following->matched));
+    if (PLANTED(APPLY_UNCONFIRMED)) shard_log_confirm(shard, following->matched);
     uint64_t held = backup_held(shard);
     following->is_confirm_owed = true;
     /* The reply to a probe shows the primary that only the disk is slow, which is no reason by

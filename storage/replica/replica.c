@@ -188,6 +188,8 @@ void replica_advance(struct shard *shard) {
         round = MIN(round, peer->round_confirmed);
     }
     replica_raise_durable(shard, synced);
+    if (PLANTED(SERVE_UNEQUAL) && shard->term > 1)
+        position = MAX(position, MIN(shard->log.kept, shard->term_position));
     /* Records of an earlier term are confirmed only together with this term's first record (R4), as
      * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;

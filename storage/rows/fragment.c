@@ -627,6 +627,8 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
         bool is_known =
             parts.older != MEMORY_NONE &&
             !version_precedes(version_at(memory, parts.older), image->timestamp, image->position);
+        if (PLANTED(IGNORE_POSITION) && parts.older != MEMORY_NONE)
+            is_known = version_timestamp(version_at(memory, parts.older)) >= image->timestamp;
         parts.replaces = is_known && image_replaces(image, version_at(memory, parts.older));
         if (is_known && !parts.replaces)
             return STATUS_OK; /* the row already has this version or a newer one (D4) */

@@ -204,7 +204,8 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
         /* One visit frees at most STEP_ROWS_MAX versions of a row, and leaves the rest for a later
          * visit. */
         bool is_cut = leftover->dropped_count == STEP_ROWS_MAX;
-        bool is_needed = horizon_find(horizon, version_timestamp(version), until, &snapshot);
+        bool is_needed = horizon_find(horizon, version_timestamp(version), until, &snapshot) &&
+                         !PLANTED(COLLECT_VISIBLE);
         if (until <= horizon->complete_below && !is_needed && !is_cut) {
             collect_detach(fragment, newer, &is_same, &list);
             leftover->dropped_count++;

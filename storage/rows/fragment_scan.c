@@ -226,6 +226,9 @@ static enum status scan_visit(const struct fragment_scan *scan, struct fragment_
         const enum status status = scan_read_spilled(scan, batch, last);
         if (status != STATUS_OK) return status;
     }
+    if (PLANTED(INDEX_ONLY_NEWEST) && !version_is_pending(newest) &&
+        !version_is_tombstone(newest) && !scan_entry_is_of(scan, cursor, row, newest))
+        return STATUS_OK;
     if (scan_entry_is_of(scan, cursor, row, last->read.version))
         batch_add(scan, batch, cursor, anchor, &last->read);
     return STATUS_OK;

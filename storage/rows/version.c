@@ -28,6 +28,7 @@
  */
 #include "storage/rows/version.h"
 
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/version_private.h"
 
@@ -126,6 +127,7 @@ static enum pending_answer view_judge_writer(const struct version_view *view,
     case WRITER_ABORTED: return PENDING_PASSED;
     case WRITER_PREPARED:
         if (view->snapshot == SNAPSHOT_DECIDED) return PENDING_PASSED;
+        if (PLANTED(SKIP_PREPARED) && view->snapshot <= TIMESTAMP_MAX) return PENDING_PASSED;
         return in_time ? PENDING_AWAITED : PENDING_PASSED;
     case WRITER_COMMITTED: return in_time ? PENDING_SEEN : PENDING_PASSED;
     case WRITER_FREE: break;

@@ -14,6 +14,7 @@
  * A replica's term and configuration version never decrease (R2). A primary that steps down removes
  * all unconfirmed changes from its rows.
  */
+#include "base/planted.h"
 #include "storage/feed/feed.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
@@ -171,6 +172,10 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_EQUALISING);
     CHECK(shard->log.applied >= shard->term_position);
     machine_move(&shard->role, SHARD_RESTORING);
+    if (PLANTED(LATE_PROMOTION) && shard->term > 1) {
+        shard->failover->full_us = shard->store->now_us + 9 * FULL_RETRY_US;
+        return;
+    }
     shard_restore(shard, out);
 }
 

@@ -285,6 +285,10 @@ void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct e
     struct orphan *orphan = orphan_of(shard, txn);
     if (orphan == NULL) return;
     participant_finish_by(shard, txn, orphan_ask_again_at(shard, txn));
+    if (PLANTED(ABORT_ORPHAN) && orphan_may_request_marker(shard, txn)) {
+        participant_complete(shard, txn, 0, out);
+        return;
+    }
     if (orphan->shard_count == 0) {
         orphan_inquire(shard, txn, txn->first_shard, out);
         return;
@@ -528,6 +532,9 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
         verdict.state = OUTCOME_ABORTED;
         verdict.position = shard->log.applied;
     }
+    if (PLANTED(SKIP_ABORT_MARKER) && verdict_is_missing(&verdict) &&
+        marker_policy == MARKER_IF_MISSING)
+        verdict.state = OUTCOME_ABORTED;
     if (verdict_is_missing(&verdict) && marker_policy == MARKER_IF_MISSING) {
         abort_marker_place(shard, id, out);
         verdict.must_wait = true;

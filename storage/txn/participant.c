@@ -110,6 +110,8 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     if (run->txn->suspended != NULL) return STATUS_END; /* one request at a time (PARTICIPANT-2) */
     if (request->request_number == run->txn->request_count + 1)
         run->txn->request_count++;
+    else if (PLANTED(RUN_DUPLICATE) && request->request_number == run->txn->request_count)
+        return STATUS_OK;
     else if (run->request == NULL || !run->request->is_counted)
         return STATUS_WRONG_ORDER;
     run->txn->gate_since_us = 0;

@@ -172,7 +172,7 @@ static enum status txn_add_locks(struct shard *shard, struct shard_txn *txn,
     uint32_t cursor = txn->locks_logged, looked = 0;
     struct lock_held held;
     while (lock_held_next(shard->locks, txn->slot, &cursor, &held)) {
-        if (!held.is_written && !lock_is_gate(&held.name)) {
+        if (!held.is_written && !lock_is_gate(&held.name) && !PLANTED(PREPARE_WITHOUT_LOCKS)) {
             branch_note_locked(shard, txn, held.name.table_id);
             uint8_t hash[sizeof(uint64_t)];
             store_le64(hash, held.name.key_hash);

@@ -24,6 +24,7 @@
  *       a reply leave the groups on both sides unfinished (T14).
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
 #include "row/format/stub.h"
@@ -98,7 +99,7 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     if (status != STATUS_OK) return status;
     view_out->snapshot = read->snapshot;
     /* Later commits must stay invisible to this snapshot (PARTICIPANT-READ-1). */
-    times_raise_max_read(&shard->times, read->snapshot);
+    if (!PLANTED(FORGET_READ)) times_raise_max_read(&shard->times, read->snapshot);
     times_raise_fence(&shard->times, run->message->header.fence);
     return STATUS_OK;
 }

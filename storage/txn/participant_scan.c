@@ -437,6 +437,7 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
         return SCAN_STOP_NONE;
     if (scan->has_cold_rows) {
         const enum scan_stop stop = position_scan_load(scan, key_bytes);
+        if (PLANTED(SKIP_COLD_ROW) && stop == SCAN_STOP_LOAD) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) return stop;
     }
     if (scan_passes_live(scan, key_bytes, SLICE_EMPTY)) return SCAN_STOP_NONE;

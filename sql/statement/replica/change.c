@@ -212,7 +212,7 @@ static enum status create_table(const struct replayed_change *change) {
                                  .name = definition.name,
                                  .definition = &definition};
     definition.restore_id = restore_id_of(change);
-    if (change->local.items[0].details.size > 0)
+    if (change->local.items[0].details.size > 0 && !PLANTED(SHOW_UNFINISHED))
         unfinished_mark(&definition, change->session->frame->arena);
     const enum status status = check_definition(change);
     return status == STATUS_OK ? dictionary_change(change->session, &request) : status;
