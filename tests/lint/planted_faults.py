@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Checks that the simulator contains every planted fault, and that the installed programs contain none.
 
+It also checks that each rule of the protocol names exactly the faults that break it, or says why it has none.
+
     tests/lint/planted_faults.py BUILD_DIR SIMULATOR INSTALLED_PROGRAM...
 """
 import json
@@ -13,6 +15,8 @@ import sys
 import tidy
 
 LIST = "sim/core/planted_faults.def"
+RULES = "docs/internals/protocol"
+RULE_NAME = r"[A-Z]\d+[a-z]?"
 DEFINERS = {"base/planted.h", "sim/core/planted_fault.h"}
 SELECTOR = "planted_fault"  # Each compiled fault reads this variable.
 
@@ -43,6 +47,39 @@ def check_sources(ids, recompiled):
         yield f"{LIST}: no code uses PLANTED({unused})"
 
 
+def paragraph(section, label):
+    """Returns the paragraph that begins with the label as one line, or an empty string."""
+    match = re.search(rf"^\*{label}:\*((?:.+\n?)+)", section, re.MULTILINE)
+    return " ".join(match[1].split()) if match else ""
+
+
+def check_rule(section, planted, all_names):
+    shown, reason = paragraph(section, "Shown by"), paragraph(section, "No planted fault")
+    named = {name for name in all_names if f"`{name}`" in shown}
+    for names in re.findall(r"planted faults? ((?:`[\w-]+`(?:, | and )?)+)", shown):
+        named.update(re.findall(r"`(.+?)`", names))
+    for name in sorted(planted - named):
+        yield f"does not name its planted fault {name} under *Shown by:*"
+    for name in sorted(named - planted):
+        yield f"names the planted fault {name}, which {LIST} does not list for it"
+    if planted and reason:
+        yield "has a planted fault, but says that it has none"
+    if not planted and not (reason and "`tests/" in shown):
+        yield "needs a planted fault, or else a test under *Shown by:* and a reason under *No planted fault:*"
+
+
+def check_rules(rules_by_fault):
+    unknown = {rule for rules in rules_by_fault.values() for rule in rules if re.fullmatch(RULE_NAME, rule)}
+    for page in sorted(pathlib.Path(tidy.ROOT, RULES).glob("*.md")):
+        for rule, section in re.findall(rf"^## ({RULE_NAME}):(.*?)(?=^## |\Z)", page.read_text(), re.MULTILINE | re.DOTALL):
+            unknown.discard(rule)
+            planted = {name for name, rules in rules_by_fault.items() if rule in rules}
+            for complaint in check_rule(section, planted, rules_by_fault):
+                yield f"{RULES}/{page.name}: {rule} {complaint}"
+    for rule in sorted(unknown):
+        yield f"{LIST}: {RULES} has no rule {rule}"
+
+
 def strings_in(program, wanted):
     """Returns those of the wanted strings that are constants or symbol names of the program."""
     result = subprocess.run(["grep", "-azxF", "\n".join(wanted), program], env={**os.environ, "LC_ALL": "C"},
@@ -62,8 +99,10 @@ def check_programs(names, simulator, installed):
 
 
 def main(build, simulator, *installed):
-    faults = dict(re.findall(r'^FAULT\((\w+), "([\w-]+)"', tidy.load(LIST), re.MULTILINE))
-    complaints = [*check_sources(set(faults), recompiled_files(build)), *check_programs(faults.values(), simulator, installed)]
+    entries = re.findall(r'^FAULT\((\w+), "([\w-]+)",\s*"([^"]*)"', tidy.load(LIST), re.MULTILINE)
+    faults = {fault_id: name for fault_id, name, _ in entries}
+    complaints = [*check_sources(set(faults), recompiled_files(build)), *check_programs(faults.values(), simulator, installed),
+                  *check_rules({name: rules.split(", ") for _, name, rules in entries})]
     for complaint in complaints:
         print(complaint)
     print(f"{len(faults)} planted faults, {len(installed)} installed programs, {len(complaints)} complaints")
