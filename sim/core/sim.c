@@ -87,8 +87,9 @@ struct frame {
 
 /* ---- The event queue (a binary min-heap) ---- */
 
+/* The comparison has no branch, because the processor could not predict it. */
 static bool event_before(const struct sim_event *a, const struct sim_event *b) {
-    return a->at_us != b->at_us ? a->at_us < b->at_us : a->number < b->number;
+    return (a->at_us < b->at_us) | ((a->at_us == b->at_us) & (a->number < b->number));
 }
 
 void sim_push(struct sim *sim, struct sim_event event) {
@@ -112,9 +113,8 @@ static struct sim_event heap_pop(struct sim *sim) {
     for (;;) {
         uint32_t child = at * 2 + 1;
         if (child >= sim->heap_count) break;
-        if (child + 1 < sim->heap_count && event_before(&sim->heap[child + 1], &sim->heap[child])) {
-            child++;
-        }
+        if (child + 1 < sim->heap_count)
+            child += event_before(&sim->heap[child + 1], &sim->heap[child]);
         if (!event_before(&sim->heap[child], &last)) break;
         sim->heap[at] = sim->heap[child];
         at = child;
