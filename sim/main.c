@@ -2,13 +2,14 @@
  *
  * With --seeds, the seeds run in a child process, and the totals are kept in shared memory. A
  * failed CHECK ends only the child. It counts as a violation, and a new child continues with the
- * next seed.
+ * next seed. With --fault, the first violation ends the run at once.
  *
  * With --seed, one seed runs twice in the main process. Both runs must have the same trace hash,
  * which shows that the simulation is deterministic. docs/internals/debugging-a-seed.md has an
  * example.
  */
 #include <getopt.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,27 +237,31 @@ static void totals_print(const struct totals *totals) {
 
 /* ---- Many seeds ---- */
 
-static bool is_over(const struct totals *totals, uint64_t end) {
-    return totals->seed == end || (planted_fault != FAULT_NONE && totals->violated > 0);
+/* The totals of all children, in shared memory. */
+static struct totals *shared_totals;
+
+static bool is_over(uint64_t end) {
+    return shared_totals->seed == end ||
+           (planted_fault != FAULT_NONE && shared_totals->violated > 0);
 }
 
 /* Runs the remaining seeds in the child process, and then exits. */
-static void run_some(struct totals *totals, uint64_t end, struct run_options options) {
-    for (; !is_over(totals, end); totals->seed++) {
-        options.seed = totals->seed;
+static void run_some(uint64_t end, struct run_options options) {
+    for (; !is_over(end); shared_totals->seed++) {
+        options.seed = shared_totals->seed;
         struct seed_result result;
         run_seed(&options, &result);
-        totals_add(totals, &result);
+        totals_add(shared_totals, &result);
     }
     exit(0); /* Unlike _exit, this lets LeakSanitizer run. */
 }
 
 /* Runs the remaining seeds in a new child process. Returns false if the child failed, in which case
- * totals->seed is the seed that it was running. */
-static bool run_child(struct totals *totals, uint64_t end, const struct run_options *options) {
+ * shared_totals->seed is the seed that it was running. */
+static bool run_child(uint64_t end, const struct run_options *options) {
     fflush(stdout);
     pid_t child = fork();
-    if (child == 0) run_some(totals, end, *options);
+    if (child == 0) run_some(end, *options);
     int how;
     CHECK(child > 0 && waitpid(child, &how, 0) == child);
     return WIFEXITED(how) && WEXITSTATUS(how) == 0;
@@ -270,32 +275,78 @@ static void totals_add_broken(struct totals *totals, enum found looked_for) {
     totals->seed++;
 }
 
-static int verdict(const struct totals *totals, const struct run_options *options) {
-    totals_print(totals);
-    if (planted_fault != FAULT_NONE) {
-        printf("planted fault %s: %s by its checker, %s\n", faults[planted_fault].name,
-               totals->violated > 0 ? "found" : "NOT FOUND", found_name(options->only));
-        return totals->violated > 0 ? 0 : 1;
+static void run_range(uint64_t from, uint64_t count, const struct run_options *options) {
+    shared_totals->seed = from;
+    while (!is_over(from + count)) {
+        if (run_child(from + count, options)) continue;
+        /* The child finished all seeds and failed on exit, so a sanitizer has reported an error. */
+        if (shared_totals->seed == from + count) exit(1);
+        totals_add_broken(shared_totals, options->only);
     }
-    const struct seed_result *sum = &totals->sum;
-    bool counts = sum->commits > 0 && sum->faults > 0 && sum->recoveries > 0;
-    if (!counts && totals->seeds >= 20)
-        printf("the run fails, because it had no faults, no recoveries or no commits\n");
-    return totals->violated > 0 || (!counts && totals->seeds >= 20) ? 1 : 0;
 }
 
 static int run_many(uint64_t from, uint64_t count, const struct run_options *options) {
-    struct totals *totals =
-        mmap(NULL, sizeof *totals, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    CHECK(totals != MAP_FAILED);
-    totals->seed = from;
-    while (!is_over(totals, from + count)) {
-        if (run_child(totals, from + count, options)) continue;
-        /* The child finished all seeds and failed on exit, so a sanitizer has reported an error. */
-        if (totals->seed == from + count) return 1;
-        totals_add_broken(totals, options->only);
+    run_range(from, count, options);
+    totals_print(shared_totals);
+    const struct seed_result *sum = &shared_totals->sum;
+    bool counts = sum->commits > 0 && sum->faults > 0 && sum->recoveries > 0;
+    if (!counts && shared_totals->seeds >= 20) {
+        printf("the run fails, because it had no faults, no recoveries or no commits\n");
+        return 1;
     }
-    return verdict(totals, options);
+    return shared_totals->violated > 0 ? 1 : 0;
+}
+
+/* ---- The search for a planted fault ---- */
+
+/* Ends the child in the middle of its seed, because the rest cannot change the verdict. */
+static void search_on_violation(const struct history *history) {
+    struct seed_result result = {.found = history->found};
+    snprintf(result.violation, sizeof result.violation, "%s", history->violation);
+    totals_add(shared_totals, &result);
+    _exit(0);
+}
+
+/* Looks the planted fault up in a file with lines of the form "NAME SEED". */
+static bool recorded_seed_find(const char *path, uint64_t *seed_out) {
+    FILE *file = fopen(path, "r");
+    if (file == NULL) {
+        fprintf(stderr, "tessera-sim: cannot read %s: %m.\n", path);
+        exit(2);
+    }
+    const char *name = faults[planted_fault].name;
+    const size_t size = strlen(name);
+    char line[256];
+    bool is_found = false;
+    while (!is_found && fgets(line, sizeof line, file) != NULL)
+        is_found = strncmp(line, name, size) == 0 && line[size] == ' ';
+    fclose(file);
+    if (is_found) *seed_out = strtoull(line + size, NULL, 10);
+    return is_found;
+}
+
+static void run_recorded_seed(const char *path, const struct run_options *options) {
+    uint64_t seed;
+    if (!recorded_seed_find(path, &seed)) {
+        printf("searching, because %s has no seed for this fault\n", path);
+        return;
+    }
+    run_range(seed, 1, options);
+    if (shared_totals->violated == 0)
+        printf("searching, because seed %llu of %s no longer finds this fault\n",
+               (unsigned long long)seed, path);
+}
+
+static int run_search(uint64_t from, uint64_t count, const char *recorded_path,
+                      struct run_options options) {
+    options.on_violation = search_on_violation;
+    if (recorded_path != NULL) run_recorded_seed(recorded_path, &options);
+    if (shared_totals->violated == 0) run_range(from, count, &options);
+    const bool is_found = shared_totals->violated > 0;
+    if (!is_found) totals_print(shared_totals);
+    printf("planted fault %s: %s by its checker, %s\n", faults[planted_fault].name,
+           is_found ? "found" : "NOT FOUND", found_name(options.only));
+    return is_found ? 0 : 1;
 }
 
 /* ---- One seed ---- */
@@ -393,6 +444,7 @@ static const char usage[] =
     "  --world NAME    Like --with, for the features of this world.\n"
     "  --worlds        Print the names of all worlds and exit.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
+    "  --recorded FILE With --fault, first try the seed in this file's line \"NAME SEED\".\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --census NODES  Count the messages of 8 and of so many storage nodes, each with as many\n"
     "                  SQL daemons. The exit status is 1 if they grow with the cluster.\n"
@@ -415,23 +467,26 @@ static void print_help(void) {
         printf("  %s\n", found_name((enum found)i));
 }
 
+/* Keeps malloc from returning memory to the kernel. A backup frees large buffers after each object,
+ * and the next object would pay their page faults again. */
+static void malloc_keep_memory(void) {
+    (void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
+    (void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
+}
+
 int main(int argc, char **argv) {
-    static const struct option names[] = {{"seeds", required_argument, NULL, 'n'},
-                                          {"from", required_argument, NULL, 'f'},
-                                          {"seed", required_argument, NULL, 's'},
-                                          {"fault", required_argument, NULL, 'p'},
-                                          {"only", required_argument, NULL, 'o'},
-                                          {"world", required_argument, NULL, 'w'},
-                                          {"trace", no_argument, NULL, 't'},
-                                          {"help", no_argument, NULL, 'h'},
-                                          {"version", no_argument, NULL, 'v'},
-                                          {"with", required_argument, NULL, 'i'},
-                                          {"worlds", no_argument, NULL, 'l'},
-                                          {"census", required_argument, NULL, 'c'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option names[] = {
+        {"seeds", required_argument, NULL, 'n'},    {"from", required_argument, NULL, 'f'},
+        {"seed", required_argument, NULL, 's'},     {"fault", required_argument, NULL, 'p'},
+        {"recorded", required_argument, NULL, 'r'}, {"only", required_argument, NULL, 'o'},
+        {"world", required_argument, NULL, 'w'},    {"trace", no_argument, NULL, 't'},
+        {"help", no_argument, NULL, 'h'},           {"version", no_argument, NULL, 'v'},
+        {"with", required_argument, NULL, 'i'},     {"worlds", no_argument, NULL, 'l'},
+        {"census", required_argument, NULL, 'c'},   {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
     char pins[PINS_BYTES_MAX] = "";
     struct run_options options = {.pins = pins};
+    const char *recorded_path = NULL;
     bool is_one = false;
     for (int name; (name = getopt_long(argc, argv, "h", names, NULL)) != -1;) {
         switch (name) {
@@ -449,6 +504,7 @@ int main(int argc, char **argv) {
             /* Eviction would only slow the search for any other fault. */
             if (strstr(pins, "evict") == NULL) pins_add(pins, "-eviction");
             break;
+        case 'r': recorded_path = optarg; break;
         case 'o': options.only = found_of(optarg); break;
         case 'w': pins_add(pins, world_pins(optarg)); break;
         case 'i': pins_add(pins, optarg); break;
@@ -460,5 +516,11 @@ int main(int argc, char **argv) {
         default: fputs(usage, stderr); return 2;
         }
     }
-    return is_one ? run_one(options) : run_many(from, count, &options);
+    malloc_keep_memory();
+    if (is_one) return run_one(options);
+    shared_totals = mmap(NULL, sizeof *shared_totals, PROT_READ | PROT_WRITE,
+                         MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    CHECK(shared_totals != MAP_FAILED);
+    if (planted_fault != FAULT_NONE) return run_search(from, count, recorded_path, options);
+    return run_many(from, count, &options);
 }

@@ -701,6 +701,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
+    sim_cluster_history(run.sim_cluster)->on_violation = options->on_violation;
     sim_cluster_history(run.sim_cluster)->expects_power_failures =
         cluster_options.has[FEATURE_POWER];
     sim_cluster_history(run.sim_cluster)->expects_bucket_moves = run.has[FEATURE_BUCKETS];

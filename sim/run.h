@@ -28,6 +28,7 @@ struct run_options {
     const char *pins; /* The features that every seed has or lacks (sim/core/feature.h). */
     enum found only;  /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;
+    void (*on_violation)(const struct history *history); /* See struct history. */
 };
 
 /* The result of one seed. TOTALS_LIST in sim/main.c has a label for each counter. */

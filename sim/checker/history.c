@@ -17,6 +17,7 @@ static void history_record(struct history *history, enum found found, const char
     if (history->found != FOUND_NOTHING || !is_looked_for) return;
     history->found = found;
     vsnprintf(history->violation, sizeof history->violation, format, args);
+    if (history->on_violation != NULL) history->on_violation(history);
 }
 
 void history_violation(struct history *history, enum found found, const char *format, ...) {

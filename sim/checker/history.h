@@ -145,10 +145,12 @@ struct history {
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */
     char violation[256]; /* The message of the first violation. */
+    /* If this is not NULL, it is called when the first violation has been recorded. */
+    void (*on_violation)(const struct history *history);
 };
 
 /* Records a violation with a printf-style message, unless one is recorded already or `only`
- * excludes its kind. The run continues. */
+ * excludes its kind. The run continues, unless `on_violation` ends the process. */
 void history_violation(struct history *history, enum found found, const char *format, ...)
     PRINTF_LIKE(3, 4);
 /* Like history_violation, for a violation that the loss of an acknowledged commit would explain. It
