@@ -1,13 +1,29 @@
 #!/usr/bin/env python3
 """Checks that every test file is registered with meson, because an unregistered test would never run.
+It also checks that CI runs enough seeds of the simulator, and some in every world.
 
     tests/lint/registration.py BUILD_DIR
 """
 import json
 import pathlib
+import re
 import sys
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
+CI_SEED_COUNT_MIN = 538
+
+
+def check_seeds(tests):
+    table = re.search(r"sim_worlds\[\] = {(.*?)};", (TESTS.parent / "sim/core/feature.c").read_text(), re.DOTALL)[1]
+    seeds = {world: set() for world in re.findall(r'{"([^"]+)",', table)}
+    for test in tests:
+        suites = {suite.split(":")[-1] for suite in test["suite"]}
+        if test["name"].startswith("seeds/") and suites.isdisjoint(("full", "sanitized", "long")):
+            world, first, count = (test["cmd"][test["cmd"].index(option) + 1] for option in ("--world", "--from", "--seeds"))
+            seeds[world].update(range(int(first), int(first) + int(count)))
+    yield from (f"tests/unit/sim/meson.build gives CI no seed of the world {world}" for world in seeds if not seeds[world])
+    if (count := len(set().union(*seeds.values()))) < CI_SEED_COUNT_MIN:
+        yield f"tests/unit/sim/meson.build gives CI {count} distinct seeds, but it must run at least {CI_SEED_COUNT_MIN}"
 
 
 def main(build):
@@ -20,9 +36,10 @@ def main(build):
     files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*/*.sh")]
     missing = [path.relative_to(TESTS.parent) for path in files if path not in known]
     missing += [f"tests/sql/{path.name}" for path in TESTS.glob("sql/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
-    for name in missing:
-        print(f"{name} is not registered in a meson.build below tests/")
-    return not missing
+    complaints = [*(f"{name} is not registered in a meson.build below tests/" for name in missing), *check_seeds(tests)]
+    for complaint in complaints:
+        print(complaint)
+    return not complaints
 
 
 if __name__ == "__main__":

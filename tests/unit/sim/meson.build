@@ -11,71 +11,72 @@ foreach name : sim_tests
         suite: ['unit', 'sim'], timeout: 120)
 endforeach
 
-# Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
-# runs the first fifth of each range that is not extended under the sanitizers. The ranges do not
-# overlap, because a seed draws the same further features in every world.
-foreach seeds : [
-    ['any', 1, 24, []],
-    ['any', 25, 60, ['full']],
-    ['wide', 101, 112, []],
-    ['wide', 113, 124, ['full']],
-    ['partitions', 201, 205, ['extended']],
-    ['partitions', 206, 210, ['full']],
-    ['routing', 301, 304, []],
-    ['restarts', 401, 402, []],
-    ['cluster-stop', 421, 421, []],
-    ['lost-group', 441, 441, []],
-    ['planned', 501, 506, []],
-    ['controllers', 601, 604, ['extended']],
-    ['controllers', 605, 608, ['full']],
-    ['scaled', 651, 653, ['extended']],
-    ['members', 701, 704, []],
-    ['cached', 801, 802, []],
-    ['cached', 803, 806, ['full']],
-    ['monitor', 901, 902, []],
-    ['monitor', 903, 906, ['full']],
-    ['lookups', 1001, 1004, []],
-    ['lookups', 1005, 1010, ['full']],
-    ['quotas', 4, 5, []],
-    ['quotas', 6, 10, ['full']],
-    ['joins', 1051, 1053, []],
-    ['joins', 1054, 1060, ['full']],
-    ['backups', 1101, 1102, []],
-    ['replicated', 1201, 1203, []],
-    ['replicated', 1204, 1210, ['full']],
-    ['expiry', 1301, 1302, []],
-    ['expiry', 1303, 1306, ['full']],
-    ['keys', 1401, 1402, []],
-    ['keys', 1403, 1406, ['full']],
-    ['maxmemory', 1453, 1453, []],
-    ['binlog', 1501, 1504, []],
-    ['binlog', 1505, 1512, ['full']],
-    ['followed', 1601, 1601, []],
-    ['followed', 1602, 1603, ['full']],
-    ['applier', 1701, 1702, []],
-    ['applier', 1703, 1706, ['full']],
-    ['hosts', 1801, 1803, []],
-    ['zones', 1901, 1906, []],
-    ['zones', 1907, 1914, ['full']],
-    ['unequal', 2701, 2701, []],
-    ['unequal', 2702, 2706, ['extended']],
-    ['upgrades', 2001, 2004, []],
-    ['buckets', 2101, 2104, []],
-    ['buckets', 2105, 2110, ['full']],
-    ['elastic', 2201, 2201, []],
-    ['elastic', 2202, 2203, ['full']],
-    ['power', 2301, 2320, []],
-    ['power', 2321, 2336, ['full']],
-    ['migrations', 2401, 2404, []],
-    ['migrations', 2405, 2408, ['full']],
+# CI runs all these seeds. A row has
+#   - a world, with its first and its last seed,
+#   - the number of seeds in one test, which should take at most 30 seconds,
+#   - how many of the first seeds `./runtests` runs too,
+#   - how many of the first seeds CI repeats under the sanitizers.
+# A new range should overlap no other, because a seed draws the same further features in every world.
+# Worlds with short runs have more seeds. One seed of `large` takes up to a minute, so CI has one
+# that draws `calm` and no eviction.
+foreach row : [
+    ['any',             1,   80,  5,  7, 5],
+    ['quotas',          4,   10,  5,  0, 1],
+    ['wide',          101,  124,  4,  1, 3],
+    ['partitions',    201,  210,  5,  1, 0],
+    ['routing',       301,  306,  5,  1, 1],
+    ['restarts',      401,  404,  2,  0, 1],
+    ['cluster-stop',  421,  423,  3,  0, 1],
+    ['lost-group',    441,  444,  5,  0, 1],
+    ['planned',       501,  530, 10,  2, 2],
+    ['controllers',   601,  612,  5,  1, 0],
+    ['scaled',        651,  664,  5,  0, 0],
+    ['members',       701,  712,  5,  1, 1],
+    ['cached',        801,  806,  3,  0, 1],
+    ['monitor',       901,  906,  5,  0, 1],
+    ['lookups',      1001, 1010,  5,  1, 1],
+    ['joins',        1051, 1060,  5,  1, 1],
+    ['backups',      1101, 1106,  5,  1, 1],
+    ['replicated',   1201, 1210,  3,  0, 1],
+    ['expiry',       1301, 1306,  5,  1, 1],
+    ['keys',         1401, 1406,  3,  1, 1],
+    ['maxmemory',    1453, 1455,  5,  1, 1],
+    ['binlog',       1501, 1536, 10,  2, 1],
+    ['followed',     1601, 1604,  5,  1, 1],
+    ['applier',      1701, 1706,  5,  1, 1],
+    ['hosts',        1801, 1812,  5,  1, 1],
+    ['zones',        1901, 1924, 10,  1, 2],
+    ['upgrades',     2001, 2012,  5,  1, 1],
+    ['buckets',      2101, 2116,  5,  2, 1],
+    ['elastic',      2201, 2206,  3,  1, 1],
+    ['power',        2301, 2400, 20, 20, 4],
+    ['migrations',   2401, 2408,  5,  1, 1],
+    ['unequal',      2701, 2706,  3,  0, 1],
+    ['xa',           2801, 2812,  5,  0, 0],
+    ['named-locks',  2901, 2908,  5,  0, 0],
+    ['lock-order',   3001, 3008,  5,  0, 0],
+    ['columns',      3101, 3106,  5,  0, 0],
+    ['rebuild',      3201, 3206,  3,  0, 0],
+    ['disks',        3301, 3305,  3,  0, 0],
+    ['large',        3603, 3603,  1,  0, 0],
 ]
-    world = ['--world', seeds[0]]
-    test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,
-        args: ['--from', seeds[1].to_string(), '--seeds', (seeds[2] - seeds[1] + 1).to_string(), world],
-        suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
-    if seeds[3].length() == 0
-        test('sanitized-seeds/' + seeds[0], sim_executable,
-            args: ['--from', seeds[1].to_string(), '--seeds', ((seeds[2] - seeds[1]) / 5 + 1).to_string(), world],
+    world = row[0]
+    first = row[1]
+    end = row[2] + 1
+    test_size = row[3]
+    core_end = first + row[4]
+    sanitized_count = row[5]
+    foreach tier : [{'first': first, 'end': core_end, 'suites': []}, {'first': core_end, 'end': end, 'suites': ['extended']}]
+        foreach from : range(tier['first'], tier['end'], test_size)
+            count = from + test_size < tier['end'] ? test_size : tier['end'] - from
+            test('seeds/@0@-@1@-@2@'.format(world, from, from + count - 1), sim_executable,
+                args: ['--from', from.to_string(), '--seeds', count.to_string(), '--world', world],
+                suite: ['simulator', 'seeds', tier['suites']], priority: 50, timeout: 600)
+        endforeach
+    endforeach
+    if sanitized_count > 0
+        test('sanitized-seeds/' + world, sim_executable,
+            args: ['--from', first.to_string(), '--seeds', sanitized_count.to_string(), '--world', world],
             suite: ['simulator', 'sanitized'], priority: 50, timeout: 600)
     endif
 endforeach
@@ -83,9 +84,9 @@ endforeach
 test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
 
 # A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
-# checker for that rule detects it. It stops at the first such seed, so the wide range costs nothing.
+# checker for that rule detects it. It searches only if the recorded seed does not find the fault.
 foreach fault : planted_fault_names
     test('fault/' + fault, sim_executable,
-        args: ['--seeds', '2000', '--fault', fault],
+        args: ['--seeds', '2000', '--fault', fault, '--recorded', files('fault_seeds.txt')],
         suite: ['simulator', 'faults'], timeout: 600)
 endforeach
