@@ -11,6 +11,7 @@ import sys
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 CI_SEED_COUNT_MIN = 538
+STARTED_BY_HAND = {"foreign_key_migrations.py"}  # It needs the port of a running MySQL.
 
 
 def check_seeds(tests):
@@ -26,6 +27,13 @@ def check_seeds(tests):
         yield f"tests/unit/sim/meson.build gives CI {count} distinct seeds, but it must run at least {CI_SEED_COUNT_MIN}"
 
 
+def long_tests():
+    """Returns the scripts of tests/long, without the modules that only serve other scripts."""
+    texts = {path: path.read_text() for path in TESTS.glob("long/*/*") if path.suffix in (".py", ".sh")}
+    imported = {name for text in texts.values() for name in re.findall(r"^(?:from|import) (\w+)", text, re.MULTILINE)}
+    return [path for path, text in texts.items() if (path.stem not in imported or "__main__" in text) and path.name not in STARTED_BY_HAND]
+
+
 def main(build):
     info = pathlib.Path(build, "meson-info")
     tests, targets = (json.loads((info / f"intro-{name}.json").read_text()) for name in ("tests", "targets"))
@@ -33,9 +41,11 @@ def main(build):
     sources = [source for target in targets for part in target["target_sources"] for source in part.get("sources", [])]
     known = {pathlib.Path(path).resolve() for path in (*arguments, *sources) if path.startswith("/")}
 
-    files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*/*.sh")]
+    files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("unit/**/thread_*.c"), *long_tests()]
     missing = [path.relative_to(TESTS.parent) for path in files if path not in known]
     missing += [f"tests/sql/{path.name}" for path in TESTS.glob("sql/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
+    fuzzers = (TESTS / "fuzz/meson.build").read_text()  # Only the clang build reads this file.
+    missing += [f"tests/fuzz/{path.name}" for path in TESTS.glob("fuzz/fuzz_*.c") if f"'{path.stem.removeprefix('fuzz_')}':" not in fuzzers]
     complaints = [*(f"{name} is not registered in a meson.build below tests/" for name in missing), *check_seeds(tests)]
     for complaint in complaints:
         print(complaint)
