@@ -77,18 +77,19 @@ static void file_fit(struct fake_file *file, uint64_t bytes) {
 
 static void file_write(struct fake_file *file, uint64_t offset, struct slice bytes) {
     file_fit(file, offset + bytes.size);
-    memcpy(file->now + offset, bytes.data, bytes.size);
     file->now_bytes = MAX(file->now_bytes, offset + bytes.size);
     for (uint64_t at = offset / FAKE_SECTOR_BYTES; at * FAKE_SECTOR_BYTES < offset + bytes.size;
          at++) {
+        const uint64_t start = at * FAKE_SECTOR_BYTES;
+        if (file->synced[at]) memcpy(file->durable + start, file->now + start, FAKE_SECTOR_BYTES);
         file->synced[at] = 0;
         file->rotten[at] = 0;
     }
+    memcpy(file->now + offset, bytes.data, bytes.size);
 }
 
 static void file_sync(struct fake_file *file) {
     if (file->capacity == 0) return;
-    memcpy(file->durable, file->now, file->capacity);
     memset(file->synced, 1, file->capacity / FAKE_SECTOR_BYTES);
     file->durable_bytes = file->now_bytes;
 }

@@ -26,7 +26,7 @@ struct fake_file {
      * is published (synced and renamed). */
     bool is_visible;
     uint8_t *now;     /* the contents that a read returns */
-    uint8_t *durable; /* the contents at the last sync */
+    uint8_t *durable; /* for each unsynced sector, its contents at the last sync */
     uint8_t *synced;  /* one flag for each sector, set if `now` is durable */
     uint8_t *rotten;  /* one flag for each sector, set if reads fail */
     uint64_t now_bytes, durable_bytes, capacity;
