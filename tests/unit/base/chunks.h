@@ -1,7 +1,7 @@
-/* tests/unit/base/chunks.h: a chunk_source for tests, which uses malloc and counts the allocated bytes.
- */
-#ifndef TESTS_BASE_CHUNKS_H
-#define TESTS_BASE_CHUNKS_H
+/* tests/unit/base/chunks.h: a chunk_source for tests, which uses malloc and counts the allocated
+ * bytes. */
+#ifndef TESTS_UNIT_BASE_CHUNKS_H
+#define TESTS_UNIT_BASE_CHUNKS_H
 
 #include <stdlib.h>
 

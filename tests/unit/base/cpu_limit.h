@@ -1,6 +1,6 @@
 /* A bound on the processor time of a unit test, for tests of an algorithm's complexity. */
-#ifndef TESTS_BASE_CPU_LIMIT_H
-#define TESTS_BASE_CPU_LIMIT_H
+#ifndef TESTS_UNIT_BASE_CPU_LIMIT_H
+#define TESTS_UNIT_BASE_CPU_LIMIT_H
 
 #include <criterion/criterion.h>
 #include <sys/resource.h>

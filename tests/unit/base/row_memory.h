@@ -1,7 +1,7 @@
-/* tests/unit/base/row_memory.h: row memory for storage nodes in tests. It is zeroed like that of a new
- * process, and only the pages that are touched use physical memory. */
-#ifndef TESTS_BASE_ROW_MEMORY_H
-#define TESTS_BASE_ROW_MEMORY_H
+/* tests/unit/base/row_memory.h: row memory for storage nodes in tests. It is zeroed like that of a
+ * new process, and only the pages that are touched use physical memory. */
+#ifndef TESTS_UNIT_BASE_ROW_MEMORY_H
+#define TESTS_UNIT_BASE_ROW_MEMORY_H
 
 #include <sys/mman.h>
 

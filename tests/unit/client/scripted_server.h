@@ -6,8 +6,8 @@
  * A script of bytes decides which faults happen: errors, deadlocks, lost connections, silence,
  * damaged replies and failed allocations. After the end of the script there are no more faults.
  */
-#ifndef TESTS_CLIENT_SCRIPTED_SERVER_H
-#define TESTS_CLIENT_SCRIPTED_SERVER_H
+#ifndef TESTS_UNIT_CLIENT_SCRIPTED_SERVER_H
+#define TESTS_UNIT_CLIENT_SCRIPTED_SERVER_H
 
 #include "base/bytes.h"
 

@@ -5,8 +5,8 @@
  * sent. Time jumps to the next deadline when nothing else is left to do. Every test is therefore
  * deterministic. Set TEST_CLUSTER_TRACE in the environment to print every message.
  */
-#ifndef TESTS_CLUSTER_FIXTURE_H
-#define TESTS_CLUSTER_FIXTURE_H
+#ifndef TESTS_UNIT_CLUSTER_FIXTURE_H
+#define TESTS_UNIT_CLUSTER_FIXTURE_H
 
 #include "base/wait.h"
 #include "cluster/pins.h"

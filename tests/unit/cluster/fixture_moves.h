@@ -3,8 +3,8 @@
  * The first SQL daemon runs the statements under test. The second only observes the configuration,
  * so that a test can tell when a move has ended even if it keeps that from the first.
  */
-#ifndef TESTS_CLUSTER_FIXTURE_MOVES_H
-#define TESTS_CLUSTER_FIXTURE_MOVES_H
+#ifndef TESTS_UNIT_CLUSTER_FIXTURE_MOVES_H
+#define TESTS_UNIT_CLUSTER_FIXTURE_MOVES_H
 
 #include "cluster/read.h"
 #include "cluster/table.h"

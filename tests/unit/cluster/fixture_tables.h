@@ -1,6 +1,6 @@
 /* tests/unit/cluster/fixture_tables.h: small tables and simple statements for the cluster tests. */
-#ifndef TESTS_CLUSTER_FIXTURE_TABLES_H
-#define TESTS_CLUSTER_FIXTURE_TABLES_H
+#ifndef TESTS_UNIT_CLUSTER_FIXTURE_TABLES_H
+#define TESTS_UNIT_CLUSTER_FIXTURE_TABLES_H
 
 #include "tests/unit/cluster/fixture.h"
 

@@ -1,9 +1,10 @@
-/* tests/unit/meta/fake_store.h: an in-memory configuration store that can lose changes or their replies.
+/* tests/unit/meta/fake_store.h: an in-memory configuration store that can lose changes or their
+ * replies.
  *
  * Operations take effect, and complete, in the order in which they are submitted.
  */
-#ifndef TESTS_META_FAKE_STORE_H
-#define TESTS_META_FAKE_STORE_H
+#ifndef TESTS_UNIT_META_FAKE_STORE_H
+#define TESTS_UNIT_META_FAKE_STORE_H
 
 #include "wire/step.h"
 

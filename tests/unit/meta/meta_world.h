@@ -1,7 +1,7 @@
 /* tests/unit/meta/meta_world.h: a test fixture with a controller, its configuration store and a
  * simulated clock. The test plays all other nodes. */
-#ifndef TESTS_META_META_WORLD_H
-#define TESTS_META_META_WORLD_H
+#ifndef TESTS_UNIT_META_META_WORLD_H
+#define TESTS_UNIT_META_META_WORLD_H
 
 #include "meta/meta.h"
 #include "tests/unit/base/chunks.h"

@@ -1,6 +1,6 @@
 /* tests/unit/row/fixture.h: an arena for a test, and helpers that build and print values. */
-#ifndef TESTS_ROW_FIXTURE_H
-#define TESTS_ROW_FIXTURE_H
+#ifndef TESTS_UNIT_ROW_FIXTURE_H
+#define TESTS_UNIT_ROW_FIXTURE_H
 
 #include <criterion/criterion.h>
 #include <stdio.h>

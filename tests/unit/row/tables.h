@@ -1,7 +1,7 @@
-/* tests/unit/row/tables.h: table definitions and random values for tests. One table is a small sample,
- * and the other has a column of every type. */
-#ifndef TESTS_ROW_TABLES_H
-#define TESTS_ROW_TABLES_H
+/* tests/unit/row/tables.h: table definitions and random values for tests. One table is a small
+ * sample, and the other has a column of every type. */
+#ifndef TESTS_UNIT_ROW_TABLES_H
+#define TESTS_UNIT_ROW_TABLES_H
 
 #include "row/table/table.h"
 #include "row/type/convert.h"

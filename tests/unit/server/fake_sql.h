@@ -5,8 +5,8 @@
  * everything else with an error. The account root has no password. The accounts ada and ada_native
  * have the password "lovelace", with caching_sha2_password and mysql_native_password.
  */
-#ifndef TESTS_SERVER_FAKE_SQL_H
-#define TESTS_SERVER_FAKE_SQL_H
+#ifndef TESTS_UNIT_SERVER_FAKE_SQL_H
+#define TESTS_UNIT_SERVER_FAKE_SQL_H
 
 #include "sql/sql.h"
 

@@ -8,8 +8,8 @@
  *         at DATETIME, seen TIMESTAMP, size ENUM('s','m','l'), latin VARCHAR(10) CHARSET latin1,
  *         ratio DOUBLE
  */
-#ifndef TESTS_SQL_BIND_WORLD_H
-#define TESTS_SQL_BIND_WORLD_H
+#ifndef TESTS_UNIT_SQL_BIND_WORLD_H
+#define TESTS_UNIT_SQL_BIND_WORLD_H
 
 #include <criterion/criterion.h>
 

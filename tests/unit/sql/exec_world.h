@@ -5,8 +5,8 @@
  * " id 7" for a generated value and by the info string if there is one. A failure gives "error
  * 1062" and the message.
  */
-#ifndef TESTS_SQL_EXEC_WORLD_H
-#define TESTS_SQL_EXEC_WORLD_H
+#ifndef TESTS_UNIT_SQL_EXEC_WORLD_H
+#define TESTS_UNIT_SQL_EXEC_WORLD_H
 
 #include "sql/dml/dml.h"
 #include "sql/exec/exec.h"

@@ -1,6 +1,6 @@
 /* tests/unit/sql/parse_text.h: a fixture that parses a statement into its own arena. */
-#ifndef TESTS_SQL_PARSE_TEXT_H
-#define TESTS_SQL_PARSE_TEXT_H
+#ifndef TESTS_UNIT_SQL_PARSE_TEXT_H
+#define TESTS_UNIT_SQL_PARSE_TEXT_H
 
 #include <criterion/criterion.h>
 

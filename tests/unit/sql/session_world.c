@@ -1,4 +1,5 @@
-/* session_world.c: a SQL server on tests/unit/sql/sql_pool.h, whose results are recorded as strings. */
+/* session_world.c: a SQL server on tests/unit/sql/sql_pool.h, whose results are recorded as
+ * strings. */
 #include "tests/unit/sql/session_world.h"
 
 #include <stdio.h>

@@ -5,8 +5,8 @@
  * rows, or "error 1062". The result is "closed" if the server would close the connection without a
  * reply.
  */
-#ifndef TESTS_SQL_SESSION_WORLD_H
-#define TESTS_SQL_SESSION_WORLD_H
+#ifndef TESTS_UNIT_SQL_SESSION_WORLD_H
+#define TESTS_UNIT_SQL_SESSION_WORLD_H
 
 #include "tests/unit/sql/sql_pool.h"
 

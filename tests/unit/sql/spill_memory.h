@@ -1,7 +1,7 @@
-/* tests/unit/sql/spill_memory.h: in-memory spill files that count their bytes and can run out of space.
- */
-#ifndef TESTS_SQL_SPILL_MEMORY_H
-#define TESTS_SQL_SPILL_MEMORY_H
+/* tests/unit/sql/spill_memory.h: in-memory spill files that count their bytes and can run out of
+ * space. */
+#ifndef TESTS_UNIT_SQL_SPILL_MEMORY_H
+#define TESTS_UNIT_SQL_SPILL_MEMORY_H
 
 #include "base/spill_files.h"
 

@@ -4,8 +4,8 @@
  * state machines are the real ones. The simulator provides the time, network, disk and
  * configuration store without faults, so a test is deterministic and never waits in real time.
  */
-#ifndef TESTS_SQL_SQL_POOL_H
-#define TESTS_SQL_SQL_POOL_H
+#ifndef TESTS_UNIT_SQL_SQL_POOL_H
+#define TESTS_UNIT_SQL_SQL_POOL_H
 
 #include "base/wait.h"
 

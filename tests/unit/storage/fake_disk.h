@@ -9,8 +9,8 @@
  *     of a file, either result is possible.
  *   - A test can corrupt a synced sector or make it unreadable.
  */
-#ifndef TESTS_STORAGE_FAKE_DISK_H
-#define TESTS_STORAGE_FAKE_DISK_H
+#ifndef TESTS_UNIT_STORAGE_FAKE_DISK_H
+#define TESTS_UNIT_STORAGE_FAKE_DISK_H
 
 #include "base/random.h"
 #include "wire/disk_task.h"

@@ -1,7 +1,7 @@
 /* tests/unit/storage/log_history.h: a model of one shard's log, which can compute the rows at any
  * position. */
-#ifndef TESTS_STORAGE_LOG_HISTORY_H
-#define TESTS_STORAGE_LOG_HISTORY_H
+#ifndef TESTS_UNIT_STORAGE_LOG_HISTORY_H
+#define TESTS_UNIT_STORAGE_LOG_HISTORY_H
 
 #include "wire/record.h"
 

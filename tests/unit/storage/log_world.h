@@ -1,13 +1,13 @@
-/* tests/unit/storage/log_world.h: a test harness that runs the redo log, checkpoints and recovery on a
- * fake disk, and compares them with a model.
+/* tests/unit/storage/log_world.h: a test harness that runs the redo log, checkpoints and recovery
+ * on a fake disk, and compares them with a model.
  *
  * Each shard has a few keys, and each record writes or deletes one. After a crash, the recovered
  * log must be a prefix of the model's history that includes every record reported as synced, and
  * the rows must match that prefix. If the crash lost a truncation, the history before that
  * truncation is also valid.
  */
-#ifndef TESTS_STORAGE_LOG_WORLD_H
-#define TESTS_STORAGE_LOG_WORLD_H
+#ifndef TESTS_UNIT_STORAGE_LOG_WORLD_H
+#define TESTS_UNIT_STORAGE_LOG_WORLD_H
 
 #include "storage/log/recovery.h"
 #include "tests/unit/base/chunks.h"

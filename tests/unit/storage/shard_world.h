@@ -1,11 +1,11 @@
-/* tests/unit/storage/shard_world.h: a small deterministic cluster for unit tests of storage/. It has
- * real stores on fake disks and a minimal controller, and the test plays one SQL daemon.
+/* tests/unit/storage/shard_world.h: a small deterministic cluster for unit tests of storage/. It
+ * has real stores on fake disks and a minimal controller, and the test plays one SQL daemon.
  *
  * Messages are delivered in the order of sending, unless the test drops them or pauses a node.
  * Simulated time advances to the next deadline only when nothing else can happen.
  */
-#ifndef TESTS_STORAGE_SHARD_WORLD_H
-#define TESTS_STORAGE_SHARD_WORLD_H
+#ifndef TESTS_UNIT_STORAGE_SHARD_WORLD_H
+#define TESTS_UNIT_STORAGE_SHARD_WORLD_H
 
 #include "storage/node/store_private.h"
 #include "storage/txn/participant.h"

@@ -1,7 +1,7 @@
 /* tests/unit/storage/test_region.h: a row memory region and a malloc-based chunk source for storage
  * tests. */
-#ifndef TESTS_STORAGE_TEST_REGION_H
-#define TESTS_STORAGE_TEST_REGION_H
+#ifndef TESTS_UNIT_STORAGE_TEST_REGION_H
+#define TESTS_UNIT_STORAGE_TEST_REGION_H
 
 #include <stdlib.h>
 

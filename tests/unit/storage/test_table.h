@@ -1,11 +1,11 @@
-/* tests/unit/storage/test_table.h: a small table in a small memory region, for tests of the in-memory
- * engine.
+/* tests/unit/storage/test_table.h: a small table in a small memory region, for tests of the
+ * in-memory engine.
  *
  *     t (id INT UNSIGNED PRIMARY KEY, k INT NULL, note VARBINARY(20000),
  *        KEY k (k), KEY note (note(40)))
  */
-#ifndef TESTS_STORAGE_TEST_TABLE_H
-#define TESTS_STORAGE_TEST_TABLE_H
+#ifndef TESTS_UNIT_STORAGE_TEST_TABLE_H
+#define TESTS_UNIT_STORAGE_TEST_TABLE_H
 
 #include "row/text/collation.h"
 #include "storage/inspect.h"

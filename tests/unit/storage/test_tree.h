@@ -1,6 +1,7 @@
-/* tests/unit/storage/test_tree.h: an LSM tree that never flushes, for tests of fragments in memory. */
-#ifndef TESTS_STORAGE_TEST_TREE_H
-#define TESTS_STORAGE_TEST_TREE_H
+/* tests/unit/storage/test_tree.h: an LSM tree that never flushes, for tests of fragments in
+ * memory. */
+#ifndef TESTS_UNIT_STORAGE_TEST_TREE_H
+#define TESTS_UNIT_STORAGE_TEST_TREE_H
 
 #include "storage/lsm/lsm.h"
 

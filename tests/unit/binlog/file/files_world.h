@@ -1,7 +1,7 @@
 /* files_world.h: a test fixture with the files of two stream nodes, their disks and a clock. The
  * test plays the controller, the writers and a SQL daemon. */
-#ifndef TESTS_BINLOG_FILE_FILES_WORLD_H
-#define TESTS_BINLOG_FILE_FILES_WORLD_H
+#ifndef TESTS_UNIT_BINLOG_FILE_FILES_WORLD_H
+#define TESTS_UNIT_BINLOG_FILE_FILES_WORLD_H
 
 #include "base/random.h"
 #include "binlog/file/files.h"

@@ -1,6 +1,6 @@
 /* gtid_equal.h: compares two GTID sets range by range. */
-#ifndef TESTS_BINLOG_FORMAT_GTID_EQUAL_H
-#define TESTS_BINLOG_FORMAT_GTID_EQUAL_H
+#ifndef TESTS_UNIT_BINLOG_FORMAT_GTID_EQUAL_H
+#define TESTS_UNIT_BINLOG_FORMAT_GTID_EQUAL_H
 
 #include "binlog/format/gtid.h"
 

@@ -4,8 +4,8 @@
  * the effects as text, such as "ask root; login root test; query select 1; ", and collects the
  * server's packets in `got`.
  */
-#ifndef TESTS_PROTOCOL_MYSQL_PEER_H
-#define TESTS_PROTOCOL_MYSQL_PEER_H
+#ifndef TESTS_UNIT_PROTOCOL_MYSQL_PEER_H
+#define TESTS_UNIT_PROTOCOL_MYSQL_PEER_H
 
 #include <criterion/criterion.h>
 #include <stdio.h>

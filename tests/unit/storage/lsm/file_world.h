@@ -1,6 +1,7 @@
-/* tests/unit/storage/lsm/file_world.h: sorted files in memory with a block cache, but without a tree. */
-#ifndef TESTS_STORAGE_LSM_FILE_WORLD_H
-#define TESTS_STORAGE_LSM_FILE_WORLD_H
+/* tests/unit/storage/lsm/file_world.h: sorted files in memory with a block cache, but without a
+ * tree. */
+#ifndef TESTS_UNIT_STORAGE_LSM_FILE_WORLD_H
+#define TESTS_UNIT_STORAGE_LSM_FILE_WORLD_H
 
 #include "storage/lsm/buffered_entry.h"
 #include "storage/lsm/merge.h"

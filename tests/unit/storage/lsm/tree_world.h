@@ -1,8 +1,8 @@
-/* tests/unit/storage/lsm/tree_world.h: LSM trees on a disk in memory, which counts bytes and has room
- * for any number of files. A task runs when it completes, so it fails if an input was removed
+/* tests/unit/storage/lsm/tree_world.h: LSM trees on a disk in memory, which counts bytes and has
+ * room for any number of files. A task runs when it completes, so it fails if an input was removed
  * early. */
-#ifndef TESTS_STORAGE_LSM_TREE_WORLD_H
-#define TESTS_STORAGE_LSM_TREE_WORLD_H
+#ifndef TESTS_UNIT_STORAGE_LSM_TREE_WORLD_H
+#define TESTS_UNIT_STORAGE_LSM_TREE_WORLD_H
 
 #include "base/map.h"
 #include "base/random.h"

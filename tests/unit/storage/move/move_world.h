@@ -3,8 +3,8 @@
  * The test plays the controller, which repeats its order, and the SQL daemon, which reports its
  * snapshots. The source's primary is on node 1. The target's and the system shard's are on node 0.
  */
-#ifndef TESTS_STORAGE_MOVE_MOVE_WORLD_H
-#define TESTS_STORAGE_MOVE_MOVE_WORLD_H
+#ifndef TESTS_UNIT_STORAGE_MOVE_MOVE_WORLD_H
+#define TESTS_UNIT_STORAGE_MOVE_MOVE_WORLD_H
 
 #include <criterion/criterion.h>
 

@@ -1,7 +1,7 @@
 /* bucket_world.h: helpers for tests that change the buckets of a shard by direct calls, as
  * storage/move/ would. The table has rows (id, k) and an index on k. */
-#ifndef TESTS_STORAGE_TXN_BUCKET_WORLD_H
-#define TESTS_STORAGE_TXN_BUCKET_WORLD_H
+#ifndef TESTS_UNIT_STORAGE_TXN_BUCKET_WORLD_H
+#define TESTS_UNIT_STORAGE_TXN_BUCKET_WORLD_H
 
 #include "tests/unit/storage/test_table.h"
 #include "tests/unit/storage/txn/two_shards.h"

@@ -1,7 +1,7 @@
 /* two_shards.h: helpers for transactions that write one row in each of two shards. Shard 1 is the
  * first participant. */
-#ifndef TESTS_STORAGE_TXN_TWO_SHARDS_H
-#define TESTS_STORAGE_TXN_TWO_SHARDS_H
+#ifndef TESTS_UNIT_STORAGE_TXN_TWO_SHARDS_H
+#define TESTS_UNIT_STORAGE_TXN_TWO_SHARDS_H
 
 #include "tests/unit/storage/shard_world.h"
 
