@@ -83,10 +83,6 @@
 #define FIBER_STACK_GUARD_BYTES   (SANITIZE_STACK_FACTOR * 128 * KIB)
 #define FIBER_STACK_BYTES_MIN     (16 * KIB)
 
-/* The longest name of a named lock, and the most such locks that a cluster can have at one time. */
-#define NAMED_LOCK_BYTES_MAX 256
-#define NAMED_LOCKS_MAX      65536
-
 static_assert(SHARDS_MAX <= 64, "a set of shards of a group is a uint64_t");
 static_assert(GROUP_NODES_MAX <= 8, "a set of replicas of a shard is a byte");
 static_assert(SQL_NODES_MAX <= UINT8_MAX, "the index of a SQL daemon is a byte");

@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "base/wait.h"
+#include "wire/request_mode.h"
 
 struct cluster;
 

@@ -1,4 +1,4 @@
-/* wire/request_mode.h: the flags and modes of READ, WRITE and CHANGE (wire/request.h).
+/* wire/request_mode.h: the flags, modes and limits of the requests in wire/request.h.
  *
  * The SQL layer and the row store use these values but no messages. They include only this header,
  * so that they are not compiled again when a message changes.
@@ -7,6 +7,10 @@
 #define WIRE_REQUEST_MODE_H
 
 #include "row/table/access_mode.h"
+
+/* The longest name of a named lock, and the most such locks that a cluster can have at one time. */
+#define NAMED_LOCK_BYTES_MAX 256
+#define NAMED_LOCKS_MAX      65536
 
 enum range_flags {
     RANGE_LOWER_OPEN = 1,    /* The lower bound is exclusive. */
