@@ -40,6 +40,9 @@ def test_damaged_replicas_are_rebuilt_in_turn():
         overwrite_files(cluster.path("store1/sorted"))
         assert wait_until(cluster.path("store1/discarded/sorted").is_dir, 60)
         assert ".sorted of store1" in cluster.log("store1")
+        assert wait_until(cluster.are_all_in_sync) and checksum(cluster) == expected
+        fill(cluster)  # Otherwise store1 could fall back to a checkpoint from before its copy, which needs no damaged file.
+        expected = checksum(cluster)
         for name, damage in (("store2", shutil.rmtree), ("store1", overwrite_files)):
             cluster.down_in_sync()
             damage(cluster.path(f"{name}/sorted"))
