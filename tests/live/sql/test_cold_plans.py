@@ -68,9 +68,12 @@ def test_a_long_range_is_read_through_an_index_only_if_that_needs_few_rows(conne
     ("k", "SELECT k, added FROM {} WHERE k < 600", False)])
 def test_integers_come_from_the_index_alone(cluster, connection, index, query, is_index_only):
     expected = run(connection, query.format("t USE INDEX ()"))
-    uses = block_uses(cluster)
-    assert sorted(run(connection, query.format(f"t FORCE INDEX ({index})")), key=str) == sorted(expected, key=str)
-    assert (block_uses(cluster) - uses < 1000) == is_index_only
+    uses = []
+    for _ in range(3):  # The daemon's counter also includes its background work, which can only add to it.
+        before = block_uses(cluster)
+        assert sorted(run(connection, query.format(f"t FORCE INDEX ({index})")), key=str) == sorted(expected, key=str)
+        uses.append(block_uses(cluster) - before)
+    assert (min(uses) < 1000) == is_index_only
 
 
 EXTREMES = {
