@@ -68,7 +68,7 @@ if host_machine.cpu_family() != 'x86_64'
 endif
 
 # The large libraries precompile the headers that most of their files read. Each file must still include
-# all that it uses, which CI's clang build checks. The folder is on the include path for clangd and
+# all that it uses, which CI's ASan build checks. The folder is on the include path for clangd and
 # clang-tidy, which cannot read gcc's format. ccache identifies a precompiled header by its preprocessed
 # text, and would miss a changed macro, so a build with ccache has none.
 pch = {}

@@ -99,15 +99,14 @@ def core_jobs(main):
     return [main.compile_job(), *main.jobs(without=("extended", "full", "sanitized", "long"))]
 
 
-def ci_jobs(main, clang, clang_suites=("fuzz",)):
+def ci_jobs(main):
     """The simulator comes last, because its many short jobs keep all processors busy until the end."""
     asan, tsan = Build("build-asan"), Build("build-tsan")
     sanitized = asan.select("unit", "sanitized", without=("extended",))
     jobs = [main.compile_job(), *main.jobs(without=("full", "sanitized", "long")),
             asan.compile_job("product", *asan.files_of(sanitized)),
-            clang.compile_job("product", "bin/tessera-sim", *clang.files_of(clang.select(*clang_suites))),
             tsan.compile_job(*tsan.files_of(tsan.select("threads"))),
-            *map(asan.job, sanitized), *tsan.jobs("threads"), *clang.jobs(*clang_suites)]
+            *map(asan.job, sanitized), *tsan.jobs("threads")]
     return sorted(jobs, key=lambda job: job.kind == "simulator")
 
 
@@ -144,7 +143,8 @@ def matching(jobs, texts):
 
 def full_jobs(main, minutes, texts, journal):
     """The long test that has waited longest comes first, so that runs which are always stopped early still reach all of them."""
-    jobs = [*ci_jobs(main, Build("build-clang"), ("fuzz", "unit")), *main.jobs("full"), *slow_jobs(main),
+    clang = Build("build-clang")
+    jobs = [*ci_jobs(main), clang.compile_job(), *clang.jobs("fuzz", "unit"), *main.jobs("full"), *slow_jobs(main),
             *(variant(job, " (cold rows)", TESSERA_TEST_EVICTION="always") for job in main.jobs("sql-suite", "cold", without=("full",)))]
     return [*matching(jobs, texts), *sorted(long_jobs(main, minutes, texts), key=journal.last_run)]
 
@@ -209,7 +209,7 @@ def run(options):
     if options.patterns:
         jobs, journal = patterns.find_jobs(main, options.patterns), None
     else:
-        jobs = core_jobs(main) if options.tier == "core" else ci_jobs(main, Build("build-clang"))
+        jobs = core_jobs(main) if options.tier == "core" else ci_jobs(main)
     results = execute(jobs, journal)
     return report.print_summary(results, len(jobs) - len(results))
 

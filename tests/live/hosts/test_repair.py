@@ -138,7 +138,8 @@ def voters_of(host):
 
 
 @pytest.mark.parametrize("replicas, deaths, disks", [
-    (2, "founder voter", "kept"), (3, "voter founder", "kept"), (2, "voter founder", "lost"), (2, "founder successor", "kept")])
+    (2, "founder voter", "kept"), (2, "voter founder", "lost"),
+    pytest.param(3, "voter founder", "kept", marks=pytest.mark.slow), pytest.param(2, "founder successor", "kept", marks=pytest.mark.slow)])
 def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, replicas, deaths, disks):
     with Declared(4, "--replicas", str(replicas)) as hosts:
         hosts.form()
