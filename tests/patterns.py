@@ -1,7 +1,7 @@
 """Finds the tests whose names contain a pattern, for `./runtests PATTERN`.
 
-Every name that ./runtests prints is a pattern, such as lint/tidy or simulator/fault/skip-sync. meson knows only whole
-programs and files, so this module also looks inside them. It finds these further names:
+An entry has the name that ./runtests prints, such as simulator/fault/skip-sync, and the paths in its command. meson knows
+only whole programs and files, so this module also looks inside them. It finds these further names:
 
     unit test      tests/unit/base/test_arena.c::arena/NAME, where Test(arena, NAME) is in that file
     SQL file       tests/sql/queries/window.test
@@ -16,6 +16,7 @@ import sys
 from scheduler import Queue
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+SHOWN_JOBS_MAX = 5
 
 
 def unit_command(test, target, matches):
@@ -31,9 +32,9 @@ def unit_command(test, target, matches):
     return [*test["cmd"], "--filter", f"@({'|'.join(chosen)})"] if chosen else None
 
 
-def pytest_tests(tests, patterns):
-    """Yields one test for each pytest file that has a match. It is a copy of the file's first test, with another command."""
-    options = [word for pattern in patterns for word in ("--matching", pattern)]
+def pytest_tests(tests, pattern, whole_files):
+    """Yields one test for each further pytest file that has a match. It is a copy of the file's first test, with another command."""
+    options = [f"--matching={pattern}"]
     pytest = [sys.executable, "-m", "pytest"]
     listing = subprocess.run([*pytest, "--collect-only", "-q", "tests/live", *options], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
     if listing.returncode not in (0, 5):  # pytest exits with 5 when nothing matches.
@@ -43,30 +44,34 @@ def pytest_tests(tests, patterns):
         test = next((test for test in tests if path in map(os.path.normpath, test["cmd"])), None)
         if test is None:
             sys.exit(f"Add {name} to tests/live/meson.build.")
-        yield {**test, "name": name, "cmd": [*pytest, "-v", path, *options]}
+        if path not in whole_files:
+            yield {**test, "name": f"{name}::{pattern}", "cmd": [*pytest, "-v", path, *options]}
 
 
-def find_tests(build, patterns):
-    def matches(name):
-        return any(pattern in name for pattern in patterns)
+def names_job(pattern, job):
+    paths = [os.path.relpath(word, ROOT) for word in job.command if word.startswith(ROOT) and word.endswith((".py", ".sh"))]
+    return any(pattern in name for name in (job.name, *paths))
 
-    tests = build.select(without=("long", "sanitized"))
+
+def find_tests(build, pattern):
+    tests, whole_files = build.select(without=("long", "sanitized")), set()
     for test in tests:
-        name = build.job(test).name
-        # A part of a pytest job's name would also select the file's tests below, and run them twice.
-        if name in patterns if "pytest" in test["cmd"] else matches(name):
+        if names_job(pattern, build.job(test)):
+            whole_files.update(map(os.path.normpath, test["cmd"]))
             yield test
-        elif test["suite"][0] == "unit" and test["depends"] and (command := unit_command(test, build.targets[test["depends"][0]], matches)):
-            yield {**test, "cmd": command}
-    if others := set(patterns) - {build.job(test).name for test in tests}:
-        yield from pytest_tests(tests, others)
+        elif test["suite"][0] == "unit" and test["depends"]:
+            if command := unit_command(test, build.targets[test["depends"][0]], lambda name: pattern in name):
+                yield {**test, "name": test["name"] + ("" if command == test["cmd"] else f"::{pattern}"), "cmd": command}
+    yield from pytest_tests(tests, pattern, whole_files)
 
 
 def find_jobs(build, patterns):
-    """Returns a job that builds only the programs of the matching tests, and then these tests, which show their output."""
-    tests = list(find_tests(build, patterns))
-    if not tests:
-        sys.exit(f"No test has a name that contains {' or '.join(patterns)}. A long test needs --full.")
-    return [build.compile_job("build.ninja", *build.files_of(tests)),
-            *(dataclasses.replace(build.job(test), queue=Queue.ALONE, needs=(build.name,), has_low_priority=False, shows_output=True)
-              for test in tests)]
+    """Returns a job that builds only the programs of the matching tests, and then these tests. A few tests show their output."""
+    tests = {}
+    for pattern in patterns:
+        if not (found := {build.job(test).name: test for test in find_tests(build, pattern)}):
+            sys.exit(f"No test has a name that contains {pattern}. Add --all for a sanitizer's tests, or --full for long and slow ones.")
+        tests.update(found)
+    watched = {"queue": Queue.ALONE, "has_low_priority": False, "shows_output": True} if len(tests) <= SHOWN_JOBS_MAX else {}
+    return [build.compile_job("build.ninja", *build.files_of(tests.values())),
+            *(dataclasses.replace(build.job(test), needs=(build.name,), **watched) for test in tests.values())]

@@ -62,7 +62,8 @@ class Build:
             test["suite"] = [suite.split(":")[-1] for suite in test["suite"]]
 
     def introspect(self, subject):
-        return json.loads((self.path / "meson-info" / f"intro-{subject}.json").read_text())
+        """Only --status meets a directory that is not configured."""
+        return json.loads((self.path / "meson-info" / f"intro-{subject}.json").read_text()) if self.path.exists() else []
 
     def select(self, *suites, without=()):
         """Returns the tests that are in one of the suites, or in any if none is given."""
@@ -138,7 +139,16 @@ def long_jobs(main, minutes, texts):
 
 
 def matching(jobs, texts):
-    return [job for job in jobs if not texts or job.kind == "build" or any(text in job.name for text in texts)]
+    return [job for job in jobs if not texts or job.kind == "build" or any(patterns.names_job(text, job) for text in texts)]
+
+
+def with_builds(tests, jobs, texts):
+    """Returns the tests, and those of the jobs that they need. Ends the program if one of the texts names no job."""
+    for text in texts:
+        if not any(patterns.names_job(text, job) for job in jobs if job.kind != "build"):
+            sys.exit(f"No entry of this tier has a name that contains {text}. Use the names that a run prints, such as unit/base/arena.")
+    wanted = {"build", *(name for job in tests if job.kind != "build" for name in (job.name, *job.needs))}
+    return [job for job in jobs if job.name in wanted]
 
 
 def full_jobs(main, minutes, texts, journal):
@@ -186,15 +196,15 @@ def execute(jobs, journal):
 def run_full(main, options, journal):
     jobs = full_jobs(main, options.minutes, options.patterns, journal)
     tests = [job for job in jobs if job.kind != "build"]
-    if not tests:
-        sys.exit(f"No entry of --full has a name that contains {' or '.join(options.patterns)}.")
     if options.tier == "status":
         journal.print_parts(tests)
+        for job in jobs:
+            if job.kind == "build" and not os.path.exists(job.directory):
+                print(f"   The tests of {job.name}/ have not run.")
         return True
     remaining = journal.remaining(tests)
+    jobs = with_builds(remaining, jobs, options.patterns)
     print(f"== {len(tests) - len(remaining)} of {len(tests)} entries have already passed on {journal.commit}")
-    wanted = {"build", *(name for job in remaining for name in (job.name, *job.needs))}
-    jobs = [job for job in jobs if job.name in wanted]
     earlier_failures = journal.failures()
     results = execute(jobs, journal)
     journal.print_parts(tests)
@@ -206,10 +216,13 @@ def run(options):
     journal = report.Journal(main.path / "test-results.jsonl", commit_name())
     if options.tier in ("full", "status"):
         return run_full(main, options, journal)
-    if options.patterns:
+    if options.tier == "all":
+        jobs = matching(ci_jobs(main), options.patterns)
+        jobs = with_builds(jobs, jobs, options.patterns)
+    elif options.patterns:
         jobs, journal = patterns.find_jobs(main, options.patterns), None
     else:
-        jobs = core_jobs(main) if options.tier == "core" else ci_jobs(main)
+        jobs = core_jobs(main)
     results = execute(jobs, journal)
     return report.print_summary(results, len(jobs) - len(results))
 
@@ -218,7 +231,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tier", choices=("core", "all", "full", "status"))
     parser.add_argument("minutes", type=int)
-    parser.add_argument("patterns", nargs="*")
+    parser.add_argument("patterns", nargs="*", type=lambda text: text.removeprefix("./"))
     os.environ.pop("PYTEST_ADDOPTS", None)  # A filter in it would let whole files count as passed.
     sys.stdout.reconfigure(line_buffering=True)
     sys.exit(0 if run(parser.parse_args()) else 1)
