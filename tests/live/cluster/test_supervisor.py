@@ -145,7 +145,8 @@ def test_concurrent_starts_start_one_daemon(cluster):
     cluster.tool("stop", "store2")
     starts = [subprocess.Popen([TOOL, "start", "store2", "--data", cluster.data], stdout=subprocess.PIPE, text=True) for _ in range(4)]
     said = {start.communicate(timeout=60)[0] for start in starts}
-    assert len(said) == 1 and all(start.returncode == 0 for start in starts), f"all start the same daemon: {said}"
+    ready, late = (f"store2 is {state} (pid {cluster.pid('store2')})\n" for state in ("ready", "already running"))
+    assert said - {late} == {ready} and all(start.returncode == 0 for start in starts), f"all start the same daemon: {said}"
 
 
 def test_a_failed_sync_needs_a_manual_start(cluster):
