@@ -24,7 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 START_TIME = time.strftime("%FT%T")
 PROCESSOR_COUNT = len(os.sched_getaffinity(0))
 TIMEOUT_FACTOR = 3  # A timeout only ends a test that hangs, so it leaves room for a slow or busy machine.
-LIVE_JOBS_PER_PROCESSOR = 3
+LIVE_JOBS_PER_PROCESSOR = 1.5  # More would starve the daemons, and gain little while other jobs use the idle time.
 LIVE_JOBS_MAX = 12  # More tests would exhaust the ports that tests/live/lib/live.py hands out.
 LIVE_JOB_BYTES = 2 << 30  # This is enough for the daemons and the data directories of one live test.
 MEMORY_DIRECTORY = "/dev/shm"
@@ -38,7 +38,7 @@ def live_job_count():
     container_limit = pathlib.Path("/sys/fs/cgroup/memory.max")
     if container_limit.exists() and (limit := container_limit.read_text().strip()).isdigit():
         memory = min(memory, int(limit))
-    return max(2, min(LIVE_JOBS_PER_PROCESSOR * PROCESSOR_COUNT, LIVE_JOBS_MAX, memory // LIVE_JOB_BYTES))
+    return max(2, min(int(LIVE_JOBS_PER_PROCESSOR * PROCESSOR_COUNT), LIVE_JOBS_MAX, memory // LIVE_JOB_BYTES))
 
 
 @functools.cache
@@ -90,7 +90,7 @@ class Build:
                                 **(data_in_memory() if is_live and "disk" not in suites else {})},
                    timeout_seconds=test["timeout"] * TIMEOUT_FACTOR,
                    needs=(self.name, *(["build-" + other for other in ("asan", "clang") if "needs-" + other in suites])),
-                   is_timeboxed=is_timeboxed, has_low_priority=kind == "simulator")  # Some unit tests have real timers.
+                   is_timeboxed=is_timeboxed, has_low_priority=kind in ("lint", "simulator"))  # Some unit tests have real timers.
 
     def jobs(self, *suites, without=()):
         return [self.job(test) for test in self.select(*suites, without=without)]

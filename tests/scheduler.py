@@ -3,7 +3,7 @@
 `meson test` runs one test for each processor, in one build directory. That leaves the machine half idle, because a live
 test mostly waits. This scheduler has three queues instead:
 
-    LIVE     Several jobs for each processor, which mostly wait for their daemons.
+    LIVE     More jobs than processors, because they mostly wait for their daemons.
     COMPUTE  One job for each processor. Most have a low priority, so they only use the time that live tests leave.
     ALONE    One job at a time, after the other queues are empty.
 
