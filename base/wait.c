@@ -1,14 +1,21 @@
 /* wait.c: the ready queue of fibers. wait.h states the invariants.
  *
- *   running --waiter_wait--> suspended --waiter_wake--> ready (queued) --wait_queue_run--> running
+ *   running --waiter_wait--> suspended --waiter_wake--> ready (queued) --waiter_resume--> running
  *
  * A wake-up that arrives before the fiber suspends is not lost. It puts the waiter into the queue,
  * so the next waiter_wait returns as soon as the queue reaches it.
  */
 #include "base/wait.h"
 
+#define SHORT_SERVICE_US 2000u /* WAIT-9 */
+/* A step counts as at most this much service, because the kernel may have interrupted it. */
+#define STEP_SERVICE_US_MAX    500u
+#define INTERACTIVE_STATEMENTS 8u /* WAIT-10 */
+#define AWAITED_US             100000u
+
 void wait_queue_open(struct wait_queue *queue) {
-    list_open(&queue->ready);
+    scheduler_open(&queue->scheduler);
+    queue->step_ns = queue->unit_ns = 0;
     queue->side = NULL;
     queue->clock_us = NULL;
 }
@@ -48,15 +55,18 @@ void waiter_refine(struct waiter *waiter, enum wait_reason general,
     }
 }
 
-static void suspend(struct waiter *waiter, enum wait_reason reason) {
-    uint64_t (*clock_us)(void) = waiter->queue->clock_us;
-    if (reason == WAIT_YIELD)
-        waiter_wake(waiter);
-    else
-        waiter->charged_until_us = clock_us != NULL ? clock_us() : waiter->now_us;
-    waiter->reason = reason;
-    fiber_suspend(waiter->fiber);
+/* Ends a wait. The time since the wake-up was spent in the scheduler's queue. */
+static void charge_resumed(struct waiter *waiter) {
+    charge(waiter, waiter->ready_us);
+    waiter->reason = WAIT_CPU;
     charge(waiter, waiter->now_us);
+}
+
+static void suspend(struct waiter *waiter, enum wait_reason reason) {
+    waiter->reason = reason;
+    if (reason == WAIT_YIELD) waiter_wake(waiter);
+    fiber_suspend(waiter->fiber);
+    charge_resumed(waiter);
     waiter->reason = WAIT_NONE;
     waiter->work = 0;
     if (waiter->now_us >= waiter->limit_us) { /* The statement's time limit has passed (WAIT-5). */
@@ -85,7 +95,12 @@ enum wait_result waiter_run_on_helper(struct waiter *waiter, const struct side_w
 }
 
 void waiter_wake(struct waiter *waiter) {
-    if (!list_holds(&waiter->link)) list_push_last(&waiter->queue->ready, &waiter->link);
+    if (waiter->entry.queue != NULL) return;
+    struct scheduler *scheduler = &waiter->queue->scheduler;
+    const bool is_long = waiter_is_long(waiter) && scheduler->now_us >= waiter->awaited_until_us;
+    waiter->entry.work_class = is_long ? WORK_LONG : WORK_SHORT;
+    waiter->ready_us = scheduler->now_us;
+    scheduler_push(scheduler, &waiter->entry);
 }
 
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause) {
@@ -96,21 +111,68 @@ void waiter_cancel(struct waiter *waiter, enum cancel_cause cause) {
 
 void waiter_clear_cancel(struct waiter *waiter) { waiter->cancel = CANCEL_NOT; }
 
-void waiter_close(struct waiter *waiter) {
-    if (list_holds(&waiter->link)) list_remove(&waiter->link);
+void waiter_close(struct waiter *waiter) { scheduler_remove(&waiter->entry); }
+
+/* ---- classes ---- */
+
+void waiter_begin_statement(struct waiter *waiter) {
+    waiter->service_us = 0;
+    waiter->short_count += waiter->short_count < INTERACTIVE_STATEMENTS;
+}
+
+void waiter_add_service(struct waiter *waiter, uint64_t us) {
+    waiter->service_us = (uint32_t)MIN(waiter->service_us + us, (uint64_t)SHORT_SERVICE_US);
+    if (waiter_is_long(waiter)) waiter->short_count = 0;
+}
+
+bool waiter_is_long(const struct waiter *waiter) { return waiter->service_us >= SHORT_SERVICE_US; }
+
+bool waiter_is_interactive(const struct waiter *waiter) {
+    return waiter->short_count == INTERACTIVE_STATEMENTS;
+}
+
+void waiter_note_awaited(struct waiter *waiter) {
+    struct scheduler *scheduler = &waiter->queue->scheduler;
+    waiter->awaited_until_us = scheduler->now_us + AWAITED_US;
+    scheduler_set_class(scheduler, &waiter->entry, WORK_SHORT);
+}
+
+/* ---- running ---- */
+
+/* Returns how long the step that has just ended took. */
+static uint64_t step_us_of(const struct waiter *waiter) {
+    const struct wait_queue *queue = waiter->queue;
+    if (queue->clock_us == NULL) return (queue->step_ns + queue->unit_ns * waiter->work) / 1000;
+    const uint64_t end_us = queue->clock_us();
+    return end_us - MIN(end_us, waiter->now_us);
+}
+
+uint64_t waiter_resume(struct waiter *waiter) {
+    struct scheduler *scheduler = &waiter->queue->scheduler;
+    const enum work_class work_class = waiter->entry.work_class;
+    waiter->now_us = scheduler->now_us;
+    if (!fiber_is_live(waiter->fiber)) return 0;
+    fiber_resume(waiter->fiber);
+    const uint64_t step_us = step_us_of(waiter);
+    scheduler_charge(scheduler, work_class, waiter->entry.flow, step_us * 1000);
+    scheduler->now_us += step_us;
+    waiter->charged_until_us = waiter->entry.since_us = scheduler->now_us;
+    waiter_add_service(waiter, MIN(step_us, (uint64_t)STEP_SERVICE_US_MAX));
+    if (waiter_is_interactive(waiter)) scheduler_note_client(scheduler);
+    return step_us;
 }
 
 uint32_t wait_queue_run(struct wait_queue *queue, uint64_t now_us) {
-    struct list batch;
-    list_open(&batch);
-    list_append(&batch, &queue->ready);
-    uint32_t count = 0;
-    for (struct list_link *link; (link = list_pop_first(&batch)) != NULL; count++) {
-        struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        waiter->now_us = now_us;
-        if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
-    }
+    struct scheduler *scheduler = &queue->scheduler;
+    scheduler_advance(scheduler, now_us);
+    uint32_t count = 0,
+             left[] = {scheduler->ready[WORK_SHORT].count, scheduler->ready[WORK_LONG].count};
+    for (enum work_class i = 0; i < WORK_CLASS_COUNT; i++)
+        for (; left[i] > 0 && scheduler->ready[i].count > 0; left[i]--, count++)
+            (void)waiter_resume(waiter_of(scheduler_pop(scheduler, i)));
     return count;
 }
 
-bool wait_queue_is_empty(const struct wait_queue *queue) { return list_is_empty(&queue->ready); }
+bool wait_queue_is_empty(const struct wait_queue *queue) {
+    return !scheduler_has_ready(&queue->scheduler);
+}

@@ -9,8 +9,9 @@
  *   (WAIT-2) KILL, a statement timeout or a shutdown cancels a waiter. That wakes it, and every
  *       later waiter_wait returns WAIT_CANCELLED at once, until waiter_clear_cancel. The statement
  *       then unwinds through its normal error paths.
- *   (WAIT-3) Ready fibers are resumed in FIFO order, so the order never depends on addresses.
- *   (WAIT-4) A waiter's link is in the queue exactly while the waiter is ready to be resumed.
+ *   (WAIT-3) The ready fibers of one class and account are resumed in FIFO order
+ *       (base/scheduler.h). The order never depends on addresses.
+ *   (WAIT-4) A waiter's entry is queued exactly while the waiter is ready to be resumed.
  *   (WAIT-5) A waiter that is resumed at or after its limit_us is cancelled once, with
  *       CANCEL_TIMEOUT. This bounds the run time of a statement, whatever it waits for.
  *   (WAIT-6) Long work that cannot be abandoned halfway calls waiter_yield. It must not use
@@ -22,12 +23,16 @@
  *   (WAIT-8) The time from a suspension to the turn that resumes the fiber is charged to the reason
  *       of the wait. A reply may tell afterwards why it took so long, and waiter_refine then moves
  *       time to those reasons. Requests that waited in parallel share the time that has elapsed.
+ *   (WAIT-9) A statement begins as short work. It becomes long work when it has received a few
+ *       milliseconds of service in all daemons together, or when its owner knows that it will.
+ *   (WAIT-10) A waiter is interactive if its last few statements were short. Only such waiters make
+ *       the daemons contended, so a series of reports does not slow itself down by its beginnings.
  */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
 
 #include "base/fiber.h"
-#include "base/list.h"
+#include "base/scheduler.h"
 #include "base/wait_times.h"
 
 enum wait_result { WAIT_WOKEN, WAIT_CANCELLED };
@@ -56,23 +61,27 @@ struct side_thread {
                               const struct side_work *work);
 };
 
-/* The FIFO queue of waiters that are ready to be resumed. Each driver thread has one. */
+/* The queue of waiters that are ready to be resumed. Each driver thread has one. */
 struct wait_queue {
-    struct list ready;
     /* The helper thread for long library calls (struct side_work). If it is NULL, they run on the
      * calling fiber. */
     struct side_thread *side;
-    /* The clock of now_us, which tells a fiber's own work from its wait (WAIT-8). If it is NULL,
-     * fibers take no time to run. */
+    /* The clock of now_us, which tells a fiber's own work from its wait (WAIT-8). If it is NULL, a
+     * step of a fiber takes step_ns, and unit_ns more for each unit of its work (WAIT-7). */
     uint64_t (*clock_us)(void);
+    uint32_t step_ns, unit_ns;
+    struct scheduler scheduler;
 };
 
 struct waiter {
     struct wait_queue *queue;
-    struct fiber *fiber; /* The fiber that waits. */
-    /* The link in queue->ready. It is linked only while the fiber is ready to be resumed (WAIT-4).
-     */
-    struct list_link link;
+    struct fiber *fiber;          /* The fiber that waits. */
+    struct scheduler_entry entry; /* WAIT-4. The owner of the waiter sets its flow. */
+    uint32_t service_us;  /* The service of the current statement, up to a limit (WAIT-9). */
+    uint32_t short_count; /* The statements that have begun since the last long one. */
+    /* Short work waits for this fiber, which is therefore scheduled as short until this time. */
+    uint64_t awaited_until_us;
+    uint64_t ready_us;       /* When it was woken. */
     enum wait_reason reason; /* WAIT_NONE while the fiber is running. */
     enum cancel_cause cancel;
     uint64_t deadline_us; /* The driver wakes the fiber at this time. UINT64_MAX means never. */
@@ -107,7 +116,7 @@ MUST_USE enum wait_result waiter_wait(struct waiter *waiter, enum wait_reason re
 /* Lets the other ready fibers run, even if this waiter is cancelled (WAIT-6). It does nothing if
  * the waiter is NULL or its fiber has ended. */
 void waiter_yield(struct waiter *waiter);
-#define WAIT_TURN_BYTES 262144
+#define WAIT_TURN_BYTES 32768
 /* Adds `bytes` to the work since the last wait, and yields when that reaches WAIT_TURN_BYTES
  * (WAIT-7). The waiter may be NULL. */
 static inline void waiter_count(struct waiter *waiter, uint64_t bytes) {
@@ -133,8 +142,29 @@ static inline uint64_t waiter_wake_at_us(const struct waiter *waiter) {
 }
 /* Removes the waiter from the ready queue, because its fiber has ended or was abandoned. */
 void waiter_close(struct waiter *waiter);
-/* Resumes each waiter that is ready now, and returns their number. A waiter that becomes ready
- * meanwhile stays queued for the next call, so that the driver gets to its sockets in between. */
+
+/* ---- classes ---- */
+
+/* Makes the running fiber's work short, and forgets its service (WAIT-9). */
+void waiter_begin_statement(struct waiter *waiter);
+/* Adds service that the statement has received, or is known to need. UINT32_MAX makes it long. */
+void waiter_add_service(struct waiter *waiter, uint64_t us);
+bool waiter_is_long(const struct waiter *waiter);
+bool waiter_is_interactive(const struct waiter *waiter); /* WAIT-10 */
+/* Lets the fiber inherit the class of short work that waits for it. That lasts for a fraction of a
+ * second, so the caller repeats it while the wait goes on. */
+void waiter_note_awaited(struct waiter *waiter);
+
+/* ---- running ---- */
+
+static inline struct waiter *waiter_of(struct scheduler_entry *entry) {
+    return CONTAINER_OF(entry, struct waiter, entry);
+}
+/* Runs one step of a waiter that the caller has taken from the scheduler, and charges it. The step
+ * begins at the scheduler's time, and moves that time to its end. Returns its microseconds. */
+uint64_t waiter_resume(struct waiter *waiter);
+/* Resumes as many waiters of each class as are ready now, and returns their number. This is the
+ * whole driver of tests that need no quanta. */
 uint32_t wait_queue_run(struct wait_queue *queue, uint64_t now_us);
 bool wait_queue_is_empty(const struct wait_queue *queue);
 

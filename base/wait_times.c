@@ -23,6 +23,7 @@ static const struct {
     [WAIT_BINLOG] = {"binlog", "Waiting for binlog"},
     [WAIT_SQL_PEER] = {"sql_daemons", "Waiting for other SQL daemons"},
     [WAIT_GROUP_COMMIT] = {"group_commit", "Waiting for group commit"},
+    [WAIT_CPU] = {"cpu_queue", NULL},
     [WAIT_THROTTLE] = {"throttle", "Waiting for throttle"},
     [WAIT_RETRY] = {"retry", "Waiting to retry"},
     [WAIT_CLIENT] = {"client_write", "Sending to client"},

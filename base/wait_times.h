@@ -33,6 +33,7 @@ enum wait_reason {
     WAIT_CLIENT_DATA,   /* The client, to send LOCAL INFILE data. */
     WAIT_DEADLINE,      /* The time in deadline_us, for SLEEP or an idle background task. */
     WAIT_WORKER,        /* A worker thread, which hashes a password or runs a long library call. */
+    WAIT_CPU, /* Its turn in the scheduler of this or another daemon (base/scheduler.h). */
     WAIT_REASON_COUNT
 };
 static_assert(WAIT_REASON_COUNT <= 32, "a set of reasons is a u32");

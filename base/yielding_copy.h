@@ -11,7 +11,7 @@
 
 struct waiter;
 
-#define YIELDING_COPY_CHUNK_BYTES ((size_t)1 << 20) /* The bytes between two yields. */
+#define YIELDING_COPY_CHUNK_BYTES ((size_t)1 << 17) /* The bytes between two yields. */
 
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from);
 /* Works like arena_copy, but yields. */

@@ -287,8 +287,6 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
         return;
     }
     read_balancer_note_load(&cluster->read_balancer, &message->header, cluster->now_us);
-    if (message->header.background != 0)
-        cluster->background_resume_us = cluster->now_us + message->header.background * 1000u;
     route_on_reply(&cluster->route, message);
     struct rpc *rpc = rpc_on_answer(cluster, message);
     if (rpc != NULL)
@@ -568,6 +566,7 @@ void cluster_step(struct cluster *cluster, const struct event *event, struct eff
     case EVENT_DISK_DONE:
     /* These events cannot occur, because this library never uses a disk or the configuration store.
      */
+    case EVENT_QUANTUM:
     case EVENT_CONFIG_STORE_DONE: UNREACHABLE();
     }
     on_deadline(cluster);

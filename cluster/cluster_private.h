@@ -59,7 +59,6 @@ struct cluster {
     struct rpc_table rpcs;
     struct recalls recalls;
     struct leader_checks leader_checks;
-    uint64_t background_resume_us; /* A storage daemon wants background work to pause until then. */
     struct read_balancer read_balancer;
     struct schemas schemas;
     struct snapshots snapshots;

@@ -14,7 +14,7 @@
 
 struct change_spec;
 struct cluster;
-struct cpu_share;
+struct cpu_quota;
 struct json_builder;
 struct schema;
 struct table;
@@ -115,9 +115,8 @@ bool database_quota_divides_cpu(const struct cluster *cluster);
 struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice database);
 /* Returns the share of the first database with a CPU quota whose tables the fiber has used, or else
  * that of `default_database`, or NULL. It is valid until the next cluster_step. */
-struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
-                                           const struct waiter *waiter,
-                                           struct slice default_database);
+struct cpu_quota *database_quota_of_cpu(const struct cluster *cluster, const struct waiter *waiter,
+                                        struct slice default_database);
 /* Forgets the share, the refusal and the exemption of a fiber that has ended. */
 void database_quota_forget(struct cluster *cluster, const struct waiter *waiter);
 

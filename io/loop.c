@@ -19,9 +19,11 @@
 #include "io/loop.h"
 
 #include <event2/event.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -38,6 +40,11 @@ struct loop {
     struct event_base *base;
     struct event *timer;
     uint64_t timer_at_us; /* UINT64_MAX if the timer is not armed. */
+    /* A timerfd, because libevent's timers follow the kernel's coarse clock. */
+    struct loop_watch precise_timer;
+    uint64_t precise_at_us; /* When it fires or has fired. */
+    bool wants_precision;
+    uint64_t *published_us;
     struct loop_watch signals;
     bool catches_signals, is_asked_to_stop, is_interrupted;
     enum loop_phase phase;
@@ -74,6 +81,11 @@ static void loop_on_timer(evutil_socket_t fd, short what, void *argument) {
     loop->timer_at_us = UINT64_MAX;
 }
 
+static void loop_on_precise_timer(struct loop_watch *watch, enum loop_interest what) {
+    (void)watch;
+    (void)what;
+}
+
 struct loop *loop_open(void) {
     struct loop *loop = calloc(1, sizeof *loop);
     if (loop == NULL) die_no_memory("an event loop");
@@ -89,6 +101,10 @@ struct loop *loop_open(void) {
     loop->timer_at_us = UINT64_MAX;
     loop->woken_us = loop->counted_from_us = clock_monotonic_us();
     list_open(&loop->warm);
+    const int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (timer_fd < 0) die_errno("cannot create a timer");
+    loop_doorbell_open(&loop->precise_timer, loop, timer_fd, loop_on_precise_timer);
+    loop_publish_time(loop, NULL);
     return loop;
 }
 
@@ -98,6 +114,8 @@ void loop_close(struct loop *loop) {
         loop_watch_close(&loop->signals);
         close(fd);
     }
+    loop_watch_close(&loop->precise_timer);
+    close(loop->precise_timer.fd);
     event_free(loop->timer);
     event_base_free(loop->base);
     free(loop);
@@ -113,6 +131,15 @@ static void loop_set_timer(struct loop *loop, uint64_t now_us, uint64_t until_us
     uint64_t left_us = MIN(until_us - now_us, (uint64_t)3600 * 1000000);
     struct timeval left = {(time_t)(left_us / 1000000), (suseconds_t)(left_us % 1000000)};
     event_add(loop->timer, &left);
+}
+
+/* A timer that will fire earlier stays, because one more turn is cheaper than moving it often. */
+static void loop_set_precise_timer(struct loop *loop, uint64_t now_us, uint64_t until_us) {
+    if (loop->precise_at_us > now_us && loop->precise_at_us <= until_us) return;
+    loop->precise_at_us = until_us;
+    const struct itimerspec at = {
+        .it_value = {(time_t)(until_us / 1000000), (long)(until_us % 1000000 * 1000)}};
+    CHECK(timerfd_settime(loop->precise_timer.fd, TFD_TIMER_ABSTIME, &at, NULL) == 0);
 }
 
 /* ---- rings ---- */
@@ -184,7 +211,7 @@ static void loop_end_wait(struct loop *loop) {
         }
     }
     loop->phase = PHASE_WORKING;
-    loop->woken_us = loop->looked_us = clock_monotonic_us();
+    *loop->published_us = loop->woken_us = loop->looked_us = clock_monotonic_us();
 }
 
 static void loop_look(struct loop *loop) {
@@ -207,7 +234,10 @@ static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
         loop_look(loop);
         return;
     }
-    loop_set_timer(loop, now_us, until_us);
+    if (loop->wants_precision)
+        loop_set_precise_timer(loop, now_us, until_us);
+    else
+        loop_set_timer(loop, now_us, until_us);
     /* Wait even if no event is armed, instead of returning at once. */
     event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NO_EXIT_ON_EMPTY);
 }
@@ -234,7 +264,7 @@ static void loop_count_busy(struct loop *loop) {
 }
 
 uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
-    uint64_t now_us = loop->woken_us = clock_monotonic_us();
+    uint64_t now_us = *loop->published_us = loop->woken_us = clock_monotonic_us();
     bool has_work = rings_have_work(loop);
     if (!has_work && now_us < until_us) {
         loop_wait(loop, now_us, until_us);
@@ -243,9 +273,22 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
         loop->looked_us = now_us;
         loop_look(loop);
     }
+    loop->wants_precision = false;
     loop_count_busy(loop);
     rings_serve(loop);
     return clock_monotonic_us();
+}
+
+void loop_want_precision(struct loop *loop) { loop->wants_precision = true; }
+
+void loop_yield(struct loop *loop, uint64_t work_us) {
+    const uint64_t since_us = clock_monotonic_us();
+    sched_yield();
+    loop->idle_us += work_us + clock_monotonic_us() - since_us;
+}
+
+void loop_publish_time(struct loop *loop, uint64_t *now_us_out) {
+    loop->published_us = now_us_out == NULL ? &loop->woken_us : now_us_out;
 }
 
 uint8_t loop_busy_percent(const struct loop *loop) { return loop->busy_percent; }

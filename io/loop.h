@@ -49,8 +49,16 @@ void loop_close(struct loop *loop);
  * UINT64_MAX waits indefinitely, and a past time does not wait. Returns the monotonic time
  * afterwards. */
 uint64_t loop_turn(struct loop *loop, uint64_t until_us);
+/* Makes the next loop_turn end its wait within microseconds of `until_us`, at the cost of a system
+ * call. Other waits may last a few milliseconds longer. */
+void loop_want_precision(struct loop *loop);
+/* Lets the other threads of this processor run, after `work_us` of work that could have waited. */
+void loop_yield(struct loop *loop, uint64_t work_us);
+/* Makes each turn store the time in *now_us_out before its first callback. NULL ends that. */
+void loop_publish_time(struct loop *loop, uint64_t *now_us_out);
 
-/* Returns the percentage of the last 10 ms or so in which the loop was not waiting. */
+/* Returns the percentage of the last 10 ms or so in which the loop was neither waiting nor doing
+ * the work that loop_yield has named. */
 uint8_t loop_busy_percent(const struct loop *loop);
 /* Lets the loop spin before it sleeps (io/spin.h). Call it only if the thread has a processor to
  * itself. */

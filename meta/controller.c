@@ -633,6 +633,7 @@ void controller_step(struct controller *controller, const struct event *event,
     case EVENT_MESSAGE:
         if (election_on_message(controller, event->message)) on_message(controller, event->message);
         break;
+    case EVENT_QUANTUM: UNREACHABLE();
     case EVENT_CONFIG_STORE_DONE:
         on_config_store_done(controller, &event->config_store_done);
         break;

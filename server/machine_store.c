@@ -30,10 +30,11 @@ static enum eviction_mode eviction_mode_of_tests(void) {
 static void step_store(void *machine, const struct event *event, struct effects *out) {
     if (store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, clock_wall_us() - clock_monotonic_us());
-    const uint64_t since_ns = store_wants_step_time(machine) ? clock_monotonic_ns() : 0;
+    const uint64_t since_ns = store_wants_step_time(machine, event) ? clock_monotonic_ns() : 0;
     store_step(machine, event, out);
     if (since_ns != 0) store_set_step_time(machine, clock_monotonic_ns() - since_ns);
 }
+static struct scheduler *scheduler_of_store(void *machine) { return store_scheduler(machine); }
 static void describe_store(const void *machine, struct json_builder *json) {
     store_describe(machine, json);
 }
@@ -47,6 +48,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
                                                      .name = "store",
                                                      .step = step_store,
                                                      .describe = describe_store,
+                                                     .scheduler = scheduler_of_store,
                                                      .disk_directory = directory,
                                                  });
     size_t memory_bytes =

@@ -92,13 +92,16 @@ struct store *store_open(const struct store_options *options, uint64_t now_us, s
  * effects to `out`. */
 void store_step(struct store *store, const struct event *event, struct effects *out);
 /* Tells the store what to add to an event's now_us to get the microseconds since 1970. It serves
- * only the times in the binlog (S6) and the phase of pauses (PACER-2). The driver calls it whenever
+ * only the times in the binlog (S6). The driver calls it whenever
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
-/* Tells the store how long its last step took, for the CPU quotas of databases. The driver calls it
- * after each step before which store_wants_step_time has returned true. */
-bool store_wants_step_time(const struct store *store);
+/* Returns the scheduler of the store's long work. The deadline of a step does not cover that work.
+ * The driver passes EVENT_QUANTUM while a quantum of this scheduler lasts (base/scheduler.h). */
+struct scheduler *store_scheduler(struct store *store);
+/* Tells the store how long its last step took, for the size of quanta and for CPU quotas. The driver
+ * calls it after each step before which store_wants_step_time has returned true. */
+bool store_wants_step_time(const struct store *store, const struct event *event);
 void store_set_step_time(struct store *store, uint64_t step_ns);
 /* Makes the store pass its primary roles to backups and leave the in-sync sets, in the following
  * steps. A further call can only shorten the time. The process may exit as soon as store_is_drained

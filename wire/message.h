@@ -50,8 +50,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  *     caller_checks_leader  The requester itself asks the backups to confirm the term (T10).
  *     busy_percent          In a shard's reply, the recent load of its node (T11).
  *     order                 An enum request_order, for a request during a hand-over (E2).
- *     background            In a request, 1 if it is background work. In a shard's reply, the
- *                           milliseconds for which such work should pause (base/pacer.h).
+ *     scheduling            In a request, its class and flow (enum request_scheduling). In a
+ *                           shard's reply and in an APPEND, an enum shard_contention.
  *     controller_epoch      The epoch of the sender, if it is the leading controller (N3).
  */
 #define HEADER_FIELDS(F)                                                                           \
@@ -70,8 +70,24 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u64, timestamp_seen)                                                                         \
     F(u64, fence)                                                                                  \
     F(u8, caller_checks_leader)                                                                    \
-    F(u8, busy_percent) F(u8, order) F(u8, background) F(u32, controller_epoch)
+    F(u8, busy_percent) F(u8, order) F(u8, scheduling) F(u32, controller_epoch)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
+
+/* The values of `scheduling` are only advice, and need no format level. Release 0.9 takes a request
+ * with any value but 0 for background work, and a reply's value for a pause of such work in ms. */
+enum request_scheduling {
+    SCHEDULING_INTERACTIVE = 0, /* Short work of an interactive client (WAIT-10). */
+    SCHEDULING_LONG = 1,        /* Long work. The number of its flow is added to this. */
+    SCHEDULING_SHORT = 128,     /* Other short work. */
+};
+enum shard_contention {
+    CONTENTION_NONE = 0,
+    CONTENTION_CLIENTS = 1, /* The shard's daemon has interactive clients (SCHEDULER-2). */
+    CONTENTION_AWAITED = 2, /* Short work waits for a lock of the request's transaction. */
+};
+static inline bool request_header_is_long(const struct message_header *header) {
+    return header->scheduling >= SCHEDULING_LONG && header->scheduling < SCHEDULING_SHORT;
+}
 
 #define MESSAGE_HEADER_BYTES 64
 #define MESSAGE_FRAME_BYTES  8

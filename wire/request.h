@@ -364,7 +364,10 @@ enum listed_wait_kind {
     LISTED_WAIT_TIMESTAMP, /* A commit waits for the system shard's counter. */
     LISTED_WAIT_LOG_SYNC,  /* A commit waits for the primary's disk. */
     LISTED_WAIT_BACKUP,    /* A commit waits for the backups. */
-    LISTED_WAIT_NONE,      /* The request does not wait. This value is never sent. */
+    /* The request waits in the scheduler. Only the waits of a reply have this kind, and release 0.9
+     * counts it there as an unknown wait for the shard. */
+    LISTED_WAIT_CPU,
+    LISTED_WAIT_NONE, /* The request does not wait. This value is never sent. */
 };
 #define LOCK_WAITS_FIELDS(F)     F(u32, count_max) F(u8, wants_edges)
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list) F(bytes, edges)

@@ -135,7 +135,13 @@ struct config_store_done {
 
 /* ---- events and effects ---- */
 
-enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_CONFIG_STORE_DONE };
+enum event_kind {
+    EVENT_DEADLINE,
+    EVENT_MESSAGE,
+    EVENT_DISK_DONE,
+    EVENT_CONFIG_STORE_DONE,
+    EVENT_QUANTUM, /* A machine with a scheduler may run one of its entries (base/scheduler.h). */
+};
 struct event {
     uint64_t now_us; /* Monotonic time. */
     /* With a BEAT or REGISTER, what turns now_us into the host's wall time. Otherwise 0 (X21). */

@@ -16,7 +16,7 @@
  *   (BACKFILL-3) The requests of a chunk queue together with those of clients, so a slow chunk
  *       means that clients are delayed too. The backfill then halves its chunks, and otherwise
  *       enlarges them step by step. The commit is not measured, because its time is that of the
- *       disk. Between chunks, it pauses for as long as the storage daemons ask (base/pacer.h).
+ *       disk. Its requests are long work (base/scheduler.h).
  *   (BACKFILL-4) After several chunks in a row have found none of their derived rows in the target,
  *       the next ones insert without looking. A refusal then proves nothing, so the chunk is rolled
  *       back and repeated with the lookup.
@@ -400,14 +400,11 @@ static void keys_retry_skipped(struct backfill_keys *keys, uint32_t at) {
         keys->items[at].state = BACKFILL_UNTRIED;
 }
 
-/* Adapts the size of the chunks to the time that the last one took, and pauses (BACKFILL-3). */
-static enum status backfill_pace(struct backfill *backfill, uint64_t elapsed_us) {
-    const struct cluster *cluster = backfill->cluster;
+/* Adapts the size of the chunks to the time that the last one took (BACKFILL-3). */
+static void backfill_pace(struct backfill *backfill, uint64_t elapsed_us) {
     backfill->chunk_rows = elapsed_us <= CHUNK_TARGET_US
                                ? MIN(backfill->chunk_rows + CHUNK_ROWS_MIN / 2, CHUNK_ROWS_MAX)
                                : MAX(backfill->chunk_rows / 2, CHUNK_ROWS_MIN);
-    if (cluster->now_us >= cluster->background_resume_us) return STATUS_OK;
-    return backfill_pause(backfill, WAIT_THROTTLE, cluster->background_resume_us - cluster->now_us);
 }
 
 enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys) {
@@ -423,8 +420,7 @@ enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *k
         if (waits && chunk.locked_count > 0) keys_retry_skipped(keys, at);
         if (backfill->row_count != NULL) *backfill->row_count += done_count;
         /* The time of a single row may be a lock wait, which says nothing about the load. */
-        if (status == STATUS_OK && chunk.key_count > 1)
-            status = backfill_pace(backfill, chunk.elapsed_us);
+        if (status == STATUS_OK && chunk.key_count > 1) backfill_pace(backfill, chunk.elapsed_us);
     }
     return status;
 }

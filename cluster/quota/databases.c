@@ -101,7 +101,7 @@ void database_quotas_renew(struct cluster *cluster) {
     for (struct limited_database *database;
          (database = slice_map_next(&quotas->by_name, &cursor, NULL)) != NULL;) {
         database->quota = database_quota_of(schema, database->name);
-        database->share.percent = database->quota.cpu_percent_max;
+        database->cpu.percent = database->quota.cpu_percent_max;
         quotas->cpu_count += database->quota.cpu_percent_max != 0;
         if (database_quota_is_set(database->quota)) continue;
         slice_map_remove(&quotas->by_name, database->name);
@@ -117,8 +117,8 @@ struct database_use limited_database_use(const struct limited_database *database
                                  .measured_us = database->measured_us,
                                  .size_refusal_count = database->size_refusal_count,
                                  .transaction_refusal_count = database->transaction_refusal_count,
-                                 .sql_cpu_us = database->share.used_ns / 1000,
-                                 .sql_delay_us = database->share.delay_us,
+                                 .sql_cpu_us = database->cpu.used_ns / 1000,
+                                 .sql_delay_us = database->cpu.delay_us,
                                  .storage_cpu_us = database->storage_cpu_us,
                                  .storage_delay_us = database->storage_delay_us};
 }
@@ -191,7 +191,7 @@ struct limited_database *database_quotas_enter(struct cluster *cluster, const st
     if (database == NULL || table_is_temporary(table)) return NULL;
     struct quota_fiber *fiber = fiber_find(cluster, waiter);
     if (fiber != NULL && fiber->is_exempt) return NULL;
-    if (database->share.percent == 0) return database;
+    if (database->cpu.percent == 0) return database;
     quota_measure_within(cluster, database, QUOTA_BUSY_INTERVAL_US);
     if (fiber == NULL) fiber = quota_fiber_of(cluster, waiter);
     if (fiber->payer != NULL) return database;
@@ -206,19 +206,18 @@ bool database_quota_divides_cpu(const struct cluster *cluster) {
 
 struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice name) {
     const struct limited_database *database = slice_map_find(&cluster->quotas.by_name, name);
-    return database == NULL || database->share.percent == 0 ? SLICE_EMPTY : database->name;
+    return database == NULL || database->cpu.percent == 0 ? SLICE_EMPTY : database->name;
 }
 
-struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
-                                           const struct waiter *waiter,
-                                           struct slice default_database) {
+struct cpu_quota *database_quota_of_cpu(const struct cluster *cluster, const struct waiter *waiter,
+                                        struct slice default_database) {
     const struct quota_fiber *fiber = fiber_find(cluster, waiter);
     if (fiber != NULL && fiber->is_exempt) return NULL;
     struct limited_database *payer =
         fiber != NULL && fiber->payer != NULL
             ? fiber->payer
             : slice_map_find(&cluster->quotas.by_name, default_database);
-    return payer == NULL || payer->share.percent == 0 ? NULL : &payer->share;
+    return payer == NULL || payer->cpu.percent == 0 ? NULL : &payer->cpu;
 }
 
 bool database_quota_has_refused(struct cluster *cluster, const struct waiter *waiter) {

@@ -140,7 +140,7 @@ static void round_take_times(struct cluster *cluster, const struct quota_round *
         database->storage_delay_us = delay_us;
     }
     /* The next measurement renews or ends the pause, so it ends soon after the others' work. */
-    database->share.held_until_us =
+    database->cpu.held_until_us =
         cluster->now_us + MIN(debt_us, (uint64_t)2 * QUOTA_BUSY_INTERVAL_US);
     if (debt_us > 0) quota_measure_within(cluster, database, QUOTA_BUSY_INTERVAL_US);
 }

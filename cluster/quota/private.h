@@ -10,9 +10,9 @@
 #ifndef CLUSTER_QUOTA_PRIVATE_H
 #define CLUSTER_QUOTA_PRIVATE_H
 
-#include "base/cpu_share.h"
 #include "base/deadline.h"
 #include "base/map.h"
+#include "base/scheduler.h"
 #include "base/slice_map.h"
 #include "cluster/database_quota.h"
 
@@ -31,7 +31,7 @@ struct limited_database {
     uint64_t open_bytes;  /* The growth by open transactions. */
     uint64_t ended_bytes; /* The growth by ended ones that no measurement is known to have. */
     uint64_t size_refusal_count, transaction_refusal_count;
-    struct cpu_share share;
+    struct cpu_quota cpu;
     uint64_t storage_cpu_us, storage_delay_us;
 
     struct quota_round *round; /* The measurement in progress, or NULL. */

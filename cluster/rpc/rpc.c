@@ -212,6 +212,7 @@ struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message
     } else if (kind == MESSAGE_DDL_DONE) {
         rpc_time_refine(rpc, WAIT_METADATA_LOCK, message->ddl_done.blocked_us, cluster->now_us);
     }
+    rpc_time_on_reply(rpc);
     rpc_keep_slices(rpc);
     rpc->since_us = cluster->now_us;
     return rpc_settle(rpcs, rpc) ? rpc : NULL;

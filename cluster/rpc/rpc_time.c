@@ -3,6 +3,9 @@
 
 #include "cluster/txn/committer.h"
 
+/* The cost of a row in a shard, with the replication of a write. */
+enum { READ_ROWS_PER_US = 2, WRITE_US = 4 };
+
 enum wait_reason rpc_time_reason(const struct rpc *rpc) {
     switch (rpc->kind) {
     case MESSAGE_NAMED_LOCK: return WAIT_USER_LOCK;
@@ -30,6 +33,7 @@ enum wait_reason rpc_time_reason_of(uint8_t listed_kind) {
     case LISTED_WAIT_TIMESTAMP: return WAIT_TIMESTAMP;
     case LISTED_WAIT_LOG_SYNC: return WAIT_LOG_SYNC;
     case LISTED_WAIT_BACKUP: return WAIT_BACKUP;
+    case LISTED_WAIT_CPU: return WAIT_CPU;
     case LISTED_WAIT_NONE: break;
     }
     return WAIT_CLUSTER; /* A later release may know more kinds. */
@@ -69,6 +73,22 @@ void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_u
     const uint32_t count = rpc_time_decode(waits, parts);
     if (count == 0) return;
     waiter_refine(waiter, rpc_time_reason(rpc), &(struct wait_parts){parts, count, now_us});
+}
+
+/* Estimates the time that a shard has worked for this reply. */
+static uint64_t reply_service_us(const struct message *reply) {
+    if (reply->header.kind == MESSAGE_ROWS) return reply->rows.examined / READ_ROWS_PER_US;
+    if (reply->header.kind != MESSAGE_WRITTEN) return 0;
+    return reply->written.examined / READ_ROWS_PER_US + (uint64_t)reply->written.changed * WRITE_US;
+}
+
+void rpc_time_on_reply(const struct rpc *rpc) {
+    if (rpc->owner != RPC_OF_FIBER || rpc->waiter == NULL) return;
+    const uint64_t service_us = reply_service_us(&rpc->answer);
+    if (service_us > 0) waiter_add_service(rpc->waiter, service_us);
+    if (rpc->answer.header.scheduling == CONTENTION_NONE) return;
+    scheduler_note_peer_clients(&rpc->waiter->queue->scheduler);
+    if (rpc->answer.header.scheduling == CONTENTION_AWAITED) waiter_note_awaited(rpc->waiter);
 }
 
 /* A shard that fails takes its knowledge with it, so all of the request's time counts. */

@@ -22,5 +22,7 @@ uint32_t rpc_time_decode(struct slice waits, struct wait_part parts_out[LISTED_W
 /* Notes the waits that a reply reports in its field `waits`. */
 void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_us);
 void rpc_time_on_lost(const struct rpc *rpc, uint64_t now_us);
+/* Tells the scheduler of the RPC's fiber about the shard's work and contention (WAIT-9). */
+void rpc_time_on_reply(const struct rpc *rpc);
 
 #endif

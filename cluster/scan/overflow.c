@@ -53,7 +53,7 @@ static enum part_source part_request(const struct overflow *overflow, struct sli
                      : rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
     message->header.map_version = map->versions[place];
     message->header.schema_version = scan_schema_version(part->scan);
-    message->header.background = part->scan->txn->options.is_background;
+    message->header.scheduling = txn_scheduling(part->scan->txn);
     message->header.fence = txn->fence;
     message->read = (struct read){
         .incarnation = txn->incarnation,

@@ -220,7 +220,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     struct read *read = &message->read;
     message->header.schema_version = scan_schema_version(scan);
     message->header.fence = txn->fence;
-    message->header.background = txn->options.is_background;
+    message->header.scheduling = txn_scheduling(txn);
     read->incarnation = txn->incarnation;
     read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
     read->request_number = entry == NULL ? 0 : entry->request_count;

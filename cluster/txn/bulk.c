@@ -7,8 +7,6 @@
  *   (CLUSTER-BULK-1) All requests follow the bucket map with which the load has begun (BULK-2).
  *   (CLUSTER-BULK-2) No stream ends before every row is applied. A bucket move therefore copies
  *       either all rows of a fragment or none.
- *   (CLUSTER-BULK-3) A load is background work. It sends no new request while a storage daemon
- *       keeps its time for clients (base/pacer.h).
  */
 #include "cluster/bulk.h"
 
@@ -141,10 +139,6 @@ static enum status window_add(struct bulk_load *load, struct stream *stream, str
         const enum status status = window_advance(load);
         if (status != STATUS_OK) return status;
     }
-    /* CLUSTER-BULK-3 */
-    const enum status status =
-        window_pause(load, WAIT_THROTTLE, load->txn->cluster->background_resume_us);
-    if (status != STATUS_OK) return status;
     struct chunk_source *source = load->txn->cluster->options.source;
     struct window_entry *entry = source->take(source, sizeof *entry + ops.size);
     *entry = (struct window_entry){.stream = stream, .number = ++stream->number, .bytes = ops.size};

@@ -115,6 +115,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, shard);
     txn_count_request(txn);
     txn_note_request(txn, shard);
+    message->header.scheduling = txn_scheduling(txn);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     const struct expiry_filter expiry = expiry_filter_of(txn, spec->table);
     message->change = (struct change){

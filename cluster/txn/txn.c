@@ -902,3 +902,10 @@ void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, 0, txn->waiter);
     txn_free(txn, session_floor_out);
 }
+
+uint8_t txn_scheduling(const struct txn *txn) {
+    static_assert(SCHEDULING_LONG + FLOW_COUNT == SCHEDULING_SHORT, "each flow has a value");
+    if (txn->options.is_background || waiter_is_long(txn->waiter))
+        return SCHEDULING_LONG + txn->waiter->entry.flow;
+    return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE : SCHEDULING_SHORT;
+}

@@ -242,7 +242,7 @@ MUST_USE enum status txn_commit_with_writes(struct txn *txn, const struct messag
 /* Makes an addressed message the WRITE that `from` describes. */
 static inline void txn_copy_write(const struct message *from, struct message *to) {
     to->header.kind = MESSAGE_WRITE;
-    to->header.background = from->header.background;
+    to->header.scheduling = from->header.scheduling;
     to->header.schema_version = from->header.schema_version;
     to->header.map_version = from->header.map_version;
     to->write = from->write;
@@ -328,5 +328,8 @@ static inline void txn_note_request(struct txn *txn, uint16_t shard) {
 static inline void txn_note_examined(struct txn *txn, uint64_t row_count) {
     if (txn->options.work != NULL) txn->options.work->examined_count += row_count;
 }
+
+/* Returns the enum request_scheduling for the transaction's next request. */
+uint8_t txn_scheduling(const struct txn *txn);
 
 #endif

@@ -68,7 +68,7 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
     if (group->target->index == 0) entry->written_tables |= txn_table_bit(batch->spec->table);
     txn_count_request(txn);
     txn_note_request(txn, group->shard);
-    message->header.background = txn->options.is_background;
+    message->header.scheduling = txn_scheduling(txn);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
     if (batch->map->has_moved)
         message->header.map_version = route_map_version(batch->map, group->shard);

@@ -16,16 +16,17 @@
  *   (DRIVER-2) Deadlines fire when no message is left, and at the latest when the turn's time is
  *       over. So a machine that wants to do something last in a turn, such as flushing its redo
  *       log, sets a deadline of now.
- *   (DRIVER-3) A turn ends after TURN_US even if work is left, so that sockets and disks are not
- *       starved.
+ *   (DRIVER-3) Short work is cut off after the time of a quantum, or after TURN_US if local messages
+ *       are left, so that sockets and disks are not starved.
  *   (DRIVER-4) A step replaces its machine's deadline. Effects that are added outside of a step can
  *       only make it earlier.
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
  *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
  *       addresses of peers and of etcd, the liveness pages to watch, and for status requests.
  *       CHECK_LEADER, RESTART and ADMIN are the only other messages that it reads.
- *   (DRIVER-7) If fibers run more than once in a turn, a long statement has probably yielded. The
- *       driver then sends the messages for peers at once, so that they can work in parallel.
+ *   (DRIVER-7) A turn ends with one quantum for each scheduler (base/scheduler.h). The replies of
+ *       short work are sent before it. Its own messages are sent after each step, so that the peers
+ *       can work in parallel.
  */
 #include "server/driver/driver.h"
 
@@ -34,6 +35,7 @@
 #include <time.h>
 
 #include "base/deadline.h"
+#include "base/scheduler.h"
 #include "io/log.h"
 #include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
@@ -50,6 +52,7 @@ struct driven {
     struct driver *driver;
     struct machine_options options;
     void *machine;
+    struct scheduler *scheduler; /* NULL if the machine has none. */
     struct effects effects;
     uint64_t deadline_us;
     struct disk_files *files;
@@ -243,7 +246,10 @@ static void driven_record_slow_step(struct driven *driven, const struct event *e
     if (event->kind == EVENT_MESSAGE)
         slow_steps_record(steps, STEP_CAUSE_MESSAGE, message_name(event->message->header.kind));
     else
-        slow_steps_record(steps, event->kind == EVENT_DEADLINE ? STEP_CAUSE_TIMER : STEP_CAUSE_DISK,
+        slow_steps_record(steps,
+                          event->kind == EVENT_DEADLINE || event->kind == EVENT_QUANTUM
+                              ? STEP_CAUSE_TIMER
+                              : STEP_CAUSE_DISK,
                           driven->options.name);
 }
 
@@ -439,6 +445,7 @@ void driven_start(struct driven *driven, void *machine) {
     struct driver *driver = driven->driver;
     CHECK(driven->machine == NULL && machine != NULL);
     driven->machine = machine;
+    if (driven->options.scheduler != NULL) driven->scheduler = driven->options.scheduler(machine);
     /* The state machine was opened with a fresh clock reading. Update the driver's time, so that
      * the machine's first event is not earlier than that. */
     driver->now_us = clock_monotonic_us();
@@ -454,6 +461,8 @@ void driven_start(struct driven *driven, void *machine) {
 
 void driver_set_guest(struct driver *driver, const struct driver_guest *guest) {
     driver->guest = *guest;
+    loop_publish_time(driver->options.loop,
+                      guest->scheduler == NULL ? NULL : &guest->scheduler->now_us);
 }
 
 static bool driver_deliver_local_messages(struct driver *driver) {
@@ -500,28 +509,23 @@ static bool driver_step_deadlines(struct driver *driver) {
     return did_something;
 }
 
-/* Delivers local messages, runs fibers and fires deadlines, until no work is left or this event
- * loop iteration has run for TURN_US (DRIVER-3). */
+/* Delivers local messages, runs short fibers and fires deadlines, until no work is left or the time
+ * is over (DRIVER-3). */
 static void driver_run(struct driver *driver) {
-    uint64_t end_us = driver->now_us + TURN_US;
-    uint32_t guest_rounds = 0;
+    const uint64_t begin_us = driver->now_us;
     bool has_just_fired = false;
-    while (driver->now_us < end_us) {
+    while (driver->now_us - begin_us <
+           (driver->local_messages == NULL ? SCHEDULER_QUANTUM_US : TURN_US)) {
         bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_local_messages(driver);
-        if (driver->guest.run != NULL && driver->guest.run(driver->guest.context, driver->now_us)) {
-            /* Fibers that run a second time in one iteration probably belong to a long statement.
-             * Send the buffered messages now, so that other daemons can work meanwhile (DRIVER-7).
-             */
-            if (++guest_rounds > 1) peers_flush(driver->peers);
-            goes_on = true;
-        }
+        if (driver->guest.run != NULL)
+            goes_on |= driver->guest.run(driver->guest.context, driver->now_us);
         has_just_fired = !goes_on && driver->local_messages == NULL;
         if (has_just_fired) goes_on = driver_step_deadlines(driver);
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
-    /* Fire the due deadlines even though work is left. A long statement uses up the time of every
+    /* Fire the due deadlines even though work is left. Many clients use up the time of every
      * iteration, and would otherwise starve them. If they used up the time themselves, a second
      * step of that length would only delay the sockets. */
     if (!has_just_fired) driver_step_deadlines(driver);
@@ -552,17 +556,68 @@ static void driver_forget_turn(struct driver *driver) {
     driver->turn_arena = empty;
 }
 
+static void driver_flush(struct driver *driver) {
+    if (driver->guest.flush != NULL) driver->guest.flush(driver->guest.context);
+    for (uint32_t i = 0; i < driver->machine_count; i++) driven_carry_out(&driver->machines[i]);
+    peers_flush(driver->peers);
+}
+
+static uint64_t quantum_at_us(const struct scheduler *scheduler) {
+    return scheduler == NULL ? UINT64_MAX : scheduler_quantum_at_us(scheduler);
+}
+
+static uint64_t driver_quantum_at_us(const struct driver *driver) {
+    uint64_t at_us = quantum_at_us(driver->guest.scheduler);
+    for (uint32_t i = 0; i < driver->machine_count; i++)
+        at_us = deadline_min(at_us, quantum_at_us(driver->machines[i].scheduler));
+    return at_us;
+}
+
+/* Runs a quantum of the machine, or of the guest if `driven` is NULL. Returns whether one was due
+ * and its scheduler is contended. */
+static bool driver_run_quantum(struct driver *driver, struct driven *driven) {
+    struct scheduler *scheduler = driven == NULL ? driver->guest.scheduler : driven->scheduler;
+    if (quantum_at_us(scheduler) > driver->now_us) return false;
+    const uint64_t end_us = scheduler_begin_quantum(scheduler, driver->now_us);
+    /* A step does not begin if one as long as the last would end after the quantum. */
+    for (uint64_t step_us = 0;
+         driver->now_us + step_us < end_us && scheduler_has_ready(scheduler);) {
+        if (driven == NULL)
+            driver->guest.run_quantum(driver->guest.context, driver->now_us);
+        else
+            driven_step(driven, &(struct event){.kind = EVENT_QUANTUM});
+        peers_flush(driver->peers);
+        step_us = clock_monotonic_us() - driver->now_us;
+        driver->now_us += step_us;
+    }
+    return scheduler_is_contended(scheduler);
+}
+
+/* DRIVER-7 */
+static void driver_run_quanta(struct driver *driver) {
+    const uint64_t begin_us = driver->now_us = clock_monotonic_us();
+    bool is_contended = driver_run_quantum(driver, NULL);
+    for (uint32_t i = 0; i < driver->machine_count; i++)
+        is_contended |= driver_run_quantum(driver, &driver->machines[i]);
+    driver_flush(driver);
+    if (is_contended) loop_yield(driver->options.loop, driver->now_us - begin_us);
+}
+
 void driver_turn(struct driver *driver, uint64_t until_us) {
     until_us = deadline_min(until_us, driver_wake_at_us(driver));
+    const uint64_t quantum_us = driver_quantum_at_us(driver);
+    if (quantum_us < until_us) {
+        until_us = quantum_us;
+        loop_want_precision(driver->options.loop);
+    }
     peers_process_backlog(driver->peers);
     driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)
         peers_on_deadline(driver->peers, driver->now_us);
     driver_end_own_step(driver, "input");
     driver_run(driver);
-    if (driver->guest.flush != NULL) driver->guest.flush(driver->guest.context);
-    for (uint32_t i = 0; i < driver->machine_count; i++) driven_carry_out(&driver->machines[i]);
-    peers_flush(driver->peers);
+    driver_flush(driver);
+    if (driver_quantum_at_us(driver) <= driver->now_us) driver_run_quanta(driver);
     driver_forget_turn(driver);
     driver_end_own_step(driver, "output");
 }

@@ -15,6 +15,7 @@ struct etcd_store_options;
 struct json_builder;
 struct liveness_page;
 struct loop;
+struct scheduler;
 
 struct driver;
 /* The driver's record of one state machine, with its deadline and its pending effects (the messages
@@ -53,6 +54,8 @@ struct machine_options {
     uint16_t node;
     void (*step)(void *machine, const struct event *event, struct effects *out);
     void (*describe)(const void *machine, struct json_builder *json);
+    /* Returns the machine's scheduler, for which it gets EVENT_QUANTUM. It may be NULL. */
+    struct scheduler *(*scheduler)(void *machine);
     const char *name; /* The machine's key in the status JSON: "store", "cluster" or "meta". */
     /* An existing directory for the machine's files, or NULL if it has none. */
     const char *disk_directory;
@@ -78,7 +81,7 @@ void driven_carry_out(struct driven *driven);
  * driver. */
 struct driver_guest {
     void *context;
-    /* Does the work that is ready. Returns true if there was any, and the driver then calls it
+    /* Does the short work that is ready. Returns true if there was any, and the driver then calls it
      * again. */
     bool (*run)(void *context, uint64_t now_us);
     /* Called at the end of each event loop iteration, to send buffered output. */
@@ -88,6 +91,9 @@ struct driver_guest {
     void (*describe)(void *context, struct json_builder *json);
     /* Answers ADMIN_FIND_BLOCKERS and ADMIN_KILL_BLOCKERS. It may be NULL. */
     void (*find_blockers)(void *context, const struct admin *request, struct json_builder *json);
+    /* The guest's scheduler, or NULL, and the function that runs its next entry in a quantum. */
+    struct scheduler *scheduler;
+    void (*run_quantum)(void *context, uint64_t now_us);
 };
 void driver_set_guest(struct driver *driver, const struct driver_guest *guest);
 

@@ -301,10 +301,26 @@ static void front_on_step_end(struct tasks *tasks, const struct waiter *waiter) 
     if (!fiber_is_live(waiter->fiber)) database_quota_forget(front->options.cluster, waiter);
 }
 
-static struct cpu_share *front_share_of(struct tasks *tasks, const struct waiter *waiter) {
+static struct cpu_quota *front_quota_of(struct tasks *tasks, const struct waiter *waiter) {
     const struct front *front = CONTAINER_OF(tasks, struct front, tasks);
-    return database_quota_cpu_share(front->options.cluster, waiter,
-                                    sql_server_default_database(front->server, waiter));
+    return database_quota_of_cpu(front->options.cluster, waiter,
+                                 sql_server_default_database(front->server, waiter));
+}
+
+/* Prepares the cluster client and the SQL server for the fibers that are about to run. */
+static void front_bind(struct front *front, uint64_t now_us) {
+    cluster_bind(front->options.cluster, driven_effects(front->options.driven), now_us);
+    sql_server_set_clock(front->server, clock_wall_us());
+    front->tasks.quota_of =
+        database_quota_divides_cpu(front->options.cluster) ? front_quota_of : NULL;
+}
+
+static void front_run_quantum(void *context, uint64_t now_us) {
+    struct front *front = context;
+    front->now_us = now_us;
+    front_bind(front, now_us);
+    tasks_run_quantum(&front->tasks, now_us);
+    driven_carry_out(front->options.driven);
 }
 
 static bool front_run(void *context, uint64_t now_us) {
@@ -313,10 +329,7 @@ static bool front_run(void *context, uint64_t now_us) {
     front_take_deadlines(front);
     if (front->recheck_us <= now_us) front_recheck_listeners(front);
     if (tasks_deadline_us(&front->tasks) > now_us) return false;
-    cluster_bind(front->options.cluster, driven_effects(front->options.driven), now_us);
-    sql_server_set_clock(front->server, clock_wall_us());
-    front->tasks.share_of =
-        database_quota_divides_cpu(front->options.cluster) ? front_share_of : NULL;
+    front_bind(front, now_us);
     bool did_something = tasks_run(&front->tasks, now_us);
     driven_carry_out(front->options.driven);
     return did_something;
@@ -463,12 +476,15 @@ struct front *front_open(const struct front_options *options) {
     tasks_waiter_open(&front->tasks, &front->starter);
     const struct task_entry entry = {front_get_ready, front_on_ready, front};
     task_start(&front->tasks, &front->starter, &entry);
-    driver_set_guest(options->driver, &(struct driver_guest){.context = front,
-                                                             .run = front_run,
-                                                             .flush = front_flush,
-                                                             .deadline_us = front_deadline_us,
-                                                             .describe = front_describe,
-                                                             .find_blockers = front_find_blockers});
+    driver_set_guest(options->driver,
+                     &(struct driver_guest){.context = front,
+                                            .run = front_run,
+                                            .flush = front_flush,
+                                            .deadline_us = front_deadline_us,
+                                            .describe = front_describe,
+                                            .find_blockers = front_find_blockers,
+                                            .scheduler = &front->tasks.queue.scheduler,
+                                            .run_quantum = front_run_quantum});
     return front;
 }
 

@@ -8,8 +8,7 @@
  *   (TASK-1) A finished task keeps its stack for reuse. The pool holds at most TASKS_IDLE_MAX of
  *       them.
  *   (TASK-2) The fiber of each waiter in this scheduler either belongs to a task or is `parked`.
- *   (TASK-3) A ready task that is beyond its share of the CPU is held back. It then precedes those
- *       that became ready later. A cancelled task is not held, so KILL works within 20 ms.
+ *   (TASK-3) No CPU quota holds a cancelled task back, so KILL works within 20 ms.
  */
 #include "server/front/task.h"
 
@@ -20,16 +19,16 @@
 #include "io/loop.h"
 
 enum { TASKS_IDLE_MAX = 256 };
+/* The replies of short tasks are sent at least this often, however many tasks are ready. */
+#define BATCH_US 2000
 
 void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter)) {
-    *tasks = (struct tasks){
-        .source = source, .on_parked_wake = on_parked_wake, .held_until_us = UINT64_MAX};
+    *tasks = (struct tasks){.source = source, .on_parked_wake = on_parked_wake};
     wait_queue_open(&tasks->queue);
     stack_pool_open(&tasks->stacks);
     deadline_open(&tasks->deadlines, source);
     list_open(&tasks->idle);
-    list_open(&tasks->held);
 }
 
 static void task_free(struct task *task) {
@@ -83,6 +82,7 @@ void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_en
     waiter->fiber = &task->fiber;
     waiter->deadline_us = waiter->limit_us = UINT64_MAX;
     tasks->running_count++;
+    waiter_begin_statement(waiter);
     waiter_wake(waiter);
 }
 
@@ -116,101 +116,61 @@ void task_abandon(struct tasks *tasks, struct waiter *waiter) {
     task_give(tasks, task);
 }
 
-/* Calls on_parked_wake for each woken waiter that has no task, and lists the tasks of the other
- * woken waiters in `ready`. */
-static void tasks_gather(struct tasks *tasks, struct list *ready) {
-    LIST_EACH(link, &tasks->queue.ready) {
-        struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        if (waiter->fiber == &tasks->parked) {
-            waiter_close(waiter);
-            tasks->on_parked_wake(waiter);
-        }
-    }
-    LIST_EACH(link, &tasks->queue.ready) {
-        struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        /* The first loop has removed the waiters without a task, so this fiber belongs to a task
-         * (TASK-2). */
-        struct task *task = CONTAINER_OF(waiter->fiber, struct task, fiber);
-        list_push_last(ready, &task->link);
-    }
-}
-
 static void tasks_wake_late(struct tasks *tasks, uint64_t now_us) {
     for (struct deadline *deadline; (deadline = deadline_pop(&tasks->deadlines, now_us)) != NULL;)
         waiter_wake(CONTAINER_OF(deadline, struct task, deadline)->waiter);
 }
 
-static void task_resume(struct tasks *tasks, struct waiter *waiter, uint64_t now_us) {
-    waiter->now_us = now_us;
-    tasks->current = waiter;
-    if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
-    tasks->current = NULL;
-}
-
-/* Resumes a task and charges the time to its share, or holds it back and returns false. */
-static bool task_resume_in_share(struct tasks *tasks, struct waiter *waiter, uint64_t now_us) {
-    struct cpu_share *share = tasks->share_of(tasks, waiter);
-    const uint64_t at_us = share == NULL || waiter->cancel != CANCEL_NOT
-                               ? now_us
-                               : cpu_share_admit(share, &tasks->demand, now_us);
-    if (at_us > now_us) {
-        list_push_last(&tasks->held, &waiter->link);
-        tasks->held_until_us = MIN(tasks->held_until_us, at_us);
+/* Resumes a task and charges the time to its quota, or holds it back and returns false. */
+static bool task_resume(struct tasks *tasks, struct waiter *waiter) {
+    struct scheduler *scheduler = &tasks->queue.scheduler;
+    if (tasks->quota_of != NULL && waiter->cancel == CANCEL_NOT && /* TASK-3 */
+        !scheduler_admit(scheduler, &waiter->entry, tasks->quota_of(tasks, waiter)))
         return false;
-    }
-    const uint64_t since_ns = clock_monotonic_ns();
-    task_resume(tasks, waiter, now_us);
-    share = tasks->share_of(tasks, waiter); /* The step may have opened the first table. */
-    cpu_demand_note(&tasks->demand, share, now_us);
-    if (share != NULL)
-        cpu_share_charge(share, &tasks->demand, now_us, clock_monotonic_ns() - since_ns);
+    tasks->current = waiter;
+    const uint64_t step_us = waiter_resume(waiter);
+    tasks->current = NULL;
+    if (tasks->quota_of != NULL) /* The step may have opened the first table, so it asks again. */
+        scheduler_charge_quota(scheduler, tasks->quota_of(tasks, waiter), step_us * 1000);
     return true;
 }
 
-/* TASK-3 */
-static void tasks_release_held(struct tasks *tasks) {
-    list_append(&tasks->held, &tasks->queue.ready);
-    list_append(&tasks->queue.ready, &tasks->held);
-    tasks->held_until_us = UINT64_MAX;
-}
-
-/* Works like wait_queue_run, but reports the end of each fiber's step. */
-static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
-    struct list batch;
-    list_open(&batch);
-    list_append(&batch, &tasks->queue.ready);
-    for (struct list_link *link; (link = list_pop_first(&batch)) != NULL;) {
-        struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        if (tasks->share_of == NULL)
-            task_resume(tasks, waiter, now_us);
-        else if (!task_resume_in_share(tasks, waiter, now_us))
-            continue;
-        tasks->on_step_end(tasks, waiter);
+static void tasks_step(struct tasks *tasks, struct waiter *waiter) {
+    if (tasks_waiter_is_parked(tasks, waiter)) {
+        tasks->on_parked_wake(waiter);
+        return;
     }
+    struct task *task = CONTAINER_OF(waiter->fiber, struct task, fiber); /* TASK-2 */
+    if (!task_resume(tasks, waiter)) return;
+    tasks->on_step_end(tasks, waiter);
+    const uint64_t wanted_us = waiter_wake_at_us(waiter);
+    if (!fiber_is_live(&task->fiber))
+        task_finish(tasks, task);
+    else if (wanted_us != UINT64_MAX)
+        deadline_arm(&tasks->deadlines, &task->deadline, wanted_us);
+    else
+        deadline_disarm(&tasks->deadlines, &task->deadline);
 }
 
 bool tasks_run(struct tasks *tasks, uint64_t now_us) {
-    struct list ran;
+    struct scheduler *scheduler = &tasks->queue.scheduler;
+    scheduler_advance(scheduler, now_us);
     tasks_wake_late(tasks, now_us);
-    if (tasks->held_until_us <= now_us) tasks_release_held(tasks);
-    if (wait_queue_is_empty(&tasks->queue)) return false;
-    list_open(&ran);
-    tasks_gather(tasks, &ran);
-    tasks_resume_ready(tasks, now_us);
-    for (struct list_link *link; (link = list_pop_first(&ran)) != NULL;) {
-        struct task *task = CONTAINER_OF(link, struct task, link);
-        uint64_t wanted_us = waiter_wake_at_us(task->waiter);
-        if (!fiber_is_live(&task->fiber))
-            task_finish(tasks, task);
-        else if (wanted_us != UINT64_MAX)
-            deadline_arm(&tasks->deadlines, &task->deadline, wanted_us);
-        else
-            deadline_disarm(&tasks->deadlines, &task->deadline);
+    const uint32_t count = scheduler->ready[WORK_SHORT].count;
+    for (uint32_t i = 0; i < count && scheduler->now_us < now_us + BATCH_US; i++) {
+        struct scheduler_entry *entry = scheduler_pop(scheduler, WORK_SHORT);
+        if (entry != NULL) tasks_step(tasks, waiter_of(entry));
     }
-    return true;
+    return count > 0;
+}
+
+void tasks_run_quantum(struct tasks *tasks, uint64_t now_us) {
+    scheduler_advance(&tasks->queue.scheduler, now_us);
+    struct scheduler_entry *entry = scheduler_next(&tasks->queue.scheduler);
+    if (entry != NULL) tasks_step(tasks, waiter_of(entry));
 }
 
 uint64_t tasks_deadline_us(const struct tasks *tasks) {
-    if (!wait_queue_is_empty(&tasks->queue)) return 0;
-    return deadline_min(deadline_earliest_us(&tasks->deadlines), tasks->held_until_us);
+    if (tasks->queue.scheduler.ready[WORK_SHORT].count > 0) return 0;
+    return deadline_earliest_us(&tasks->deadlines);
 }

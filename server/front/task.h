@@ -7,7 +7,6 @@
 #ifndef SERVER_FRONT_TASK_H
 #define SERVER_FRONT_TASK_H
 
-#include "base/cpu_share.h"
 #include "base/deadline.h"
 #include "base/list.h"
 #include "base/wait.h"
@@ -15,7 +14,6 @@
 
 struct tasks {
     struct chunk_source *source;
-    struct wait_queue queue;
     struct stack_pool stacks;
     struct deadline_heap deadlines;
     struct list idle; /* The pool of unused tasks, which keep their stacks. */
@@ -29,12 +27,10 @@ struct tasks {
     void (*on_parked_wake)(struct waiter *waiter);
     /* Called each time that a task has suspended or returned. The owner must set it. */
     void (*on_step_end)(struct tasks *tasks, const struct waiter *waiter);
-    /* Returns the share of the CPU that a task uses, or NULL. The owner sets it before tasks_run,
-     * to NULL if no task has a share. */
-    struct cpu_share *(*share_of)(struct tasks *tasks, const struct waiter *waiter);
-    struct cpu_demand demand;
-    struct list held;       /* The ready waiters that are beyond their shares (TASK-3). */
-    uint64_t held_until_us; /* When the first of them may run, or UINT64_MAX. */
+    /* Returns the CPU quota that a task uses, or NULL. The owner sets it before tasks run, to NULL
+     * if no task has a quota. */
+    struct cpu_quota *(*quota_of)(struct tasks *tasks, const struct waiter *waiter);
+    struct wait_queue queue;
 };
 
 struct task {
@@ -69,9 +65,11 @@ bool tasks_waiter_is_parked(const struct tasks *tasks, const struct waiter *wait
 void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_entry *entry);
 /* Discards the waiter's unfinished task, if it has one, without calling `finished`. */
 void task_abandon(struct tasks *tasks, struct waiter *waiter);
-/* Runs each ready task once. Returns false if none was ready. */
+/* Runs each short task that is ready once, for at most a turn. Returns false if none was ready. */
 bool tasks_run(struct tasks *tasks, uint64_t now_us);
-/* Returns when tasks_run has work next, which is 0 if a task is ready. */
+/* Runs one step of the task whose turn it is in a quantum (base/scheduler.h). */
+void tasks_run_quantum(struct tasks *tasks, uint64_t now_us);
+/* Returns when tasks_run has work next, which is 0 if a short task is ready. */
 uint64_t tasks_deadline_us(const struct tasks *tasks);
 
 #endif

@@ -1,4 +1,5 @@
 /* sim_nodes.c: runs the controllers, storage nodes and stream nodes in the simulator. */
+#include "base/scheduler.h"
 #include "binlog/stream/stream_node.h"
 #include "sim/cluster/sim_cluster_private.h"
 
@@ -103,6 +104,13 @@ static void store_machine_step(void *machine, const struct event *event, struct 
     if (event->kind == EVENT_MESSAGE && store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, event->message->header.to_node * 1000000ull);
     store_step(machine, &told, out);
+    struct scheduler *scheduler = store_scheduler(machine);
+    if (event->kind == EVENT_DEADLINE && scheduler_quantum_at_us(scheduler) <= event->now_us) {
+        (void)scheduler_begin_quantum(scheduler, event->now_us);
+        store_step(machine, &(struct event){.now_us = event->now_us, .kind = EVENT_QUANTUM}, out);
+        store_set_step_time(machine, 10000);
+    }
+    effects_deadline(out, MAX(scheduler_quantum_at_us(scheduler), event->now_us));
 }
 
 static void *stream_machine_open(void *context, struct chunk_source *source, uint64_t now_us,

@@ -12,7 +12,6 @@
  *   (COMPACTION-3) No compaction reads a file that is known to be damaged. Newer files rest on top
  *       of it. If no level is left for them, the oldest run of level 0 becomes one.
  */
-#include "base/pacer.h"
 #include "storage/lsm/private.h"
 
 #define LEVEL_RATIO            5
@@ -102,7 +101,6 @@ static void compaction_start(struct lsm_job *job, struct effects *out) {
         bytes += run_plain_bytes(job->merge.inputs[i]);
     CHECK(job->tree->lsm->compaction == NULL);
     job->tree->lsm->compaction = job;
-    job->tree->lsm->compaction_begin_us = job->tree->lsm->now_us;
     job_start(job, TASK_COMPACTION, bytes, out);
 }
 
@@ -110,8 +108,6 @@ void compaction_on_done(struct lsm *lsm, const struct disk_done *done, struct ef
     struct lsm_job *job = lsm->compaction;
     struct sorted_run outputs;
     lsm->compaction = NULL;
-    if (lsm->options.pacer != NULL)
-        lsm->compaction_resume_us = pacer_rest(lsm->options.pacer, lsm->compaction_begin_us);
     if (job_take_outputs(lsm, job, done, out, &outputs)) {
         if (job->merge.overlap_bytes_max != 0 && outputs.count == 1)
             lsm_file_of(outputs.files[0])->is_unsplittable = true;
@@ -303,22 +299,8 @@ static void compact_fullest_level(struct lsm *lsm, struct effects *out) {
         compaction_push(best, best_height, 0, out);
 }
 
-/* Returns whether the next compaction waits for clients (PACER-4), and then sets a deadline. It
- * does not wait once a backlog forms (L9), or if the disk needs the space (D6). */
-static bool compaction_must_wait(struct lsm *lsm) {
-    if (lsm->now_us >= lsm->compaction_resume_us || lsm->room.is_tight) return false;
-    if (!pacer_has_clients(lsm->options.pacer)) return false;
-    LIST_EACH(link, &lsm->trees) {
-        const struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
-        for (uint32_t height = 1; height <= tree->level_count; height++)
-            if (level_score(tree, height) >= SCORE_OVERDUE) return false;
-    }
-    lsm_wake(lsm, MIN(lsm->compaction_resume_us, lsm->options.pacer->clients_until_us));
-    return true;
-}
-
 void compaction_advance(struct lsm *lsm, struct effects *out) {
-    if (lsm->compaction != NULL || compaction_must_wait(lsm)) return;
+    if (lsm->compaction != NULL) return;
     if (lsm->room.is_unknown && lsm->backlog_runs < RUNS_PRESSED) return;
     bool is_sweep_first = lsm->is_sweep_first;
     lsm->is_sweep_first = false;

@@ -22,7 +22,7 @@
 struct json_builder;
 struct lsm;
 struct lsm_tree;
-struct pacer;
+struct scheduler;
 
 /* ---- the daemon ---- */
 
@@ -31,8 +31,8 @@ struct lsm_options {
     uint8_t tag_owner;     /* The top byte of the tags of all disk operations. */
     uint64_t buffer_bytes; /* The size of each of the two write buffers. Files scale with it. */
     uint64_t cache_bytes;
-    const struct pacer *pacer; /* It makes compactions rest for clients, and may be NULL. */
-    uint32_t block_bytes;      /* 0 selects 8 KiB. */
+    const struct scheduler *scheduler; /* It tells whether clients are active, and may be NULL. */
+    uint32_t block_bytes;              /* 0 selects 8 KiB. */
 };
 struct lsm *lsm_open(struct arena *arena, const struct lsm_options *options);
 /* Frees everything without writing. The trees must be closed, and no task may be running. It

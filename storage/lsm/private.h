@@ -162,7 +162,6 @@ struct lsm {
     struct list manifests; /* Those that wait for no flush. */
     struct lsm_job *flush, *compaction;
     struct lsm_retry flush_retry, compaction_retry;
-    uint64_t compaction_begin_us, compaction_resume_us; /* PACER-4 */
     bool is_sweep_first; /* Sweeps and the compactions of levels take turns. */
     struct lsm_disk_room room;
     struct lsm_files files;

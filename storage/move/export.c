@@ -199,7 +199,9 @@ void export_copy(struct shard *shard) {
     uint64_t now_us = shard->store->now_us;
     if (export->machine.state != EXPORT_COPYING || export->stream.failure != STATUS_OK) return;
     if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
-    walk_renew(shard, &export->walk);
+    const uint32_t rows = job_budget(shard, JOB_EXPORT, shard->store->step_rows / 2 + 1);
+    if (rows == 0) return;
+    walk_renew(&export->walk, rows);
     export->copied_rows = 0;
     const enum status status = export_copy_chunk(shard);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
@@ -214,15 +216,8 @@ void export_copy(struct shard *shard) {
     } else if (status == STATUS_DAMAGED) {
         export->not_before_us = now_us + MOVE_DAMAGED_US;
         (void)move_is_due(shard, export->not_before_us);
-    } else {
-        /* The changes that follow the copy never pause, as that would only lengthen their queue. */
-        struct pacer *pacer = &shard->store->pacer;
-        export->not_before_us = export->stream.target_has_clients
-                                    ? pacer_yield_to_peer(pacer, export->copied_rows)
-                                    : pacer_yield(pacer, export->copied_rows);
-        const bool has_work = status == STATUS_OK || export->copied_rows > 0;
-        if (move_is_due(shard, export->not_before_us) && has_work)
-            store_want_turn_end(shard->store);
+    } else if (status == STATUS_OK || export->copied_rows > 0) {
+        job_continue(shard, JOB_EXPORT);
     }
 }
 

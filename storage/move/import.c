@@ -35,7 +35,7 @@ static void import_reply(struct shard *shard, uint16_t source, uint64_t move_id,
     *reply = (struct imported){.from_shard = shard->id,
                                .move_id = move_id,
                                .status = (uint8_t)status,
-                               .has_clients = pacer_has_clients(&shard->store->pacer)};
+                               .has_clients = scheduler_has_clients(&shard->store->scheduler)};
     if (source != import->source || move_id != import->move_id) return;
     reply->accepted = import->accepted;
     reply->stored = import->stored;

@@ -183,7 +183,7 @@ void walk_open(struct move_walk *walk, struct chunk_source *source);
 /* Frees the scan's memory, and rewinds it to the first table. */
 void walk_reset(struct move_walk *walk);
 /* Refills the scan's work budget for one more chunk. */
-void walk_renew(const struct shard *shard, struct move_walk *walk);
+void walk_renew(struct move_walk *walk, uint32_t rows);
 /* Finds the fragment in which the scan continues. Returns END after the last table, and BUSY if the
  * budget is used up. */
 MUST_USE enum status walk_fragment(struct shard *shard, struct move_walk *walk,

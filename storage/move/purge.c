@@ -87,7 +87,6 @@ static void purge_end_pass(struct shard *shard) {
 
 static enum status purge_walk(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
-    walk_renew(shard, &purge->walk);
     struct fragment *fragment;
     enum status status;
     while ((status = walk_fragment(shard, &purge->walk, &fragment)) == STATUS_OK) {
@@ -108,10 +107,13 @@ static bool purge_needs_flush(const struct shard *shard) {
            purge->tombstone_count > shard->store->options.memory_bytes / MEMORY_BYTES_PER_TOMBSTONE;
 }
 
+static uint32_t chunk_rows(const struct shard *shard) { return shard->store->step_rows / 2 + 1; }
+
 /* Removes one chunk of rows. Returns FULL, BUSY or DAMAGED if the next row cannot be removed yet,
  * and NOT_CACHED if it waits for the LSM tree. */
-static enum status purge_chunk(struct shard *shard, enum lsm_pressure limit) {
+static enum status purge_chunk(struct shard *shard, enum lsm_pressure limit, uint32_t rows) {
     struct move_purge *purge = &shard->move->purge;
+    walk_renew(&purge->walk, rows);
     shard->is_collect_due = true;
     if (!purge_needs_flush(shard)) {
         if (fragments_await_room(shard->fragments, limit) != STATUS_OK) return STATUS_NOT_CACHED;
@@ -135,7 +137,7 @@ static bool purge_may_work(const struct shard *shard) {
 }
 
 bool move_make_room(struct shard *shard) {
-    return purge_may_work(shard) && purge_chunk(shard, LSM_STALLED) == STATUS_OK;
+    return purge_may_work(shard) && purge_chunk(shard, LSM_STALLED, chunk_rows(shard)) == STATUS_OK;
 }
 
 enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
@@ -145,7 +147,7 @@ enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) 
         bucket_set_subtract(&shard->move->purge.passing, buckets);
         return STATUS_OK;
     }
-    const enum status status = purge_chunk(shard, LSM_STALLED);
+    const enum status status = purge_chunk(shard, LSM_STALLED, chunk_rows(shard));
     return status == STATUS_OK || status == STATUS_BUSY ? STATUS_END : status;
 }
 
@@ -153,16 +155,16 @@ void purge_work(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     struct store_common *store = shard->store;
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
-    enum status status = purge_chunk(shard, LSM_PRESSED);
-    if (purge->machine.state != PURGE_PASSING) return;
-    if (status == STATUS_NOT_CACHED) {
-        purge->resume_us = pacer_yield(&store->pacer, 0);
-        (void)move_is_due(shard, purge->resume_us);
+    const uint32_t rows = job_budget(shard, JOB_PURGE, chunk_rows(shard));
+    if (rows == 0) return;
+    const enum status status = purge_chunk(shard, LSM_PRESSED, rows);
+    if (purge->machine.state != PURGE_PASSING || status == STATUS_NOT_CACHED) return;
+    if (status == STATUS_OK) {
+        job_continue(shard, JOB_PURGE);
         return;
     }
     if (status == STATUS_FULL) (void)memory_want_room(&store->memory);
-    const uint64_t retry_us = status == STATUS_DAMAGED ? MOVE_DAMAGED_US : PURGE_RETRY_US;
-    purge->resume_us = status == STATUS_OK ? pacer_yield(&store->pacer, store->step_rows / 2 + 1)
-                                           : store->now_us + retry_us;
-    if (move_is_due(shard, purge->resume_us)) store_want_turn_end(store);
+    purge->resume_us =
+        store->now_us + (status == STATUS_DAMAGED ? MOVE_DAMAGED_US : PURGE_RETRY_US);
+    (void)move_is_due(shard, purge->resume_us);
 }

@@ -165,6 +165,7 @@ void stream_on_imported(struct shard *shard, const struct imported *reply) {
         stream->failure = status;
     if (stream->failure != STATUS_OK) return;
     stream->target_has_clients = reply->has_clients != 0;
+    if (stream->target_has_clients) scheduler_note_peer_clients(&shard->store->scheduler);
     if (status == STATUS_OK || reply->stored > stream->stored)
         stream->heard_us = shard->store->now_us;
     if (reply->stored > stream->stored) stream->ready_position = reply->ready_position;

@@ -21,8 +21,8 @@ void walk_reset(struct move_walk *walk) {
     walk->rows = (struct fragment_walk){.resume = buffer_of(&walk->walk_arena)};
 }
 
-void walk_renew(const struct shard *shard, struct move_walk *walk) {
-    walk->rows.keys_left = (shard->store->step_rows / 2 + 1) * WALK_KEYS_PER_ROW;
+void walk_renew(struct move_walk *walk, uint32_t rows) {
+    walk->rows.keys_left = rows * WALK_KEYS_PER_ROW;
 }
 
 void walk_end_fragment(struct move_walk *walk) {

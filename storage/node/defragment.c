@@ -3,7 +3,7 @@
  *
  * The shards share their pages, so only the store can empty one. The allocator decides when a pass
  * is worth its cost (storage/rows/memory_compact.c). A pass pauses for clients like other
- * background work (base/pacer.h), unless a request waits for it or free pages run low. A backup
+ * long work (storage/state/job.h), unless a request waits for it or free pages run low. A backup
  * never waits for memory, so it would otherwise exceed its limit. Passes that gain nothing are
  * followed by a backoff of several times their length.
  */
@@ -38,7 +38,10 @@ static void pass_continue(struct store *store) {
     struct memory *memory = &store->common.memory;
     const bool is_urgent =
         !memory_has_level(memory, MEMORY_LEVEL_FULL) && memory->compaction.goal == COMPACTION_PAGES;
-    const uint32_t budget = store->common.options.step_rows / (is_urgent ? 1 : 4) + 1;
+    uint32_t budget = store->common.options.step_rows / (is_urgent ? 1 : 4) + 1;
+    if (!is_urgent && !memory->compaction.is_wanted)
+        budget = job_budget_of(&store->common, &own->job, budget);
+    if (budget == 0) return;
     const uint64_t room_count = memory->compaction.room_count, now_us = store->common.now_us;
     if (memory->compaction.stage != COMPACTION_MOVING) {
         memory_compact_sweep(memory, budget);
@@ -54,7 +57,9 @@ static void pass_continue(struct store *store) {
     if (!memory_is_compacting(memory))
         own->resume_us = now_us + BACKOFF_US_MIN + BACKOFF_FACTOR * (now_us - own->begin_us);
     else
-        own->resume_us = is_urgent ? now_us : pacer_yield(&store->common.pacer, budget);
+        own->resume_us = now_us;
+    if (memory_is_compacting(memory) && store->common.jobs.running == &own->job)
+        scheduler_push(&store->common.scheduler, &own->job);
 }
 
 void defragment_on_deadline(struct store *store) {
@@ -70,7 +75,7 @@ void defragment_on_deadline(struct store *store) {
         if (!may_resume || !store->common.options.compacts_always) return;
         memory_compact_exercise(memory);
     }
-    own->begin_us = store->common.now_us;
+    own->begin_us = own->resume_us = store->common.now_us;
     pass_continue(store);
 }
 
@@ -99,5 +104,6 @@ bool defragment_insist(struct store *store) {
 uint64_t defragment_deadline(const struct store *store) {
     const struct memory *memory = &store->common.memory;
     if (memory->compaction.is_wanted) return store->common.now_us;
+    if (store->defragment.job.queue != NULL) return UINT64_MAX;
     return memory_is_compacting(memory) ? store->defragment.resume_us : UINT64_MAX;
 }

@@ -2,11 +2,13 @@
 #ifndef STORAGE_NODE_DEFRAGMENT_H
 #define STORAGE_NODE_DEFRAGMENT_H
 
+#include "base/scheduler.h"
 #include "storage/rows/fragment.h"
 
 struct store;
 
 struct defragment {
+    struct scheduler_entry job;
     uint32_t shard_index, table_id; /* the table that the pass is visiting */
     struct fragment_compaction progress;
     uint64_t begin_us; /* when the last pass began */

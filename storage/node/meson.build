@@ -6,6 +6,6 @@ sources = files(
     'disk_watch.c',
     'drain.c',
     'evict.c',
-    'schedule.c',
+    'quantum.c', 'schedule.c',
     'store.c',
 )

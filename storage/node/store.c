@@ -44,9 +44,6 @@
 
 #define WALL_OFFSET_US 1000000   /* how often the driver reads the wall clock for the store */
 #define TAIL_BYTES_MAX (8 * MIB) /* of each shard */
-/* The pacer's period for each row of a step. It is about 80 ms, which is long against a chunk of
- * work and the skew of synchronised clocks, and does not keep step with the heartbeats. */
-#define PERIOD_ROW_US 83u
 
 struct checkpoint_scan {
     struct store *store;
@@ -94,7 +91,7 @@ static void store_open_files(struct store_common *common) {
     const uint64_t buffer_bytes = common->budget.write_buffer_bytes;
     const struct lsm_options lsm = {.source = options->source,
                                     .tag_owner = DISK_TAG_LSM,
-                                    .pacer = &common->pacer,
+                                    .scheduler = &common->scheduler,
                                     .buffer_bytes = options->write_buffer_bytes != 0
                                                         ? options->write_buffer_bytes
                                                         : buffer_bytes,
@@ -128,8 +125,9 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.store_arena = arena;
     store->common.now_us = now_us;
     store->common.step_rows = store->common.options.step_rows;
-    store->common.pacer.period_us = (uint64_t)PERIOD_ROW_US * store->common.step_rows;
-    pacer_advance(&store->common.pacer, now_us, 0);
+    scheduler_open(&store->common.scheduler);
+    store->defragment.job =
+        (struct scheduler_entry){.work_class = WORK_LONG, .kind = JOB_DEFRAGMENT};
     store->common.options.node_name = arena_copy(&store->common.store_arena, options->node_name);
     store->common.options.node_address =
         arena_copy(&store->common.store_arena, options->node_address);
@@ -155,7 +153,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
-    cpu_shares_open(&store->common.cpu_shares, options->source);
+    cpu_quotas_open(&store->common.cpu_quotas, options->source);
     store_open_files(&store->common);
     store->common.floors = arena_new(&store->common.store_arena, struct floors);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
@@ -191,7 +189,7 @@ void store_close(struct store *store) {
         redo_close(store->common.redo);
         schedule_close(&store->schedule);
         agent_close(&store->agent);
-        cpu_shares_close(&store->common.cpu_shares);
+        cpu_quotas_close(&store->common.cpu_quotas);
         directory_close(&store->directory);
         memory_close(&store->common.memory);
     }
@@ -205,14 +203,6 @@ bool store_wants_wall_offset(const struct store *store, uint64_t now_us) {
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us) {
     store->common.wall_offset_us = offset_us;
     store->common.wall_offset_due_us = now_us + WALL_OFFSET_US;
-}
-
-bool store_wants_step_time(const struct store *store) {
-    return cpu_shares_exist(&store->common.cpu_shares);
-}
-
-void store_set_step_time(struct store *store, uint64_t step_ns) {
-    cpu_shares_charge(&store->common.cpu_shares, store->common.now_us, step_ns);
 }
 
 /* ---- shards ---- */
@@ -323,7 +313,7 @@ void store_on_beat(struct store *store, struct effects *out) {
     }
     schedule_enter_all(store);
     defragment_on_beat(store);
-    cpu_shares_age(&store->common.cpu_shares, store->common.now_us);
+    cpu_quotas_age(&store->common.cpu_quotas, store->common.now_us);
     damage_on_beat(store, out);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
@@ -589,11 +579,6 @@ static void store_refuse(const struct message *message, struct effects *out) {
     refusal_set(effects_answer(out, message, (enum message_kind)kind), STATUS_WRONG_PRIMARY);
 }
 
-static bool message_is_for_rows(const struct message *message) {
-    const uint8_t kind = message->header.kind;
-    return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE;
-}
-
 /* Tells all shards which snapshots are still in use, but wakes no idle shard without garbage. */
 static void store_on_horizon(struct store *store, const struct message *message) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
@@ -666,12 +651,7 @@ static void store_on_message(struct store *store, const struct message *message,
         store_refuse(message, out);
         return;
     }
-    if (message_is_for_rows(message)) {
-        store->common.client_rows_us = store->common.now_us;
-        if (!message->header.background) pacer_on_request(&store->common.pacer);
-        if (cpu_shares_exist(&store->common.cpu_shares))
-            cpu_shares_note_work(&store->common.cpu_shares, message, store->common.now_us);
-    }
+    quantum_note_message(store, message);
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);
     if (shard_leads(shard)) participant_run(shard, out);
@@ -706,7 +686,9 @@ static void store_wake_tree_waiters(struct store *store, struct effects *out) {
             store->shards[((uint64_t)store->first_woken + i) % store->shard_count];
         if (!fragments_take_waiting(shard->fragments)) continue;
         schedule_enter(store, shard);
+        store->common.jobs.has_blocks = true;
         shard_on_tree(shard, out);
+        store->common.jobs.has_blocks = false;
     }
 }
 
@@ -786,6 +768,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
     case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
     case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;
     case EVENT_DEADLINE: store_on_deadline(store, event, out); break;
+    case EVENT_QUANTUM: quantum_step(store, out); break;
     case EVENT_CONFIG_STORE_DONE:
         UNREACHABLE(); /* a storage daemon never uses the configuration store */
     }
@@ -836,7 +819,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
     node_clock_on_event(&store->common.clock, event);
-    pacer_advance(&store->common.pacer, event->now_us, store->common.wall_offset_us);
+    scheduler_advance(&store->common.scheduler, event->now_us);
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
     /* A dropped message becomes a timer event, because each step must set a deadline (STEP-3). */
@@ -948,7 +931,6 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.budget.total_bytes);
-    json_add_number(json, "background_paused_us", store->common.pacer.paused_us);
     evict_describe(store, json);
     describe_allocations(&store->common.memory, json);
     if (store->recovery != NULL) {

@@ -57,4 +57,8 @@ struct slice store_led_shards(const struct store *store, struct arena *arena);
 /* Returns the shard with this id, or NULL if this store has none. */
 struct shard *store_shard(const struct store *store, uint16_t id);
 
+/* quantum.c. The first is called for each message to a shard, and the second for EVENT_QUANTUM. */
+void quantum_note_message(struct store *store, const struct message *message);
+void quantum_step(struct store *store, struct effects *out);
+
 #endif

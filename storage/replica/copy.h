@@ -46,7 +46,7 @@ enum copy_stage {
 struct lsm_manifest;
 struct shard_items;
 
-/* A piece of a file that the primary's disk is reading, or will read in the pacer's next slot. */
+/* A piece of a file that the primary's disk is reading, or will read in a later quantum. */
 struct copy_pending_read {
     uint64_t tag; /* 0 if this entry is free */
     uint64_t file_number, offset;
@@ -62,9 +62,8 @@ struct replica_copy {
         struct shard_items *scan); /* set with `scan`, which belongs to storage/shard */
     struct lsm_manifest *manifest; /* keeps the files from the end of the scan on (L8) */
     struct copy_pending_read reads[COPY_LANES];
-    uint64_t resume_us; /* when the waiting reads are submitted, or 0 if there are none */
-    uint64_t sent_us;   /* when the last part was sent */
-    uint64_t position;  /* the learner gets the log after this position once the copy ends */
+    uint64_t sent_us;  /* when the last part was sent */
+    uint64_t position; /* the learner gets the log after this position once the copy ends */
     /* The number of the last part of the copy that was read from the shard. `part` is unsent while
      * this exceeds part_sent. */
     uint64_t part_read;

@@ -2,7 +2,7 @@
  *
  * The primary pushes the shard's items, and then answers the learner's requests for pieces of
  * files. The learner acknowledges the last part of the items only when it has loaded the whole
- * copy. While the primary has clients, it reads pieces only in the slots of its pacer.
+ * copy. While the primary has clients, it reads pieces only in quanta, one in each.
  */
 #include "base/planted.h"
 #include "storage/log/redo.h"
@@ -125,12 +125,10 @@ static struct copy_pending_read *pending_take(struct replica_copy *copy,
     return unused;
 }
 
-void replica_copy_resume(const struct shard *shard, struct replica_copy *copy,
-                         struct effects *out) {
-    if (copy->resume_us == 0 || shard->store->now_us < copy->resume_us) return;
-    copy->resume_us = 0;
+static void pieces_submit(struct shard *shard, struct replica_copy *copy, struct effects *out) {
     for (struct copy_pending_read *read = copy->reads; read < copy->reads + COPY_LANES; read++) {
         if (read->tag == 0 || read->is_submitted) continue;
+        if (job_budget(shard, JOB_COPY, 1) == 0) return;
         read->is_submitted = true;
         effects_disk(out, &(struct disk_op){.kind = DISK_READ,
                                             .tag = read->tag,
@@ -138,6 +136,11 @@ void replica_copy_resume(const struct shard *shard, struct replica_copy *copy,
                                             .offset = read->offset,
                                             .size = read->size});
     }
+}
+
+void replica_copy_work(struct shard *shard, struct effects *out) {
+    for (uint32_t i = 0; i < shard->replication->peer_count; i++)
+        pieces_submit(shard, &shard->replication->peers[i].copy, out);
 }
 
 static void piece_read(struct shard *shard, struct replica_copy *copy,
@@ -163,8 +166,7 @@ static void piece_read(struct shard *shard, struct replica_copy *copy,
                                           .offset = request->offset,
                                           .file_index = request->file_index,
                                           .size = request->size};
-    if (copy->resume_us == 0) copy->resume_us = pacer_yield(&shard->store->pacer, 0);
-    replica_copy_resume(shard, copy, out);
+    pieces_submit(shard, copy, out);
 }
 
 void replica_on_copy_read(struct shard *shard, const struct message *message, struct effects *out) {

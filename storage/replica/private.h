@@ -41,8 +41,6 @@ void replica_leave(struct shard *shard, struct replica_peer *peer, struct effect
 /* Sends a learner the part of its full copy of the shard that was read in this turn of the event
  * loop, if there is one. */
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Submits the reads of pieces whose pause has ended. */
-void replica_copy_resume(const struct shard *shard, struct replica_copy *copy, struct effects *out);
 void replica_copy_end(struct replica_peer *peer);
 
 /* Returns whether a node's disk can store the log, so that the node may catch up (disks.c). */

@@ -275,6 +275,7 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
     CHECK(peer->sent <= log->appended);
     struct message *message = shard_message(shard, MESSAGE_APPEND, peer->node, shard->id, out);
     message->header.to_incarnation = peer->incarnation;
+    message->header.scheduling = store_contention(shard->store);
     struct append *append = &message->append;
     *append = (struct append){.round = replication->round,
                               .first_position = peer->sent + 1,
@@ -386,10 +387,8 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     struct replication *replication = shard->replication;
     uint64_t now_us = shard->store->now_us;
     if (!shard_leads(shard)) return;
-    for (uint32_t i = 0; i < replication->peer_count; i++) {
-        replica_copy_resume(shard, &replication->peers[i].copy, out);
+    for (uint32_t i = 0; i < replication->peer_count; i++)
         replica_peer_deadline(shard, &replication->peers[i], out);
-    }
     replica_forget_gone(shard);
     if (now_us >= pace_deadline(shard)) pace_release(shard);
     if (replication->tell_us == 0 || now_us < replication->tell_us) return;
@@ -419,7 +418,6 @@ uint64_t replica_deadline(const struct shard *shard) {
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         earliest = deadline_min(earliest, replica_probe_deadline(peer));
-        if (peer->copy.resume_us != 0) earliest = deadline_min(earliest, peer->copy.resume_us);
         bool proposes = replica_may_propose(shard, peer);
         if (proposes) earliest = deadline_min(earliest, peer->proposed_us + REPLICA_PROPOSE_US);
     }

@@ -180,6 +180,8 @@ void replica_advance(struct shard *shard);
  * caller reads the part and passes it to replica_copy_give, and replica_turn_end sends it. */
 struct replica_copy *replica_copy_next(struct shard *shard, const struct replica_copy *copy);
 size_t replica_copy_part_bytes(const struct shard *shard);
+/* Reads the pieces of files for which learners have asked (JOB_COPY). */
+void replica_copy_work(struct shard *shard, struct effects *out);
 void replica_copy_give(struct replica_copy *copy, struct slice part, enum status status);
 /* Sends the newly appended records. If needed, asks the peers to confirm that we still lead. */
 void replica_turn_end(struct shard *shard, struct effects *out);

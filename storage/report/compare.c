@@ -20,7 +20,7 @@
  *       the first block that it lacks. A backup reads the whole range without holding up its log,
  *       so the primary may have to repeat the range at a later position.
  *   (COMPARE-6) Each heartbeat allows one range, and further ones up to a number of bytes if
- *       the pacer admits background work.
+ *       the daemon has no clients.
  */
 #include "storage/report/compare.h"
 
@@ -477,7 +477,7 @@ static void primary_note_difference(struct shard *shard, struct compared_backup 
 
 static bool primary_may_continue(struct shard *shard) { /* COMPARE-6 */
     return shard->comparison->beat_bytes_left > 0 &&
-           pacer_yield(&shard->store->pacer, 0) == shard->store->now_us;
+           !scheduler_is_contended(&shard->store->scheduler);
 }
 
 void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out) {

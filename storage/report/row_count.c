@@ -82,7 +82,7 @@ static enum status count_scan_advance(struct shard *shard, struct table_count_sc
     return status;
 }
 
-bool row_count_work(struct shard *shard, uint32_t budget) {
+bool row_count_has_work(struct shard *shard) {
     struct row_counts *counts = shard->row_counts;
     if (counts->count == 0) return false;
     LIST_EACH(link, &counts->all) {
@@ -90,6 +90,11 @@ bool row_count_work(struct shard *shard, uint32_t budget) {
         if (shard->store->now_us < entry->asked_us + COUNT_SCAN_IDLE_US) break;
         count_scan_end(shard, entry);
     }
+    return !list_is_empty(&counts->running);
+}
+
+bool row_count_work(struct shard *shard, uint32_t budget) {
+    struct row_counts *counts = shard->row_counts;
     if (list_is_empty(&counts->running)) return false;
     struct table_count_scan *entry =
         CONTAINER_OF(list_first(&counts->running), struct table_count_scan, running_link);

@@ -23,8 +23,9 @@ uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t sto
  * caller must call it again. It may also return DAMAGED. */
 MUST_USE enum status row_count_recount(struct shard *shard, struct shard_table *table,
                                        uint64_t *count_out);
-/* Continues a counting scan for `budget` rows, and frees counts that were not requested recently.
- * Returns whether more work can be done now. */
+/* Frees the counts that were not requested recently, and returns whether a scan is under way. */
+bool row_count_has_work(struct shard *shard);
+/* Continues a counting scan for `budget` rows. Returns whether more work can be done now. */
 bool row_count_work(struct shard *shard, uint32_t budget);
 
 #endif

@@ -123,13 +123,12 @@ void table_sizes_on_quota_use(struct shard *shard, const struct message *message
         if (table != NULL) bytes += fragment_stored_bytes(table->fragment) + table->branch_bytes;
     }
     struct quota_used reply = {.status = STATUS_OK, .stored_bytes = owned_part(shard, bytes)};
-    struct cpu_shares *shares = &shard->store->cpu_shares;
-    const struct cpu_share *share = cpu_shares_renew(shares, &message->quota_use);
-    if (share != NULL) {
-        reply.cpu_us = share->used_ns / 1000;
-        reply.delay_us = share->delay_us;
-        if (cpu_demand_has_others(&shares->demand, share, shard->store->now_us))
-            reply.debt_us = cpu_share_debt_us(share, shard->store->now_us);
+    const struct cpu_quota *quota =
+        cpu_quotas_renew(&shard->store->cpu_quotas, &message->quota_use);
+    if (quota != NULL) {
+        reply.cpu_us = quota->used_ns / 1000;
+        reply.delay_us = quota->delay_us;
+        reply.debt_us = scheduler_quota_debt_us(&shard->store->scheduler, quota);
     }
     shard_answer(shard, message, MESSAGE_QUOTA_USED, out)->quota_used = reply;
 }

@@ -179,6 +179,8 @@ MUST_USE bool fragment_compact(struct fragment *fragment, struct fragment_compac
                                uint32_t *budget_io);
 /* Frees up to `budget` nodes of the trees of dropped indexes. Returns true if none is left. */
 MUST_USE bool fragments_empty(struct fragments *fragments, uint32_t budget);
+/* Returns whether fragments_empty has work. */
+bool fragments_have_dropped_trees(const struct fragments *fragments);
 
 /* ---- one row, whose key must be loaded (fragment_cache.h) ---- */
 

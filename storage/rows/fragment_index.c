@@ -436,6 +436,10 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
     return STATUS_END;
 }
 
+bool fragments_have_dropped_trees(const struct fragments *fragments) {
+    return fragments->trees_first != MEMORY_NONE;
+}
+
 bool fragments_empty(struct fragments *fragments, uint32_t budget) {
     CHECK(budget > 0);
     while (fragments->trees_first != MEMORY_NONE) {

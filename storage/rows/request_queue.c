@@ -11,7 +11,6 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
     queue->source = source;
     pool_open(&queue->pool, source, sizeof(struct request), count_max);
     list_open(&queue->ready);
-    list_open(&queue->yielded);
     list_open(&queue->all);
     deadline_open(&queue->timeout, source);
     queue->next_id = 1;
@@ -20,6 +19,7 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
 void request_queue_close(struct request_queue *queue) {
     LIST_EACH(link, &queue->all) {
         struct request *request = CONTAINER_OF(link, struct request, all_link);
+        scheduler_remove(&request->job);
         if (request->progress != NULL) request_progress_close(request->progress);
         arena_close(&request->request_arena);
     }
@@ -41,6 +41,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->since_us = request->held_us = 0;
     request->pins.names = buffer_of(&request->request_arena);
     request->progress = NULL;
+    request->job = (struct scheduler_entry){0};
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);
     return request;
@@ -50,6 +51,7 @@ void request_give(struct request_queue *queue, struct request *request) {
     CHECK(request->message != NULL);
     if (list_holds(&request->link)) list_remove(&request->link);
     deadline_disarm(&queue->timeout, &request->timeout);
+    scheduler_remove(&request->job);
     list_remove(&request->all_link);
     fragment_unpin_all(&request->pins);
     if (request->progress != NULL) request_progress_close(request->progress);
@@ -60,6 +62,7 @@ void request_give(struct request_queue *queue, struct request *request) {
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait) {
     CHECK(wait != REQUEST_RUNNING);
     if (list_holds(&request->link)) list_remove(&request->link);
+    scheduler_remove(&request->job);
     request->wait = wait;
     list_push_last(list, &request->link);
 }

@@ -15,6 +15,7 @@
 #include "base/deadline.h"
 #include "base/list.h"
 #include "base/pool.h"
+#include "base/scheduler.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/version.h"
 #include "storage/rows/wait_clock.h"
@@ -32,7 +33,7 @@ enum request_wait {
     /* The request is a read on a backup. It waits until the backup has applied the log up to the
      * position that the primary has named, the read index (T11). */
     REQUEST_COVER,
-    REQUEST_NEXT_STEP, /* is a long read that has yielded (T13) */
+    REQUEST_NEXT_STEP, /* is long work, and waits for a quantum */
     REQUEST_RUNNING,
 };
 
@@ -71,14 +72,13 @@ struct request {
     uint32_t queued_slot;
     struct wait_clock waits;
     struct request_progress *progress; /* It is freed with the request, and may be NULL. */
-    uint64_t next_step_us;             /* when it may run again in state REQUEST_NEXT_STEP */
+    struct scheduler_entry job;        /* It is queued in the state REQUEST_NEXT_STEP. */
 };
 
 struct request_queue {
     struct chunk_source *source;
     struct pool pool;
     struct list ready;            /* requests that can run again, in order (REQUEST-QUEUE-2) */
-    struct list yielded;          /* requests in state REQUEST_NEXT_STEP, in order */
     struct list all;              /* all requests, oldest first */
     struct deadline_heap timeout; /* deadlines of the requests that have a timeout */
     uint64_t next_id;

@@ -699,6 +699,10 @@ static bool table_work(struct shard_schema *schema, struct shard_table *table, u
     return table->is_reclaiming;
 }
 
+bool schema_has_work(const struct shard_schema *schema) {
+    return !list_is_empty(&schema->working) || fragments_have_dropped_trees(schema->fragments);
+}
+
 bool schema_work(struct shard_schema *schema, uint32_t budget) {
     uint64_t touched_max = schema->memory->touch_count + budget;
     bool has_more = !fragments_empty(schema->fragments, budget);

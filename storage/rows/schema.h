@@ -142,6 +142,8 @@ MUST_USE enum status schema_restore(struct shard_schema *schema, const struct it
 /* Continues the running table drops, index backfills and column drops for about `budget` rows.
  * Returns whether more work can be done now. */
 bool schema_work(struct shard_schema *schema, uint32_t budget);
+/* Returns whether schema_work has anything left, even if that has to wait. */
+bool schema_has_work(const struct shard_schema *schema);
 /* Like schema_work, but continues no backfill, because that would consume memory. */
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);
 /* Applies fragment_compact to a table that need not be loaded, and moves its definition too. */

@@ -100,6 +100,8 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     CHECK(id != 0);
     shard->store = store;
     shard->id = id;
+    for (uint8_t kind = 0; kind < SHARD_JOB_COUNT; kind++)
+        shard->jobs[kind] = (struct scheduler_entry){.work_class = WORK_LONG, .kind = kind};
     shard_log_open(shard);
     shard_role_open(shard);
     shard_open_rows(shard, MAX(shard_transaction_count_max(shard) >> TXN_SLOT_DOUBLINGS, 1u));
@@ -358,6 +360,29 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     shard_settle(shard, out);
 }
 
+void shard_run_job(struct shard *shard, enum job_kind kind, struct effects *out) {
+    switch (kind) {
+    case JOB_LOG:
+    case JOB_STAMP:
+        participant_renew_budget(shard);
+        if (shard_leads(shard)) participant_run(shard, out);
+        return;
+    case JOB_APPLY:
+        shard->log.is_apply_due = true;
+        shard_settle(shard, out);
+        if (!shard_leads(shard) && shard->role.state != SHARD_IDLE)
+            backup_replica_on_kept(shard, out);
+        return;
+    case JOB_COLLECT:
+    case JOB_SCHEMA: shard_work(shard, out); return;
+    case JOB_EXPORT:
+    case JOB_PURGE: move_work(shard, out); return;
+    case JOB_WARM_UP: shard_warm_up_work(shard); return;
+    case JOB_COPY: replica_copy_work(shard, out); return;
+    default: UNREACHABLE();
+    }
+}
+
 void shard_on_tree(struct shard *shard, struct effects *out) {
     /* Work is retried in this step, in which its blocks are still cached (LSM-CURSOR-2). */
     shard->log.is_apply_due = true;
@@ -434,7 +459,7 @@ void shard_on_deadline(struct shard *shard, struct effects *out) {
     move_on_deadline(shard);
     hand_over_on_deadline(shard, out);
     backup_replica_on_deadline(shard, out);
-    follower_read_on_deadline(shard, out);
+    follower_read_work(shard, out);
     if (shard->feed != NULL) feed_serve(shard, out);
     if (!shard_leads(shard)) return;
     replica_on_deadline(shard, out);

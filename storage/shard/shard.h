@@ -38,6 +38,8 @@ void shard_on_tree(struct shard *shard, struct effects *out);
 /* Runs at the end of each turn of the event loop. It does background work and sends the batched log
  * records and leader checks (D2, T10). */
 void shard_turn_end(struct shard *shard, struct effects *out);
+/* Runs the code that one of the shard's jobs belongs to, because its quantum has come. */
+void shard_run_job(struct shard *shard, enum job_kind kind, struct effects *out);
 /* Returns whether only a message or the shard's deadline can give it work (SCHEDULE-2). */
 bool shard_is_quiescent(const struct shard *shard);
 uint64_t shard_deadline(const struct shard *shard);

@@ -158,6 +158,7 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
         store_want_turn_end(shard->store);
     if (log->applied == until || status == STATUS_NOT_CACHED || shard->store->stop_reason != NULL)
         return true;
+    if (status == STATUS_END && shard->jobs[JOB_APPLY].queue != NULL) return true;
     store_want_turn_end(shard->store);
     return false;
 }

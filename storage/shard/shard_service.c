@@ -16,10 +16,8 @@
  *   (SHARD-SERVICE-1) However long a transaction runs, it keeps new writers out for only CLOSED_US.
  *       That time doubles only after it has repeatedly been too short, so that the change succeeds
  *       eventually.
- *   (SHARD-SERVICE-2) Filling an index and freeing a table or a column yield to clients after each
- *       chunk of rows (base/pacer.h). Short chunks alone would not protect the clients: a daemon
- *       that never sleeps waits for the scheduler whenever it shares its core, and a commit passes
- *       through several daemons.
+ *   (SHARD-SERVICE-2) Filling an index and freeing a table or a column are long work
+ *       (storage/state/job.h). They go first while memory is short, because they may free some.
  *   (SHARD-SERVICE-3) A repeated request appends no second record. If the change is still under
  *       way, the request waits for it in place of the earlier one.
  */
@@ -292,11 +290,17 @@ static void shard_collect(struct shard *shard) {
                      fragments_garbage_bytes(shard->fragments) >
                          shard->store->options.memory_bytes / GARBAGE_URGENT_SHARE;
     if (!is_urgent) budget = budget / 4 + 1;
-    bool is_done = fragment_collect(shard->fragments, &horizon, budget);
-    if (is_done)
+    /* Most commits leave a few versions, for which a quantum would cost more than their work. */
+    const struct scheduler_entry *job = &shard->jobs[JOB_COLLECT];
+    job_set_class(shard, JOB_COLLECT, is_urgent ? WORK_SHORT : WORK_LONG);
+    budget = job->queue == NULL && job != shard->store->jobs.running
+                 ? MIN(budget, (uint32_t)JOB_SMALL_ROWS)
+                 : job_budget(shard, JOB_COLLECT, budget);
+    if (budget == 0) return;
+    if (fragment_collect(shard->fragments, &horizon, budget))
         shard->is_collect_due = false;
     else
-        store_want_turn_end(shard->store);
+        job_continue(shard, JOB_COLLECT);
 }
 
 bool shard_make_room(struct shard *shard) {
@@ -325,24 +329,17 @@ static bool shard_advance_schema(struct shard *shard, uint32_t budget) {
     return false;
 }
 
-/* Does one chunk of background work, such as an index backfill, and then pauses for clients
- * (SHARD-SERVICE-2). It does not pause while memory is short, because the work may free some. */
+/* Does one chunk of an index backfill or of similar work (SHARD-SERVICE-2). */
 static void shard_work_on_schema(struct shard *shard) {
     struct store_common *store = shard->store;
     if (store->now_us < shard->service->work_resume_us || shard->is_loading) return;
     shard->service->work_resume_us = 0;
-    bool has_count_scan = row_count_work(shard, store->step_rows / 2 + 1);
-    const bool has_more = shard_advance_schema(shard, store->step_rows / 2 + 1) || has_count_scan;
-    /* Work that waits for blocks pauses too, because their arrival would resume it at once. */
-    if (!has_more && list_is_empty(&shard->schema.working)) return;
-    const uint64_t resume_us =
-        memory_is_short(&store->memory)
-            ? store->now_us
-            : pacer_yield(&store->pacer, has_more ? store->options.step_rows / 2 + 1 : 0);
-    if (resume_us > store->now_us)
-        shard->service->work_resume_us = MAX(shard->service->work_resume_us, resume_us);
-    else if (has_more)
-        store_want_turn_end(store);
+    if (!row_count_has_work(shard) && !schema_has_work(&shard->schema)) return;
+    job_set_class(shard, JOB_SCHEMA, memory_is_short(&store->memory) ? WORK_SHORT : WORK_LONG);
+    const uint32_t rows = job_budget(shard, JOB_SCHEMA, store->step_rows / 2 + 1);
+    if (rows == 0) return;
+    const bool has_count_scan = row_count_work(shard, rows);
+    if (shard_advance_schema(shard, rows) || has_count_scan) job_continue(shard, JOB_SCHEMA);
 }
 
 uint64_t shard_work_deadline(const struct shard *shard) {

@@ -144,22 +144,21 @@ void shard_warm_up_work(struct shard *shard) {
     loader->resume_us = store->now_us + RETRY_US;
     if (loader->ticket == 0 && (memory_is_short(&store->memory) || !lsm_may_prefetch(store->lsm)))
         return;
-    const enum status status = stage_continue(shard, store->even_rows / 2 + 1);
-    if (status == STATUS_NOT_CACHED) {
-        loader->resume_us = pacer_yield(&store->pacer, 0);
-        if (loader->resume_us > store->now_us) loader->ticket = 0; /* Its blocks need no wake-up. */
-    }
+    const uint32_t rows = job_budget(shard, JOB_WARM_UP, store->even_rows / 2 + 1);
+    const enum status status = rows == 0 ? STATUS_NOT_CACHED : stage_continue(shard, rows);
+    if (status != STATUS_FULL) loader->resume_us = store->now_us;
     if (status == STATUS_FULL || status == STATUS_NOT_CACHED) return;
     if (status == STATUS_END)
         stage_enter(loader, loader->stage + 1);
     else if (status != STATUS_OK)
         table_enter(loader, loader->table_id + 1); /* A damaged table stays cold. */
-    loader->resume_us = pacer_yield(&store->pacer, store->options.step_rows / 2 + 1);
+    job_continue(shard, JOB_WARM_UP);
     store_want_turn_end(store); /* It unloads the definitions of the finished tables. */
 }
 
 uint64_t shard_warm_up_deadline(const struct shard *shard) {
     if (!shard_warm_up_is_running(shard) || shard->loader->ticket != 0) return UINT64_MAX;
+    if (shard->jobs[JOB_WARM_UP].queue != NULL) return UINT64_MAX;
     return MAX(shard->loader->resume_us, shard->store->now_us);
 }
 

@@ -6,11 +6,11 @@
 #ifndef STORAGE_STATE_COMMON_H
 #define STORAGE_STATE_COMMON_H
 
-#include "base/pacer.h"
 #include "storage/rows/memory.h"
 #include "storage/state/budget.h"
-#include "storage/state/cpu_shares.h"
+#include "storage/state/cpu_quotas.h"
 #include "storage/state/disks.h"
+#include "storage/state/job.h"
 #include "storage/storage.h"
 #include "wire/leader.h"
 #include "wire/node_clock.h"
@@ -52,8 +52,8 @@ struct store_common {
     uint32_t step_rows;      /* the rows that an active shard may process for one event */
     uint32_t even_rows;      /* step_rows if all shards were active; used for fixed limits */
     uint8_t busy_percent;    /* the load of this daemon, as the driver last reported it */
-    struct pacer pacer;
-    struct cpu_shares cpu_shares;
+    struct jobs jobs;
+    struct cpu_quotas cpu_quotas;
     /* When rows were last read or written by a request or by a replicated commit. */
     uint64_t client_rows_us;
     uint64_t chain_bytes;     /* the PART records that all shards keep in memory (L10) */
@@ -72,10 +72,16 @@ struct store_common {
     /* A lower bound for the snapshot counter, so that no timestamp is reused after disaster
      * recovery (R9). */
     uint64_t timestamp_floor;
+    struct scheduler scheduler;
 };
 
 static inline bool store_prepares_to_stop(const struct store_common *store) {
     return store->now_us < store->prepares_until_us;
+}
+
+/* Returns the enum shard_contention for the header of a reply or an APPEND. */
+static inline uint8_t store_contention(const struct store_common *store) {
+    return scheduler_has_clients(&store->scheduler) ? CONTENTION_CLIENTS : CONTENTION_NONE;
 }
 
 static inline uint64_t store_wall_us(const struct store_common *store) {

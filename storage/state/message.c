@@ -38,7 +38,7 @@ struct message *shard_answer(struct shard *shard, const struct message *request,
     answer->header.timestamp_seen = shard->times.max_commit_timestamp;
     answer->header.fence = shard->times.fence_known;
     answer->header.busy_percent = shard->store->busy_percent;
-    answer->header.background = pacer_remote_pause_ms(&shard->store->pacer);
+    answer->header.scheduling = store_contention(shard->store);
     return answer;
 }
 
@@ -89,6 +89,6 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
                                        .fence = shard->times.fence_known,
                                        .caller_checks_leader = caller_checks_leader,
                                        .busy_percent = shard->store->busy_percent,
-                                       .background = pacer_remote_pause_ms(&shard->store->pacer),
+                                       .scheduling = store_contention(shard->store),
                                    }};
 }

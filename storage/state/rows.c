@@ -106,6 +106,11 @@ enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_b
 
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
+    return shard_apply_some(shard, ops, timestamp, position, &(uint32_t){UINT32_MAX});
+}
+
+enum status shard_apply_some(struct shard *shard, struct slice ops, uint64_t timestamp,
+                             uint64_t position, uint32_t *rows_io) {
     CHECK(timestamp > 0 && position > 0);
     if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
     /* A checkpoint may capture the rows while the record is only partly applied (STATE-LOG-3). */
@@ -113,7 +118,6 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     times_raise_max_commit(&shard->times, timestamp);
     bool omits = PLANTED(DIVERGE) && position % 256 == 0 && shard->role.state == SHARD_BACKUP;
     shard->store->client_rows_us = shard->store->now_us;
-    pacer_on_replicated_commit(&shard->store->pacer);
     struct reader reader = reader_of(omits ? SLICE_EMPTY : ops_after(ops, shard->log.done_bytes));
     struct record_op op;
     for (size_t left = reader_left(&reader); record_op_next(&reader, &op);
@@ -128,7 +132,8 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
             .timestamp = timestamp,
             .position = position,
         };
-        enum status status = fragment_apply(table->fragment, &image);
+        enum status status = *rows_io == 0 ? STATUS_END : fragment_apply(table->fragment, &image);
+        *rows_io -= status == STATUS_OK;
         if (status == STATUS_OK) continue;
         shard->log.done_bytes = ops.size - left;
         if (status != STATUS_NOT_CACHED) return status;

@@ -129,6 +129,7 @@ struct shard {
     struct shard_ownership ownership;
     struct shard_binlog binlog;
     struct feed *feed; /* NULL until a binlog writer reads this replica's log */
+    struct scheduler_entry jobs[SHARD_JOB_COUNT];
 };
 
 static inline bool shard_is_primary(const struct shard *shard) {
@@ -152,6 +153,9 @@ void shard_set_durability(struct shard *shard);
  * changes, because it continues among them. */
 MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                                      uint64_t position);
+/* Works like shard_apply_ops, but subtracts each change from *rows_io, and returns END at 0. */
+MUST_USE enum status shard_apply_some(struct shard *shard, struct slice ops, uint64_t timestamp,
+                                      uint64_t position, uint32_t *rows_io);
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must
  * then start no transaction for it. */
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation);

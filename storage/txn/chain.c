@@ -242,11 +242,18 @@ enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t times
             fragments_await_room(shard->fragments, LSM_SHARED) != STATUS_OK)
             return STATUS_NOT_CACHED;
     }
-    struct slice ops;
-    enum status status = chain_part_ops(chain, chain->applied_count, &ops);
-    if (status == STATUS_OK) status = shard_apply_ops(shard, ops, timestamp, position);
-    if (status != STATUS_OK) return status;
-    chain->applied_count++;
-    chain->applied_us = shard->store->now_us;
+    const uint32_t rows = job_budget(shard, JOB_APPLY, CHAIN_PART_OPS);
+    if (rows == 0) return STATUS_END;
+    for (uint32_t left = rows, bytes = 0; left > 0 && bytes < CHAIN_PART_BYTES / 4;) {
+        struct slice ops;
+        enum status status = chain_part_ops(chain, chain->applied_count, &ops);
+        if (status == STATUS_OK) status = shard_apply_some(shard, ops, timestamp, position, &left);
+        if (status == STATUS_END) break;
+        if (status != STATUS_OK) return status;
+        chain->applied_us = shard->store->now_us;
+        if (++chain->applied_count == chain->part_count) return STATUS_END;
+        bytes += (uint32_t)ops.size;
+    }
+    if (scheduler_is_contended(&shard->store->scheduler)) job_continue(shard, JOB_APPLY);
     return STATUS_END;
 }

@@ -120,8 +120,8 @@ static bool read_suspend(struct run *run, enum run_result result) {
     struct request *request = run_keep_request(run, &reads->queue);
     if (request == NULL) return false;
     if (result == RUN_YIELD) {
-        wait_clock_switch(&request->waits, LISTED_WAIT_NONE, now_us);
-        long_read_enqueue(run->shard, &reads->queue, request);
+        wait_clock_switch(&request->waits, LISTED_WAIT_CPU, now_us);
+        run_enqueue(run, request);
         return true;
     }
     wait_clock_switch(&request->waits, LISTED_WAIT_DISK, now_us);
@@ -392,10 +392,10 @@ void follower_read_work(struct shard *shard, struct effects *out) {
     reads_run_ready(shard, out);
 }
 
-void follower_read_on_deadline(struct shard *shard, struct effects *out) {
-    follower_read_work(shard, out);
-    struct request *request = long_read_next_due(shard, &shard->follower_reads->queue);
-    if (request != NULL) read_run(shard, request->message, request, out);
+void follower_read_continue(struct shard *shard, struct request *request, struct effects *out) {
+    request->wait = REQUEST_RUNNING;
+    wait_clock_switch(&request->waits, LISTED_WAIT_NONE, shard->store->now_us);
+    read_run(shard, request->message, request, out);
 }
 
 uint64_t follower_read_deadline(const struct shard *shard) {
@@ -403,8 +403,7 @@ uint64_t follower_read_deadline(const struct shard *shard) {
     const uint64_t disk_us = list_is_empty(&reads->disk_waiting)
                                  ? UINT64_MAX
                                  : deadline_earliest_us(&reads->queue.timeout);
-    const uint64_t step_us = MIN(disk_us, long_read_deadline(&reads->queue));
-    if (reads->machine.state == NONE) return step_us;
+    if (reads->machine.state == NONE) return disk_us;
     bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
-    return MIN(step_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
+    return MIN(disk_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
 }

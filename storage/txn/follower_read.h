@@ -12,6 +12,7 @@
 #ifndef STORAGE_TXN_FOLLOWER_READ_H
 #define STORAGE_TXN_FOLLOWER_READ_H
 
+#include "storage/rows/request_queue.h"
 #include "storage/state/state.h"
 #include "wire/step.h"
 
@@ -39,7 +40,7 @@ void follower_read_on_applied(struct shard *shard);
 void follower_read_work(struct shard *shard, struct effects *out);
 bool follower_read_is_quiescent(const struct shard *shard);
 uint64_t follower_read_deadline(const struct shard *shard);
-/* Works like follower_read_work, and also runs one step of a long read (T13). */
-void follower_read_on_deadline(struct shard *shard, struct effects *out);
+/* Runs one step of a read whose quantum has come. */
+void follower_read_continue(struct shard *shard, struct request *request, struct effects *out);
 
 #endif

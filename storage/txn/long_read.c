@@ -19,11 +19,12 @@ static struct long_read *long_read_of(struct request_progress *progress) {
     return progress == NULL ? NULL : CONTAINER_OF(progress, struct long_read, progress);
 }
 
-/* A read of the newest versions must be one step (T8), and a transaction's locks must not wait
- * for a long read. A read with a row limit is one step too, because its sender may stop early. */
-static bool read_may_be_long(const struct read *read) {
-    return read->may_yield && read->lock_mode == LOCK_NONE && read->snapshot != 0 &&
-           read->row_limit == 0;
+/* Returns the rows of work after which a read replies. A read with a row limit replies after a
+ * usual step, because its sender may stop early. */
+static uint64_t read_work_max(const struct run *run) {
+    const struct read *read = &run->message->read;
+    const uint64_t step_count = read->may_yield && read->row_limit == 0 ? LONG_READ_STEPS_MAX : 1;
+    return step_count * run->shard->store->options.step_rows;
 }
 
 static struct long_read *long_read_open(const struct position_scan *scan) {
@@ -39,8 +40,14 @@ static struct long_read *long_read_open(const struct position_scan *scan) {
 
 struct long_read *long_read_begin_step(struct position_scan *scan) {
     struct run *run = scan->run;
-    if (!read_may_be_long(&run->message->read)) return NULL;
+    uint32_t *left = &run->shard->participants->work_left;
+    /* A read of the newest versions must be one step (T8), and a transaction's locks must not wait
+     * for a long read. */
+    if (run->message->read.lock_mode != LOCK_NONE || run->message->read.snapshot == 0) return NULL;
     struct long_read *read = long_read_of(run->request == NULL ? NULL : run->request->progress);
+    const uint64_t work_max = read_work_max(run);
+    if (read == NULL && work_max <= run->shard->store->options.step_rows && run->job_rows == 0)
+        return NULL;
     /* The collected rows have the layout of the former definition, so the request starts again. */
     if (read != NULL && read->table_version != scan->table->version) {
         request_progress_close(&read->progress);
@@ -51,7 +58,7 @@ struct long_read *long_read_begin_step(struct position_scan *scan) {
         read = long_read_open(scan);
         run->new_progress = &read->progress;
     }
-    read->work_left_before = run->shard->participants->work_left;
+    read->work_left_before = *left = (uint32_t)MIN(*left, work_max - read->work);
     scan->program_arena = &read->progress.arena;
     scan->program_run = read->program_run;
     return read;
@@ -115,7 +122,7 @@ struct run_end long_read_yield(struct long_read *read, const struct position_sca
     /* A wait for the disk counts as a whole step, so that the request's time is bounded too. */
     const uint32_t spent = read->work_left_before - run->shard->participants->work_left;
     read->work += scan->has_missed ? step_rows : MAX(spent, 1u);
-    if (read->work >= (uint64_t)LONG_READ_STEPS_MAX * step_rows) return run_done();
+    if (read->work >= read_work_max(run)) return run_done();
     if (!long_read_reserve(read, run, answer)) return run_done();
     long_read_save(read, scan, answer);
     if (run->request != NULL) run->request->disk_since_us = 0; /* PARTICIPANT-LOAD-6 */
@@ -140,48 +147,4 @@ struct request *run_keep_request(struct run *run, struct request_queue *queue) {
         request->progress = run->new_progress;
     run->new_progress = NULL;
     return request;
-}
-
-/* Keeps the queue sorted by time, so that a read beyond its share of the CPU delays no other. */
-static void enqueue_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
-    request->next_step_us = at_us;
-    request_wait_in(&queue->yielded, request, REQUEST_NEXT_STEP);
-    struct list_link *place = request->link.previous;
-    while (place != &queue->yielded.head &&
-           CONTAINER_OF(place, struct request, link)->next_step_us > at_us)
-        place = place->previous;
-    list_remove(&request->link);
-    list_insert_after(place, &request->link);
-}
-
-void long_read_enqueue(const struct shard *shard, struct request_queue *queue,
-                       struct request *request) {
-    enqueue_until(queue, request, shard->store->now_us + shard->store->options.long_read_pause_us);
-}
-
-static struct request *first_yielded(const struct request_queue *queue) {
-    struct list_link *link = list_first(&queue->yielded);
-    return link == NULL ? NULL : CONTAINER_OF(link, struct request, link);
-}
-
-uint64_t long_read_deadline(const struct request_queue *queue) {
-    const struct request *request = first_yielded(queue);
-    return request == NULL ? UINT64_MAX : request->next_step_us;
-}
-
-struct request *long_read_next_due(const struct shard *shard, struct request_queue *queue) {
-    struct cpu_shares *shares = &shard->store->cpu_shares;
-    const uint64_t now_us = shard->store->now_us;
-    while (long_read_deadline(queue) <= now_us) {
-        struct request *request = first_yielded(queue);
-        const uint64_t at_us = cpu_shares_admit(shares, request->message, now_us);
-        if (at_us > now_us) {
-            enqueue_until(queue, request, at_us);
-            continue;
-        }
-        cpu_shares_note_work(shares, request->message, now_us);
-        request_resume(queue, request);
-        return request;
-    }
-    return NULL;
 }

@@ -14,8 +14,8 @@
  *   (LONG-READ-3) A read replies after the work of LONG_READ_STEPS_MAX steps, so a read whose
  *       statement was killed soon ends. It replies earlier if the long reads of the store would
  *       exceed their share of its memory.
- *   (LONG-READ-4) The long reads of a shard take turns, and only one of them runs in an iteration
- *       of the event loop. They have their own queue, so other requests never wait behind them.
+ *   (LONG-READ-4) A read that has yielded is long work, and continues in quanta. A read whose step a
+ *       quantum has shortened yields too, so the load does not change where its reply ends.
  */
 #ifndef STORAGE_TXN_LONG_READ_H
 #define STORAGE_TXN_LONG_READ_H
@@ -69,12 +69,5 @@ void long_read_end_step(struct run *run);
 /* Returns the request of `run`, which is copied into `queue` if this was its first step. The
  * request then owns the state of a long read. Returns NULL if the queue is full. */
 struct request *run_keep_request(struct run *run, struct request_queue *queue);
-/* Queues a request whose handler has returned RUN_YIELD (LONG-READ-4). */
-void long_read_enqueue(const struct shard *shard, struct request_queue *queue,
-                       struct request *request);
-/* long_read_deadline returns when the next long read of the queue is due, or UINT64_MAX.
- * long_read_next_due returns that request for the caller to run, or NULL if it is too early. */
-uint64_t long_read_deadline(const struct request_queue *queue);
-struct request *long_read_next_due(const struct shard *shard, struct request_queue *queue);
 
 #endif

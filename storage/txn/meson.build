@@ -18,6 +18,7 @@ sources = files(
     'participant_commit.c',
     'participant_end.c',
     'participant_entry.c',
+    'participant_job.c',
     'participant_join.c',
     'participant_key.c',
     'participant_limit.c',

@@ -443,7 +443,7 @@ static bool roll_back_some(struct shard *shard, struct shard_txn *txn) {
  * statement from being committed. */
 static struct run_end roll_back_continue(struct run *run) {
     const enum status status = writer_load_next(run->shard->fragments, run->txn->slot);
-    if (status == STATUS_OK) return (struct run_end){RUN_AGAIN, WRITER_NONE};
+    if (status == STATUS_OK) return run_yielded();
     if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
     participant_answer_done(run, run->txn->id, STATUS_ABORTED, 0);
     participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
@@ -464,6 +464,7 @@ static struct run_end on_roll_back(struct run *run) {
         status = roll_back_enter(run);
     if (status == STATUS_OK && txn->suspended != NULL)
         return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
+    if (status == STATUS_OK && run_must_yield(run)) return run_yielded();
     if (status == STATUS_OK && !roll_back_some(run->shard, txn)) return roll_back_continue(run);
     participant_answer_done(run, id, status, 0);
     return run_done();
@@ -558,7 +559,7 @@ static const enum listed_wait_kind wait_kinds[] = {
     [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,
     [RUN_WAIT_DISK] = LISTED_WAIT_DISK,
     [RUN_AGAIN] = LISTED_WAIT_NONE,
-    [RUN_YIELD] = LISTED_WAIT_NONE,
+    [RUN_YIELD] = LISTED_WAIT_CPU,
 };
 
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
@@ -607,7 +608,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     case RUN_WAIT_DISK: run_wait_for_disk(run, request); return;
     case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;
-    case RUN_YIELD: long_read_enqueue(run->shard, &participants->requests, request); return;
+    case RUN_YIELD: run_enqueue(run, request); return;
     case RUN_DONE: break;
     }
     UNREACHABLE();
@@ -658,11 +659,6 @@ void participant_on_request(struct shard *shard, const struct message *message,
     shard->participants->is_budget_spent = shard->participants->work_left == 0;
 }
 
-void participant_continue_read(struct shard *shard, struct effects *out) {
-    struct request *request = long_read_next_due(shard, &shard->participants->requests);
-    if (request != NULL) run_request(shard, request->message, request, out);
-}
-
 void participant_begin_step(struct shard *shard) {
     shard->participants->work_left = shard->store->step_rows;
 }
@@ -679,6 +675,18 @@ static void participant_take_grants(struct shard *shard) {
         if (txn == NULL || txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
         request_make_ready(&shard->participants->requests, txn->suspended);
     }
+}
+
+void participant_continue(struct shard *shard, struct request *request, struct effects *out) {
+    struct participants *participants = shard->participants;
+    if (participants->is_frozen) {
+        request_make_ready(&participants->requests, request);
+        return;
+    }
+    request->wait = REQUEST_RUNNING;
+    run_request(shard, request->message, request, out);
+    participant_take_grants(shard);
+    if (!list_is_empty(&participants->requests.ready)) store_want_turn_end(shard->store);
 }
 
 /* Lets the commits and aborts that wait for spilled rows use their blocks (LSM-CURSOR-2). */
@@ -734,15 +742,18 @@ static void run_stamping(struct shard *shard) {
     if (list_is_empty(&participants->stamping)) return;
     struct list paused;
     list_open(&paused);
-    uint32_t kept = 0; /* budget reserved for the requests that are ready */
-    if (!list_is_empty(&participants->requests.ready))
-        kept = participants->work_left - MIN(participants->work_left, txn_stamp_share(shard));
+    uint32_t rows = participants->work_left;
+    /* The rest of the budget is for the requests that are ready. */
+    if (!list_is_empty(&participants->requests.ready)) rows = MIN(rows, txn_stamp_share(shard));
+    const uint32_t kept = participants->work_left - rows;
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
         struct shard_txn *txn =
             CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
-        if (txn_awaits_eviction(shard, txn) || !slot_may_stamp(shard, txn->slot))
+        rows = participants->work_left - kept;
+        if (txn_awaits_eviction(shard, txn) || !slot_may_stamp(shard, txn->slot) ||
+            (rows = txn_stamp_budget(shard, txn, rows)) == 0)
             list_push_last(&paused, &txn->work_link);
-        else if (!txn_stamp(shard, txn, participants->work_left - kept))
+        else if (!txn_stamp(shard, txn, rows))
             list_push_last(&participants->stamping, &txn->work_link);
     }
     if (!list_is_empty(&participants->stamping)) store_want_turn_end(shard->store);

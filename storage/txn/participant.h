@@ -287,6 +287,8 @@ uint64_t participant_kept_bytes(const struct shard *shard, const struct shard_tx
  * role and the term. */
 void participant_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
+/* Runs one step of a request whose quantum has come. */
+void participant_continue(struct shard *shard, struct request *request, struct effects *out);
 /* Resets the work budget for a new step. */
 void participant_begin_step(struct shard *shard);
 /* Resets the work budget after an event loop iteration, so that postponed work can continue. */

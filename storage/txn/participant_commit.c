@@ -52,6 +52,10 @@
 #define AHEAD_BYTES_MIN    MIB
 #define AHEAD_BYTES_MAX    (8 * MIB)
 #define AHEAD_MEMORY_SHARE 256
+/* While the daemon is contended, a part is smaller, and all its shards together stay within a
+ * window. A small commit is sent, written and synced after those bytes. */
+#define CONTENDED_PART_BYTES  (32 * KIB)
+#define CONTENDED_AHEAD_BYTES (256 * KIB)
 /* A transaction within this fraction of the binlog's budget commits whatever the others use. */
 #define BUDGET_FREE_DIVISOR 64
 
@@ -62,6 +66,7 @@ struct part_ops {
     struct buffer ops;
     uint32_t count;
     size_t bytes_max, record_max;
+    uint32_t count_max;
 };
 
 size_t txn_op_bytes_max(const struct shard *shard) {
@@ -72,7 +77,16 @@ static struct part_ops part_ops_open(const struct shard *shard, struct arena *ar
     size_t record_max = txn_op_bytes_max(shard);
     uint32_t part_bytes = shard->store->options.part_bytes;
     size_t bytes_max = MIN(part_bytes == 0 ? CHAIN_PART_BYTES : part_bytes, record_max);
-    return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max};
+    return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max, CHAIN_PART_OPS};
+}
+
+/* Limits a further part of a long transaction to a quantum. Returns false if it must wait for one. */
+static bool part_take_budget(struct shard *shard, struct part_ops *part) {
+    if (!scheduler_is_contended(&shard->store->scheduler)) return true;
+    part->bytes_max = MIN(part->bytes_max, CONTENDED_PART_BYTES);
+    part->count_max = job_budget(shard, JOB_LOG, part->count_max);
+    if (part->count_max > 0) job_continue(shard, JOB_LOG);
+    return part->count_max > 0;
 }
 
 /* Adds an operation to the record that is being built. Returns END if that record is full, and
@@ -80,7 +94,7 @@ static struct part_ops part_ops_open(const struct shard *shard, struct arena *ar
 static enum status part_ops_add(struct part_ops *part, const struct record_op *op) {
     size_t size = record_op_size(op);
     if (size > part->record_max) return STATUS_TOO_LARGE;
-    bool is_full = part->ops.size + size > part->bytes_max || part->count == CHAIN_PART_OPS;
+    bool is_full = part->ops.size + size > part->bytes_max || part->count == part->count_max;
     if (part->count > 0 && is_full) return STATUS_END;
     record_op_append(&part->ops, op);
     part->count++;
@@ -312,6 +326,9 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
     if (txn->chain_first == 0 || txn->position <= shard->log.confirmed) return false;
     const struct store_common *store = shard->store;
     const size_t bytes_max = MIN(store->options.memory_bytes / AHEAD_MEMORY_SHARE, AHEAD_BYTES_MAX);
+    const size_t window = CONTENDED_AHEAD_BYTES * store->even_rows / store->options.step_rows;
+    if (scheduler_is_contended(&store->scheduler) && shard->chains->ahead_bytes > window)
+        return true;
     return shard->chains->ahead_bytes > MAX(bytes_max, AHEAD_BYTES_MIN) ||
            store->disks.is_own_low || lsm_pressure(store->lsm) != LSM_RELAXED;
 }
@@ -390,6 +407,10 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         return;
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
+    if (txn->chain_first != 0 && !part_take_budget(shard, &ops)) {
+        txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
+        return;
+    }
     enum status status = txn_ops(shard, txn, &ops);
     if (status == STATUS_NOT_CACHED) {
         (void)shard_take_ticket(shard);

@@ -180,6 +180,13 @@ bool participant_has_stamped(const struct shard *shard, uint64_t position) {
     return shard->participants->leaving_committed == 0;
 }
 
+uint32_t txn_stamp_budget(struct shard *shard, const struct shard_txn *txn, uint32_t usual_rows) {
+    const bool is_small = txn->slot == WRITER_NONE ||
+                          (writer_at(shard->writers, txn->slot)->write_count <= JOB_SMALL_ROWS &&
+                           lock_count_of(shard->locks, txn->slot) <= 4 * JOB_SMALL_ROWS);
+    return is_small ? usual_rows : job_budget(shard, JOB_STAMP, usual_rows);
+}
+
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
     CHECK(txn->machine.state == TXN_STAMPING);
     if (txn->slot != WRITER_NONE) {
@@ -196,7 +203,8 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
     CHECK(txn->suspended == NULL);
     machine_move(&txn->machine, TXN_STAMPING);
     txn_wake_waiters(shard, txn);
-    if (slot_may_stamp(shard, txn->slot) && txn_stamp(shard, txn, txn_stamp_share(shard))) return;
+    const uint32_t rows = txn_stamp_budget(shard, txn, txn_stamp_share(shard));
+    if (rows > 0 && slot_may_stamp(shard, txn->slot) && txn_stamp(shard, txn, rows)) return;
     list_push_last(&shard->participants->stamping, &txn->work_link);
     store_want_turn_end(shard->store);
 }

@@ -562,6 +562,7 @@ static struct run_end read_step(struct run *run) {
                                          (int64_t)read->expiry_threshold};
     enum status status = read_view(run, &scan.view);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, scan.view.writer};
+    if (status == STATUS_OK && run_must_yield(run)) return run_yielded();
     if (status == STATUS_OK)
         status = schema_use(&run->shard->schema, read->table_id,
                             run->message->header.schema_version, &scan.table);

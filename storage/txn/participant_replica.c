@@ -27,7 +27,6 @@
 #include "storage/txn/floor.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/lazy_commit.h"
-#include "storage/txn/long_read.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -558,7 +557,6 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     if (participants->is_frozen) return;
     participant_expire_locks(shard, out);
     participant_expire_outcomes(shard, out);
-    participant_continue_read(shard, out);
     inherited_range_on_deadline(shard, out);
     if (participants->damage_retry_us != 0 && participants->damage_retry_us <= now_us)
         participant_retry_damaged(shard, out);
@@ -595,7 +593,6 @@ uint64_t participant_deadline(const struct shard *shard) {
     if (participants->damage_retry_us != 0)
         earliest = deadline_min(earliest, participants->damage_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
-    earliest = deadline_min(earliest, long_read_deadline(&participants->requests));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     earliest = deadline_min(earliest, lazy_commit_deadline(participants));
     return deadline_min(earliest, floor_deadline(shard));

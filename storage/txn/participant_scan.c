@@ -64,6 +64,9 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
     struct work_budget *work_budget = program_work(scan->program_run);
     work_budget->limit = 2 * (uint64_t)run->shard->store->options.step_work;
     scan->work_budget = work_budget;
+    scan->work_max = work_budget->limit / 2;
+    if (run->job_rows != 0)
+        scan->work_max = scan->work_max * run->job_rows / run->shard->store->options.step_rows + 1;
     return STATUS_OK;
 }
 
@@ -137,7 +140,7 @@ static enum scan_stop scan_wait_outcome(struct position_scan *scan, uint32_t wri
 }
 
 static inline bool scan_is_over_work_budget(const struct position_scan *scan) {
-    return scan->work_budget != NULL && scan->work_budget->spent >= scan->work_budget->limit / 2;
+    return scan->work_budget != NULL && scan->work_budget->spent >= scan->work_max;
 }
 
 /* Charges one row to the step's budget. Returns whether the scan must stop before that row. */

@@ -57,6 +57,7 @@ struct position_scan {
     /* The arena of program_run. The caller sets it if the run must outlast the step. */
     struct arena *program_arena;
     const struct work_budget *work_budget; /* the work budget of program_run */
+    uint64_t work_max; /* The scan begins no row once that budget has spent this much. */
     bool has_filter;
     struct expiry_filter expiry; /* the TTL filter, which applies before the program's filter */
     int64_t expiry_min; /* the earliest TTL expiry among the locked rows (wire/request.h) */

@@ -452,6 +452,7 @@ struct run_end participant_write(struct run *run) {
     if (status == STATUS_OK && ends_with_writes) status = write_follow_earlier(run);
     if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    if (run_must_yield(run)) return run_yielded();
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     struct run_end end;
@@ -667,6 +668,7 @@ struct run_end participant_change(struct run *run) {
     enum status status = txn_enter(run, &request);
     if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    if (run_must_yield(run)) return run_yielded();
     status = change_open(run, &scan);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     struct run_end end;

@@ -37,6 +37,7 @@ struct run {
     struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
     /* The state of a long read in its first step, until the queued request takes it over. */
     struct request_progress *new_progress;
+    uint32_t job_rows; /* The budget if a quantum has made it smaller than usual, or else 0. */
 };
 
 /* The result of a request handler: either the handler is done with the request, or the request must
@@ -50,7 +51,7 @@ enum run_result {
     RUN_WAIT_DISK,        /* blocks of the sorted files were requested (L7) */
     RUN_WAIT_BUCKET,      /* a bucket is about to change its owner (E3, E5) */
     RUN_AGAIN,            /* the work budget is spent, and the request continues in a later step */
-    RUN_YIELD, /* like RUN_AGAIN, for a long read, which lets other requests go first (T13) */
+    RUN_YIELD,            /* the request is long work, and continues in a quantum */
 };
 struct run_end {
     enum run_result result;
@@ -85,9 +86,20 @@ static inline bool txn_awaits_append(const struct shard_txn *txn) {
     return txn->machine.state >= TXN_AWAIT_TIMESTAMP && txn->machine.state <= TXN_AWAIT_BACKUPS;
 }
 
+static inline struct run_end run_yielded(void) { return (struct run_end){RUN_YIELD, WRITER_NONE}; }
+/* Sets the budget of a request that is long work. Returns false if it must yield first. */
+bool run_take_budget(struct run *run);
+/* Returns whether the request must wait for a quantum. A request that locks or writes asks after
+ * txn_enter, so that the later requests of its transaction queue after it (PARTICIPANT-2). */
+static inline bool run_must_yield(struct run *run) {
+    const bool is_long = request_header_is_long(&run->message->header) ||
+                         (run->request != NULL && run->request->job.kind >= JOB_READ);
+    return is_long && !run_take_budget(run);
+}
+/* Queues a request whose handler has returned RUN_YIELD. */
+void run_enqueue(const struct run *run, struct request *request);
+
 struct run_end participant_read(struct run *run);
-/* Runs one step of the long read whose turn it is, if one is due (LONG-READ-4). */
-void participant_continue_read(struct shard *shard, struct effects *out);
 struct run_end participant_write(struct run *run);
 struct run_end participant_change(struct run *run);
 struct run_end participant_on_unlock(struct run *run);
@@ -175,6 +187,8 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn);
 bool slot_may_stamp(struct shard *shard, uint32_t slot);
 /* Runs at damage_retry_us (PARTICIPANT-END-4). */
 void participant_retry_damaged(struct shard *shard, struct effects *out);
+/* Returns the rows of a cleanup that may be done now. A large one is long work (JOB_STAMP). */
+uint32_t txn_stamp_budget(struct shard *shard, const struct shard_txn *txn, uint32_t usual_rows);
 /* Does up to `budget` rows of a decided transaction's cleanup. Returns true if it has freed the
  * transaction. */
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget);

@@ -115,7 +115,7 @@ Test(wait, waiters_run_in_the_order_of_their_wakes) {
     wait_queue_run(&queue, 1);
     waiter_wake(&guests[2].waiter);
     waiter_wake(&guests[0].waiter);
-    cr_assert_eq(CONTAINER_OF(list_first(&queue.ready), struct waiter, link), &guests[2].waiter);
+    cr_assert_eq(guests[2].waiter.entry.queue, &queue.scheduler.ready[WORK_SHORT]);
     waiter_close(&guests[2].waiter);
     cr_assert_eq(wait_queue_run(&queue, 2), 1);
     cr_assert_eq(guests[0].result_count, 1);

@@ -7,6 +7,7 @@
 #include "row/table/dictionary_table.h"
 #include "storage/inspect.h"
 #include "tests/unit/base/row_memory.h"
+#include "tests/unit/storage/untimed_store.h"
 
 struct test_cluster_node *test_cluster_node(struct test_cluster *test_cluster, uint16_t node) {
     for (uint32_t i = 0; i < test_cluster->node_count; i++)
@@ -59,7 +60,7 @@ static void node_step(struct test_cluster *test_cluster, struct test_cluster_nod
     node->deadline_us = UINT64_MAX;
     switch (node->kind) {
     case TEST_CLUSTER_META: controller_step(node->controller, event, &node->effects); break;
-    case TEST_CLUSTER_STORE: store_step(node->store, event, &node->effects); break;
+    case TEST_CLUSTER_STORE: untimed_store_step(node->store, event, &node->effects); break;
     case TEST_CLUSTER_SQL: cluster_step(node->cluster, event, &node->effects); break;
     }
     node_carry_out(test_cluster, node);

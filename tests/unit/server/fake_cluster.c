@@ -53,9 +53,8 @@ bool database_quota_divides_cpu(const struct cluster *cluster) {
     (void)cluster;
     return false;
 }
-struct cpu_share *database_quota_cpu_share(const struct cluster *cluster,
-                                           const struct waiter *waiter,
-                                           struct slice default_database) {
+struct cpu_quota *database_quota_of_cpu(const struct cluster *cluster, const struct waiter *waiter,
+                                        struct slice default_database) {
     (void)cluster, (void)waiter, (void)default_database;
     return NULL;
 }

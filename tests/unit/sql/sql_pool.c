@@ -11,6 +11,7 @@
 #include "storage/storage.h"
 #include "tests/unit/base/chunks.h"
 #include "tests/unit/base/row_memory.h"
+#include "tests/unit/storage/untimed_store.h"
 
 #define STORE_MEMORY_BYTES ((size_t)64 << 20)
 #define PATIENCE_US        ((uint64_t)600 * 1000000)
@@ -103,7 +104,7 @@ static void step_meta(void *machine, const struct event *event, struct effects *
     controller_step(machine, event, out);
 }
 static void step_store(void *machine, const struct event *event, struct effects *out) {
-    store_step(machine, event, out);
+    untimed_store_step(machine, event, out);
 }
 static void step_cluster(void *machine, const struct event *event, struct effects *out) {
     cluster_step(((struct sql_pool *)machine)->cluster, event, out);

@@ -6,6 +6,7 @@
 
 #include "tests/unit/base/row_memory.h"
 #include "tests/unit/storage/test_table.h"
+#include "tests/unit/storage/untimed_store.h"
 #include "wire/meta.h"
 
 #define MESSAGES_US_MAX 1000000
@@ -72,7 +73,10 @@ static void world_step(struct shard_world *world, struct world_node *node, struc
     effects_open(&effects, &arena);
     event->now_us = world->now_us;
     uint64_t touched = node->store->common.memory.touch_count;
-    store_step(node->store, event, &effects);
+    if (world->withholds_quanta)
+        store_step(node->store, event, &effects);
+    else
+        untimed_store_step(node->store, event, &effects);
     touched = node->store->common.memory.touch_count - touched;
     node->touched_max = MAX(node->touched_max, touched);
     world_take_effects(world, node, &effects);

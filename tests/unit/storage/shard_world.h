@@ -43,6 +43,7 @@ struct world_message {
 };
 
 struct shard_world {
+    bool withholds_quanta; /* No store runs a job that waits in its scheduler. */
     struct chunk_source chunks;
     struct arena arena; /* lives as long as the test */
     struct random random;

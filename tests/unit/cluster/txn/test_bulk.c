@@ -6,7 +6,6 @@
 
 struct script {
     uint32_t row_count, refusal_count; /* Each row is a request. */
-    uint8_t pause_ms;
     uint64_t elapsed_us;
 };
 
@@ -19,7 +18,6 @@ static bool reply(struct test_cluster *test_cluster, const struct message *reque
     done.header.to_node = request->header.from_node;
     done.header.from_incarnation = request->header.to_incarnation;
     done.header.to_incarnation = request->header.from_incarnation;
-    done.header.background = script->pause_ms;
     done.done.status = script->refusal_count > 0 ? STATUS_BUSY : STATUS_OK;
     script->refusal_count -= script->refusal_count > 0;
     test_cluster_post(test_cluster, &done);
@@ -55,9 +53,4 @@ static uint64_t elapsed_us_of(struct script script) {
 Test(bulk, other_refusals_do_not_shorten_the_backoff) {
     cr_assert_geq(elapsed_us_of((struct script){.row_count = 20, .refusal_count = 20 * 20}),
                   600000);
-}
-
-Test(bulk, a_load_pauses_only_for_clients) {
-    cr_assert_lt(elapsed_us_of((struct script){.row_count = 300}), 200000);
-    cr_assert_geq(elapsed_us_of((struct script){.row_count = 300, .pause_ms = 200}), 200000);
 }

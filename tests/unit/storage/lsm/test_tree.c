@@ -3,7 +3,6 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/pacer.h"
 #include "storage/lsm/estimate.h"
 #include "storage/lsm/private.h"
 #include "storage/lsm/view.h"
@@ -276,27 +275,6 @@ Test(tree, pressure_rises_gradually_while_compactions_lag) {
     world->holds_compactions = false;
     tree_world_run(world, 0);
     cr_assert_eq(lsm_pressure(world->lsm), LSM_RELAXED);
-    tree_world_close(world);
-}
-
-/* The pacer's time stands still long after the tree's, so no rest ends by itself. */
-Test(tree, compactions_rest_for_clients_until_a_backlog_forms) {
-    struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
-    const uint64_t space = load(world, 4000);
-    struct pacer pacer = {.period_us = SECOND_US};
-    pacer_advance(&pacer, 1000 * SECOND_US, 0);
-    pacer_on_request(&pacer);
-    world->lsm->options.pacer = &pacer;
-    uint32_t runs_max = 0;
-    for (uint32_t i = 0; i < 40 * BUFFER_ROWS || world->lsm->backlog_runs < RUNS_DUE; i++) {
-        commit(world, space, draw(world, 4000), ROW_BYTES);
-        runs_max = MAX(runs_max, world->lsm->backlog_runs);
-        CHECK(lsm_pressure(world->lsm) == LSM_RELAXED && i < 400 * BUFFER_ROWS);
-    }
-    cr_assert_gt(runs_max, RUNS_DUE);
-    pacer_advance(&pacer, 1001 * SECOND_US, 0);
-    tree_world_run(world, 10 * SECOND_US);
-    cr_assert_lt(world->lsm->backlog_runs, RUNS_DUE);
     tree_world_close(world);
 }
 

@@ -216,7 +216,7 @@ Test(export, a_target_ends_a_move_whose_rows_are_malformed) {
     }
 }
 
-Test(export, the_copy_pauses_only_if_a_node_has_clients) {
+Test(export, the_source_is_contended_only_if_the_target_has_clients) {
     for (uint32_t has_clients = 0; has_clients < 2; has_clients++) {
         struct move_world test;
         move_world_open(&test, DURABILITY_SYNC);
@@ -224,13 +224,12 @@ Test(export, the_copy_pauses_only_if_a_node_has_clients) {
         struct store_common *target = move_primary(&test, TARGET)->store;
         cr_assert_neq(source, target);
         source->options.step_rows = 4;
-        source->pacer.period_us = ROWS / 2;
         move_run_for(&test, SECOND_US);
-        source->pacer.paused_us = 0;
-        if (has_clients) target->pacer.clients_until_us = UINT64_MAX;
+        source->scheduler.peer_clients_until_us = 0;
+        if (has_clients) target->scheduler.clients_until_us = UINT64_MAX;
         move_order(&test, SOURCE, TARGET, SECOND_US);
         move_assert_done(&test, SOURCE, TARGET, ROWS);
-        cr_assert_eq(source->pacer.paused_us > 0, has_clients);
+        cr_assert_eq(source->scheduler.peer_clients_until_us > 0, has_clients);
         world_close(test.world);
     }
 }

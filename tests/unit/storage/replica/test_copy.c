@@ -92,14 +92,13 @@ Test(copy, it_keeps_its_files_while_the_primary_compacts) {
     cr_assert_eq(world_shard(world, 1, 1)->following->joined_us, join_id);
 }
 
-Test(copy, it_pauses_for_the_clients_of_the_primary) {
-    struct pacer *pacer = &world->nodes[0].store->common.pacer;
-    pacer->clients_until_us = UINT64_MAX;
-    pacer->period_us = 10000000;
-    pacer->period_end_us = world->now_us + 3000000;
+Test(copy, it_waits_for_quanta_while_the_primary_has_clients) {
+    world->nodes[0].store->common.scheduler.clients_until_us = UINT64_MAX;
+    world->withholds_quanta = true;
     blocked_file = COPY_NO_FILE;
     world_run_for(world, 2900000);
     cr_assert_eq(fetched_bytes, 0);
+    world->withholds_quanta = false;
     finish();
 }
 

@@ -265,27 +265,20 @@ Test(shard, nothing_acknowledged_is_lost_under_random_faults) { soak_seeds(DURAB
 
 Test(shard, replicated_mode_survives_killed_processes) { soak_seeds(DURABILITY_REPLICATED); }
 
-/* Lets time pass until the pacer's slot has just ended. */
-static void leave_slot(struct shard_world *world) {
-    const struct pacer *pacer = &world_shard(world, 0, 1)->store->pacer;
-    world_run_for(world, pacer->period_end_us + pacer->period_us * 5 / 2 - world->now_us);
-}
-
-Test(shard, a_reply_tells_background_work_to_pause_only_for_clients) {
+Test(shard, a_reply_reports_contention_only_after_an_interactive_request) {
     struct shard_world *world = world_open(1, 1);
     world_create_table(world);
-    leave_slot(world);
     for (uint32_t id = 1; id <= 3; id++) {
         const struct world_write write = {
             .shard = 1, .kind = WRITE_PUT, .id = id, .mode = COMMIT_AFTER};
         struct message *request = world_write_message(world, &write);
-        request->header.background = id != 2;
-        cr_assert_eq(world_ask(world, request)->header.background > 0, id >= 2);
+        request->header.scheduling = id == 2 ? SCHEDULING_INTERACTIVE : SCHEDULING_LONG;
+        cr_assert_eq(world_ask(world, request)->header.scheduling == CONTENTION_CLIENTS, id >= 2);
     }
     world_close(world);
 }
 
-/* A store that serves clients frees a dropped table only in slots, and finishes without further
+/* A store that serves clients frees a dropped table only in quanta, and finishes without further
  * requests (SHARD-SERVICE-2). */
 Test(shard, freeing_a_table_pauses_while_clients_are_served) {
     struct shard_world *world = world_open(1, 1);
@@ -297,14 +290,13 @@ Test(shard, freeing_a_table_pauses_while_clients_are_served) {
     }
     const struct memory *memory = &world_shard(world, 0, 1)->store->memory;
     const uint64_t table_bytes = memory->used_bytes;
-    leave_slot(world);
     const struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
-    for (uint32_t i = 0; i < 16; i++) /* One request would be a light load (PACER-5). */
-        pacer_on_request(&world_shard(world, 0, 1)->store->pacer);
+    world->withholds_quanta = true;
     cr_assert_eq(world_write(world, &write), STATUS_OK);
     cr_assert_eq(world_change_schema(world, SCHEMA_DROP, WORLD_TABLE, 2), STATUS_OK);
     world_run_for(world, 20000);
     cr_assert_gt(memory->used_bytes, table_bytes / 2);
+    world->withholds_quanta = false;
     world_run_for(world, 1000000);
     cr_assert_lt(memory->used_bytes, table_bytes / 10);
     world_close(world);

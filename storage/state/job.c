@@ -1,0 +1,54 @@
+/* job.c: the budgets of long work. job.h states the invariants. */
+#include "storage/state/job.h"
+
+#include "storage/state/state.h"
+
+/* A step has a fixed cost too, so fewer rows would only slow the job down. */
+#define ROWS_MIN 16u
+
+uint32_t job_quantum_rows(const struct store_common *store, enum job_kind kind,
+                          uint32_t usual_rows) {
+    const uint32_t row_ns = store->jobs.row_ns[kind];
+    if (row_ns == 0 || !scheduler_is_contended(&store->scheduler)) return usual_rows;
+    const uint64_t quantum_us =
+        store->jobs.running == NULL ? SCHEDULER_QUANTUM_US : store->scheduler.quantum_us;
+    return (uint32_t)MIN(MAX(quantum_us * 1000 / row_ns, ROWS_MIN), usual_rows);
+}
+
+uint32_t job_budget_of(struct store_common *store, struct scheduler_entry *job,
+                       uint32_t usual_rows) {
+    struct jobs *jobs = &store->jobs;
+    if (jobs->running == job && jobs->step.rows == 0)
+        return jobs->step.rows = job_quantum_rows(store, job->kind, usual_rows);
+    if (!scheduler_is_contended(&store->scheduler)) return usual_rows;
+    if (jobs->has_blocks && job->queue == NULL) return MIN(usual_rows, ROWS_MIN);
+    scheduler_push(&store->scheduler, job);
+    return 0;
+}
+
+uint32_t job_budget(struct shard *shard, enum job_kind kind, uint32_t usual_rows) {
+    return job_budget_of(shard->store, &shard->jobs[kind], usual_rows);
+}
+
+void job_continue(struct shard *shard, enum job_kind kind) {
+    scheduler_push(&shard->store->scheduler, &shard->jobs[kind]);
+}
+
+void job_set_class(struct shard *shard, enum job_kind kind, enum work_class work_class) {
+    scheduler_set_class(&shard->store->scheduler, &shard->jobs[kind], work_class);
+}
+
+void job_charge_step(struct store_common *store, uint64_t step_ns) {
+    struct jobs *jobs = &store->jobs;
+    jobs->step.is_open = false;
+    scheduler_charge(&store->scheduler, jobs->step.work_class, jobs->step.flow, step_ns);
+    if (jobs->step.rows == 0) return;
+    const uint64_t old_ns = jobs->row_ns[jobs->step.kind];
+    const uint64_t new_ns =
+        MIN(step_ns / jobs->step.rows + 1, SCHEDULER_QUANTUM_US * 1000 / ROWS_MIN);
+    /* A step that has ended early gives only a lower bound. */
+    if (!jobs->step.has_spent_budget && new_ns <= old_ns) return;
+    /* The kernel may have interrupted the step, so one measurement has a limited effect. */
+    jobs->row_ns[jobs->step.kind] =
+        (uint32_t)(old_ns == 0 ? new_ns : (3 * old_ns + MIN(new_ns, 4 * old_ns) + 3) / 4);
+}
