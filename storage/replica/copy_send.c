@@ -129,6 +129,7 @@ static void pieces_submit(struct shard *shard, struct replica_copy *copy, struct
     for (struct copy_pending_read *read = copy->reads; read < copy->reads + COPY_LANES; read++) {
         if (read->tag == 0 || read->is_submitted) continue;
         if (job_budget(shard, JOB_COPY, 1) == 0) return;
+        job_continue(shard, JOB_COPY);
         read->is_submitted = true;
         effects_disk(out, &(struct disk_op){.kind = DISK_READ,
                                             .tag = read->tag,

@@ -122,6 +122,19 @@ void replica_subtract_hidden(struct shard *shard, uint64_t position,
     }
 }
 
+bool replica_await_applied(struct shard *shard, uint64_t position) {
+    struct replication *replication = shard->replication;
+    for (uint32_t i = 0; i < replication->peer_count; i++) {
+        struct replica_peer *peer = &replication->peers[i];
+        if (!replica_is_required(peer) || peer->applied >= position) continue;
+        peer->is_polled = true;
+        if (replication->tell_us == 0)
+            replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
+        return false;
+    }
+    return true;
+}
+
 void replica_announce_soon(struct shard *shard) {
     shard->replication->awaited = shard->log.appended;
     store_want_turn_end(shard->store);
@@ -283,6 +296,7 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
                               .confirmed_position = replica_may_apply(shard, peer),
                               .urgent_position = replication->urgent};
     peer->told = append->confirmed_position;
+    peer->is_polled = false;
     peer->urged = replication->urgent;
     peer->round_sent = replication->round;
     if (peer->asked_us == 0) peer->asked_us = shard->store->now_us;
@@ -396,7 +410,8 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];
         if (peer->machine.state == REPLICA_COPYING || peer->is_closed) continue;
-        if (peer->told < replica_may_apply(shard, peer)) replica_send(shard, peer, out);
+        if (peer->told < replica_may_apply(shard, peer) || peer->is_polled)
+            replica_send(shard, peer, out);
     }
 }
 

@@ -105,6 +105,7 @@ struct replica_peer {
     uint64_t base;      /* the log position from which the peer began to catch up */
     uint64_t joined_at; /* a learner's own log is known to have all records after this position */
     uint64_t told;      /* the last confirmed position that was announced to the peer */
+    bool is_polled;     /* whether the next announcement is sent even without news, for its reply */
     uint64_t urged;     /* the last position that it was asked to sync at once */
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
      * confirmed (REPLICA-3). */
@@ -202,6 +203,9 @@ bool replica_requires_in_sync_only(const struct shard *shard);
 void replica_subtract_hidden(struct shard *shard, uint64_t position, struct bucket_set *buckets_io);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_announce_soon(struct shard *shard);
+/* Returns whether all required peers have applied the log up to `position`. If not, a CONFIRM with
+ * newer figures will arrive soon. */
+bool replica_await_applied(struct shard *shard, uint64_t position);
 
 /* ---- disks.c: full and stalled disks ---- */
 

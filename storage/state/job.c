@@ -22,7 +22,7 @@ uint32_t job_budget_of(struct store_common *store, struct scheduler_entry *job,
         return jobs->step.rows = job_quantum_rows(store, job->kind, usual_rows);
     if (!scheduler_is_contended(&store->scheduler)) return usual_rows;
     if (jobs->has_blocks && job->queue == NULL) return MIN(usual_rows, ROWS_MIN);
-    scheduler_push(&store->scheduler, job);
+    if (jobs->running == NULL) scheduler_push(&store->scheduler, job); /* JOB-4 */
     return 0;
 }
 

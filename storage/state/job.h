@@ -11,6 +11,8 @@
  *       has measured for the earlier steps of the same kind.
  *   (JOB-3) A job also gets a few rows in the step in which its blocks arrive, because the block
  *       cache keeps them only for that step (LSM-CURSOR-2).
+ *   (JOB-4) During a quantum, only job_continue queues a job. Two jobs that wait for the disk could
+ *       otherwise queue each other without end.
  */
 #ifndef STORAGE_STATE_JOB_H
 #define STORAGE_STATE_JOB_H

@@ -242,6 +242,10 @@ enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t times
             fragments_await_room(shard->fragments, LSM_SHARED) != STATUS_OK)
             return STATUS_NOT_CACHED;
     }
+    /* Clients wait for a new primary, and soon for a backup with a backlog (BACKUP-REPLICA-3). */
+    const bool is_awaited =
+        shard_leads(shard) || shard->log.tail.bytes > 2 * shard->store->tail_bytes;
+    job_set_class(shard, JOB_APPLY, is_awaited ? WORK_SHORT : WORK_LONG);
     const uint32_t rows = job_budget(shard, JOB_APPLY, CHAIN_PART_OPS);
     if (rows == 0) return STATUS_END;
     for (uint32_t left = rows, bytes = 0; left > 0 && bytes < CHAIN_PART_BYTES / 4;) {

@@ -26,7 +26,7 @@
 #include "storage/state/state.h"
 
 /* A PART record, which logs some of a long transaction's changes, ends at whichever of these two
- * limits it reaches first. A replica applies one PART record per event. */
+ * limits it reaches first. */
 #define CHAIN_PART_BYTES ((size_t)256 << 10) /* exceeded only by a part with one longer row */
 #define CHAIN_PART_OPS   (STEP_ROWS_MAX / 4)
 
@@ -64,6 +64,10 @@ struct chains {
     struct list ended; /* spilled chains whose key spaces wait for a manifest (CHAIN-5) */
     uint32_t hold_count;
     size_t ahead_bytes; /* the changes in parts that this primary has appended, but not applied */
+    uint64_t decided_position; /* where the primary has last ended a long transaction */
+    /* That position when the primary last found that its backups keep up, and the bytes of the
+     * parts since then (PARTICIPANT-COMMIT-6). */
+    uint64_t checked_position, unchecked_bytes;
 };
 
 struct chains *chains_open(struct shard *shard);

@@ -20,7 +20,8 @@
  *       The backups have not confirmed its role, so it must not rely on that result once it has
  *       become a backup.
  *   (FOLLOWER-READ-7) A read waits for blocks as on a primary (L7). If the disk is slow or memory
- *       is lacking, it is refused, because the primary can serve it too.
+ *       is lacking, it is refused, because the primary can serve it too. Nor does it wait for
+ *       a large commit that the backup applies in quanta.
  */
 #include "storage/txn/follower_read.h"
 
@@ -323,7 +324,9 @@ static void batch_give_up(struct shard *shard, struct effects *out) {
     bool is_branch_idle = branch != NULL && branch->machine.state == TXN_PREPARED &&
                           now_us >= branch->prepared_us + COVER_PATIENCE_US;
     if (has_failed || is_branch_idle) reads_refuse(shard, &reads->covers, out);
-    if (has_failed || branch != NULL || now_us >= reads->asked_us + PATIENCE_US) {
+    const bool applies_long_commit = shard->jobs[JOB_APPLY].queue != NULL; /* FOLLOWER-READ-7 */
+    if (has_failed || branch != NULL || applies_long_commit ||
+        now_us >= reads->asked_us + PATIENCE_US) {
         reads_refuse(shard, &reads->batch, out);
         reads_refuse(shard, &reads->arrived, out);
     }

@@ -751,10 +751,12 @@ static void run_stamping(struct shard *shard) {
             CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
         rows = participants->work_left - kept;
         if (txn_awaits_eviction(shard, txn) || !slot_may_stamp(shard, txn->slot) ||
-            (rows = txn_stamp_budget(shard, txn, rows)) == 0)
+            (rows = txn_stamp_budget(shard, txn, rows)) == 0) {
             list_push_last(&paused, &txn->work_link);
-        else if (!txn_stamp(shard, txn, rows))
-            list_push_last(&participants->stamping, &txn->work_link);
+            continue;
+        }
+        if (!txn_stamp(shard, txn, rows)) list_push_last(&participants->stamping, &txn->work_link);
+        if (shard->store->jobs.running != NULL) job_continue(shard, JOB_STAMP);
     }
     if (!list_is_empty(&participants->stamping)) store_want_turn_end(shard->store);
     list_append(&participants->stamping, &paused);

@@ -148,6 +148,7 @@ struct shard_txn {
     /* The log position of its first PART record, or 0. Only a transaction that is too long for one
      * record has such records. */
     uint64_t chain_first;
+    uint64_t part_bytes; /* the changes in its PART records */
     /* The bytes of its PART records, times the number of its participants (S4c). */
     uint64_t binlog_charge;
     uint16_t other_shard_count; /* its other participants; known only while there is a binlog */

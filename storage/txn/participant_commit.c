@@ -26,6 +26,9 @@
  *       queued in front of the commits of other transactions. When disk space is low, it waits
  *       for each part, because the parts in flight could otherwise use up the reserve (D6). It
  *       does so too while the write buffers are pressed, and stops while they are full (L9).
+ *   (PARTICIPANT-COMMIT-6) While the daemon is contended, a long transaction also waits for backups
+ *       that are still applying an earlier one. Its parts would otherwise fill their backlog, and
+ *       they would then confirm no small commit either (BACKUP-REPLICA-3).
  */
 #include "base/hash.h"
 #include "base/planted.h"
@@ -85,7 +88,6 @@ static bool part_take_budget(struct shard *shard, struct part_ops *part) {
     if (!scheduler_is_contended(&shard->store->scheduler)) return true;
     part->bytes_max = MIN(part->bytes_max, CONTENDED_PART_BYTES);
     part->count_max = job_budget(shard, JOB_LOG, part->count_max);
-    if (part->count_max > 0) job_continue(shard, JOB_LOG);
     return part->count_max > 0;
 }
 
@@ -244,6 +246,8 @@ static void txn_append_part(struct shard *shard, struct shard_txn *txn, struct r
                             struct effects *out) {
     part.first_position = txn->chain_first;
     shard->chains->ahead_bytes += part.ops.size;
+    shard->chains->unchecked_bytes += part.ops.size;
+    txn->part_bytes += part.ops.size;
     struct record record = {.kind = RECORD_PART, .part = part};
     txn->position = replica_append(shard, &record, out);
     if (txn->chain_first == 0) txn->chain_first = txn->position;
@@ -333,6 +337,20 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
            store->disks.is_own_low || lsm_pressure(store->lsm) != LSM_RELAXED;
 }
 
+/* Returns whether a long transaction must wait until the backups have applied earlier ones
+ * (PARTICIPANT-COMMIT-6). It checks at intervals of bytes, so at most two intervals are unapplied. */
+static bool txn_outruns_backups(struct shard *shard, const struct shard_txn *txn) {
+    struct chains *chains = shard->chains;
+    if (txn->chain_first == 0 || chains->unchecked_bytes < shard->store->tail_bytes / 4)
+        return false;
+    if (scheduler_is_contended(&shard->store->scheduler) &&
+        !replica_await_applied(shard, MIN(chains->checked_position, shard->log.appended)))
+        return txn->part_bytes > CONTENDED_AHEAD_BYTES;
+    chains->checked_position = chains->decided_position;
+    chains->unchecked_bytes = 0;
+    return false;
+}
+
 /* Returns whether a long transaction must wait, because its parts may go to a full write buffer. If
  * the disk has no room for the flush, txn_check_disks refuses the transaction instead. */
 static bool txn_awaits_flush(struct shard *shard, const struct shard_txn *txn) {
@@ -402,7 +420,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
         return;
     }
-    if (txn_is_ahead(shard, txn)) {
+    if (txn_is_ahead(shard, txn) || txn_outruns_backups(shard, txn)) {
         txn_wait_for_log(shard, txn, TXN_AWAIT_BACKUPS);
         return;
     }
@@ -463,7 +481,12 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
         struct shard_txn *txn = CONTAINER_OF(list_pop_first(waiting), struct shard_txn, work_link);
         CHECK(txn->machine.state != TXN_AWAIT_TIMESTAMP && txn_awaits_append(txn));
         link = &txn->work_link;
+        const uint64_t appended = shard->log.appended;
         txn_log(shard, txn, out);
+        if (shard->store->jobs.running != NULL && shard->log.appended > appended) {
+            job_continue(shard, JOB_LOG); /* The next quantum is for the next commit. */
+            return;
+        }
     }
 }
 

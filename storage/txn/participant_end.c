@@ -23,6 +23,7 @@
 #include "storage/rows/fragment_spill.h"
 #include "storage/state/rows.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/chain.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -184,7 +185,8 @@ uint32_t txn_stamp_budget(struct shard *shard, const struct shard_txn *txn, uint
     const bool is_small = txn->slot == WRITER_NONE ||
                           (writer_at(shard->writers, txn->slot)->write_count <= JOB_SMALL_ROWS &&
                            lock_count_of(shard->locks, txn->slot) <= 4 * JOB_SMALL_ROWS);
-    return is_small ? usual_rows : job_budget(shard, JOB_STAMP, usual_rows);
+    return is_small ? usual_rows
+                    : job_budget(shard, JOB_STAMP, MIN(usual_rows, txn_stamp_share(shard)));
 }
 
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
@@ -202,6 +204,7 @@ bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
 void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
     CHECK(txn->suspended == NULL);
     machine_move(&txn->machine, TXN_STAMPING);
+    if (txn->chain_first != 0) shard->chains->decided_position = shard->log.applied;
     txn_wake_waiters(shard, txn);
     const uint32_t rows = txn_stamp_budget(shard, txn, txn_stamp_share(shard));
     if (rows > 0 && slot_may_stamp(shard, txn->slot) && txn_stamp(shard, txn, rows)) return;

@@ -107,7 +107,7 @@ Test(chain, a_long_prepared_transaction_survives_restarts_and_failovers) {
  * not at all. */
 Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
     uint32_t whole = 0, nothing = 0;
-    for (uint64_t messages = 1; messages < 40; messages += 2) {
+    for (uint64_t messages = 1; messages < 200; messages += 1 + messages / 4) {
         struct shard_world *world = world_open(2, 1);
         world_create_table(world);
         write_rows(world, 1, 100, 5);
