@@ -23,6 +23,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -285,6 +286,19 @@ void loop_yield(struct loop *loop, uint64_t work_us) {
     const uint64_t since_us = clock_monotonic_us();
     sched_yield();
     loop->idle_us += work_us + clock_monotonic_us() - since_us;
+}
+
+void loop_request_time_slice(uint64_t slice_us) {
+    /* The first version of struct sched_attr, which Debian 12's C library does not declare. */
+    struct {
+        uint32_t size, policy;
+        uint64_t flags;
+        uint32_t nice, priority;
+        uint64_t runtime_ns, deadline_ns, period_ns;
+    } attributes = {0};
+    if (syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+    attributes.runtime_ns = slice_us * 1000;
+    if (attributes.policy == SCHED_OTHER) (void)syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
 
 void loop_publish_time(struct loop *loop, uint64_t *now_us_out) {

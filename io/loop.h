@@ -54,6 +54,10 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us);
 void loop_want_precision(struct loop *loop);
 /* Lets the other threads of this processor run, after `work_us` of work that could have waited. */
 void loop_yield(struct loop *loop, uint64_t work_us);
+/* Asks the kernel for short time slices for this thread and its future threads. They then get a
+ * processor sooner after a wakeup, and loop_yield also reaches other sessions and cgroups. Their
+ * share of the CPU stays the same. Kernels before 6.12 ignore it. */
+void loop_request_time_slice(uint64_t slice_us);
 /* Makes each turn store the time in *now_us_out before its first callback. NULL ends that. */
 void loop_publish_time(struct loop *loop, uint64_t *now_us_out);
 

@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -131,6 +132,20 @@ void memory_discard(uint8_t *memory, size_t size) {
     const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
     const size_t before = MIN(-(uintptr_t)memory % page_bytes, size);
     (void)madvise(memory + before, (size - before) / page_bytes * page_bytes, MADV_DONTNEED);
+}
+
+/* Shape fixed by pthread. */
+static void *prefault_main(void *huge_page) {
+    (void)madvise(huge_page, MEMORY_ALIGNMENT_BYTES, MADV_POPULATE_WRITE);
+    return NULL;
+}
+
+/* A page is new only once in the life of a daemon, so no permanent thread waits for this work. */
+void memory_prefault(uint8_t *memory, size_t size) {
+    for (size_t at = 0; at + MEMORY_ALIGNMENT_BYTES <= size; at += MEMORY_ALIGNMENT_BYTES) {
+        pthread_t thread;
+        if (pthread_create(&thread, NULL, prefault_main, memory + at) == 0) pthread_detach(thread);
+    }
 }
 
 static void **stack_link(void *stack) {

@@ -28,6 +28,9 @@ void memory_release(uint8_t *memory, size_t size);
 /* Returns whole pages of a reservation to the kernel. They are zeroed when they are touched
  * again. */
 void memory_discard(uint8_t *memory, size_t size);
+/* Lets another thread take the page faults of a part of a reservation that is never released. The
+ * contents do not change. It is only a hint, which kernels before 5.14 ignore. */
+void memory_prefault(uint8_t *memory, size_t size);
 /* Returns the resident memory of this process, or 0 if it is unknown. */
 uint64_t memory_resident_bytes(void);
 

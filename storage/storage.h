@@ -49,6 +49,8 @@ struct store_options {
     size_t process_bytes; /* the part of the budget that the caller needs for code and threads */
     /* Returns free pages of the region to the operating system. It may be NULL. */
     void (*discard_pages)(uint8_t *pages, size_t size);
+    /* Announces that these pages of the region will be used soon. It may be NULL. */
+    void (*prefault_pages)(uint8_t *pages, size_t size);
     struct chunk_source *source; /* allocator for everything except rows and indexes */
     /* Limit of open transactions in a shard. In this and the following fields, 0 selects the
      * default. */

@@ -28,6 +28,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/scheduler.h"
 #include "base/timeout.h"
 #include "base/version.h"
 #include "io/crash.h"
@@ -362,6 +363,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
         resolver_share(options->certificates, RESOLVER_READS_AND_WRITES);
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
+    loop_request_time_slice(SCHEDULER_QUANTUM_US);
     heap_open(&daemon->heap);
     struct slice secret = daemon_secret(daemon);
     daemon_choose_address(daemon);

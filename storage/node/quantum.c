@@ -4,6 +4,8 @@
 #include "storage/txn/follower_read.h"
 #include "storage/txn/participant.h"
 
+#define PREFAULT_BYTES (2 * MIB)
+
 static bool message_is_for_rows(const struct message *message) {
     const uint8_t kind = message->header.kind;
     return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE;
@@ -53,6 +55,18 @@ static bool job_run(struct store *store, struct scheduler_entry *job, struct eff
     return job->queue != NULL;
 }
 
+/* Long work can fill new memory quickly, and the fault of one huge page may outlast ten quanta. */
+static void memory_announce_growth(struct store *store) {
+    const struct memory *memory = &store->common.memory;
+    const uint64_t top = (uint64_t)memory->page_top * MEMORY_PAGE_BYTES;
+    const uint64_t end = (top / PREFAULT_BYTES + 2) * PREFAULT_BYTES;
+    if (end == store->prefaulted_bytes || store->common.options.prefault_pages == NULL) return;
+    /* A store that does not grow gets no further pages. */
+    if (store->prefaulted_bytes != 0 && end <= memory_limit_bytes(memory))
+        store->common.options.prefault_pages(memory->base + end - PREFAULT_BYTES, PREFAULT_BYTES);
+    store->prefaulted_bytes = end;
+}
+
 void quantum_step(struct store *store, struct effects *out) {
     struct jobs *jobs = &store->common.jobs;
     struct scheduler_entry *job = scheduler_next(&store->common.scheduler);
@@ -62,6 +76,7 @@ void quantum_step(struct store *store, struct effects *out) {
         .is_open = true, .work_class = job->work_class, .flow = job->flow, .kind = job->kind};
     jobs->step.has_spent_budget = job_run(store, job, out);
     jobs->running = NULL;
+    if (scheduler_is_contended(&store->common.scheduler)) memory_announce_growth(store);
 }
 
 struct scheduler *store_scheduler(struct store *store) {

@@ -22,6 +22,7 @@ struct store {
     struct agent agent;
     struct damage damage;
     struct defragment defragment;
+    uint64_t prefaulted_bytes; /* the end of the row memory that the driver was told to prepare */
     struct directory directory;
     struct disk_watch disk_watch;
     struct drain drain;

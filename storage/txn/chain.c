@@ -11,8 +11,10 @@
 
 /* A chain is spilled if all chains in memory exceed this fraction of the daemon's budget. */
 #define MEMORY_SHARE 64
-/* It is also spilled at this size, because one step copies it and each checkpoint repeats it. */
+/* It is also spilled at this size, because each checkpoint repeats it. */
 #define MEMORY_BYTES_MAX (8 * MIB)
+/* A spill copies this many parts for each new one, so that no step copies megabytes. */
+#define SPILL_PARTS 4
 /* A spilled chain leaves a pressed write buffer to small commits for this long after each part. */
 #define YIELD_US 50000
 
@@ -29,9 +31,14 @@ static void chain_free_records(struct chain *chain) {
     arena_close(&chain->records_arena);
 }
 
+/* Returns the key space to which parts are written, or 0. */
+static uint64_t chain_target(const struct chain *chain) {
+    return chain->space != 0 ? chain->space : chain->spill_space;
+}
+
 static void chain_drop(struct chain *chain) {
     list_remove(&chain->link);
-    if (chain->space != 0) lsm_space_drop(chain->shard->tree, chain->space);
+    if (chain_target(chain) != 0) lsm_space_drop(chain->shard->tree, chain_target(chain));
     chain_free_records(chain);
     struct arena arena = chain->chain_arena;
     arena_close(&arena);
@@ -117,7 +124,7 @@ static struct chain_part part_spill(const struct chain *chain, uint32_t part, st
     struct lsm_tree *tree = chain->shard->tree;
     uint8_t key[sizeof(uint64_t)];
     store_be64(key, part);
-    const struct lsm_entry entry = {{chain->space, slice_of(key, sizeof key), sizeof key},
+    const struct lsm_entry entry = {{chain_target(chain), slice_of(key, sizeof key), sizeof key},
                                     {.timestamp = 1, .position = chain->first, .value = record}};
     return (struct chain_part){lsm_append_borrow(tree, &entry), lsm_generation(tree)};
 }
@@ -127,9 +134,27 @@ static bool chain_must_spill(const struct chain *chain) {
     /* While items are loaded, the tree does not know yet which ids of key spaces are free. */
     if (chain->shard->restored_files != NULL) return false;
     /* With the tiny parts of tests, chains spill after a varying number of them. */
-    const size_t test_bytes = store->options.part_bytes * (chain->first % 4);
+    const size_t test_bytes = store->options.part_bytes * (chain->first % 4) * (chain->first % 4);
     return chain->memory_bytes > (store->options.part_bytes != 0 ? test_bytes : MEMORY_BYTES_MAX) ||
            store->chain_bytes > store->options.memory_bytes / MEMORY_SHARE;
+}
+
+/* Continues a spill, and returns whether it is complete. Until then, the chain counts as one in
+ * memory, so no checkpoint names its key space. */
+static bool chain_spill_some(struct chain *chain) {
+    if (chain->spill_space == 0) chain->spill_space = lsm_space_create(chain->shard->tree);
+    for (uint32_t i = 0; i < SPILL_PARTS && chain->copy_count < chain->part_count; i++) {
+        const uint32_t part = chain->copy_count++;
+        chain->copies = array_grow(&chain->chain_arena, chain->copies, part, &chain->copy_capacity,
+                                   sizeof *chain->copies);
+        chain->copies[part] = part_spill(chain, part, chain->parts[part].record);
+    }
+    if (chain->copy_count < chain->part_count) return false;
+    chain->space = chain->spill_space;
+    chain->parts = chain->copies;
+    chain->part_capacity = chain->copy_capacity;
+    chain_free_records(chain);
+    return true;
 }
 
 static void chain_add(struct chain *chain, struct slice record) {
@@ -143,11 +168,8 @@ static void chain_add(struct chain *chain, struct slice record) {
     chain->parts[index].record = arena_copy(&chain->records_arena, record);
     chain->memory_bytes += record.size;
     chain->shard->store->chain_bytes += record.size;
-    if (!chain_must_spill(chain)) return;
-    chain->space = lsm_space_create(chain->shard->tree);
-    for (uint32_t i = 0; i < chain->part_count; i++)
-        chain->parts[i] = part_spill(chain, i, chain->parts[i].record);
-    chain_free_records(chain);
+    if (chain->spill_space == 0 && !chain_must_spill(chain)) return;
+    if (!chain_spill_some(chain)) return;
     /* The chains of tests end so soon that hardly any checkpoint would name one. */
     if (chain->shard->store->options.part_bytes != 0 && part == 0)
         store_want_checkpoint(chain->shard->store);

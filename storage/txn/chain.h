@@ -51,6 +51,10 @@ struct chain {
     uint32_t loaded_count;    /* the first parts, which came with the files of a checkpoint */
     struct chain_part *parts; /* the parts after those */
     uint32_t part_capacity;
+    /* While the chain is being spilled, its future key space and the parts that are there. */
+    uint64_t spill_space;
+    struct chain_part *copies;
+    uint32_t copy_count, copy_capacity;
     uint32_t applied_count; /* parts already applied to the rows */
     uint64_t applied_us;    /* when the last of them was applied */
     size_t memory_bytes;    /* the chain's share of the store's chain_bytes */
