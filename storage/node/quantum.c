@@ -37,6 +37,7 @@ static bool request_run(struct store *store, struct request *request, struct eff
         follower_read_continue(shard, request, out);
     else
         participant_continue(shard, request, out);
+    shard_settle(shard, out); /* A hand-over may have waited for the request. */
     return shard->participants->work_left == 0;
 }
 

@@ -41,6 +41,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->since_us = request->held_us = 0;
     request->pins.names = buffer_of(&request->request_arena);
     request->progress = NULL;
+    request->change = NULL;
     request->job = (struct scheduler_entry){0};
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);

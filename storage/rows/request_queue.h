@@ -72,6 +72,7 @@ struct request {
     uint32_t queued_slot;
     struct wait_clock waits;
     struct request_progress *progress; /* It is freed with the request, and may be NULL. */
+    struct change_progress *change;    /* of a CHANGE that lasts several steps; in request_arena */
     struct scheduler_entry job;        /* It is queued in the state REQUEST_NEXT_STEP. */
 };
 

@@ -109,13 +109,20 @@ void carry_load_spilled(struct shard *shard) {
     }
 }
 
+/* Returns whether a waiting request has had effects, so that it cannot be sent again (CARRY-1). */
+static bool txn_is_amid_request(const struct shard_txn *txn) {
+    const struct request *request = txn->suspended;
+    return request != NULL &&
+           (request->change != NULL || request->message->header.kind == MESSAGE_ROLL_BACK);
+}
+
 bool carry_is_settled(const struct shard *shard) {
     if (!list_is_empty(&shard->participants->requests.ready)) return false;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn_awaits_append(txn) || txn_has_queued_roll_back(txn)) return false;
         if (txn->machine.state == TXN_ACTIVE && txn->undo_from != 0) return false;
-        if (txn_must_load(shard, txn)) return false;
+        if (txn_must_load(shard, txn) || txn_is_amid_request(txn)) return false;
     }
     return true;
 }

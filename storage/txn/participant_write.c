@@ -27,6 +27,10 @@
  *   (PARTICIPANT-WRITE-8) A WRITE that carries a COMMIT or PREPARE runs it only if all earlier
  *       requests have succeeded, because the SQL daemon has not seen their results (X24). They can
  *       fail in many places, so the shard counts the successes.
+ *   (PARTICIPANT-WRITE-9) A CHANGE of ranges whose step a quantum has shortened continues in further
+ *       quanta, so that contention causes no more round trips. It keeps the reply that it could
+ *       have sent. If a later step would wait or fail, it undoes only that step and sends that
+ *       reply. The next request then meets the obstacle, as it would have without quanta.
  */
 #include "row/format/entry_row.h"
 #include "row/format/stub.h"
@@ -481,7 +485,14 @@ struct run_end participant_write(struct run *run) {
 
 /* ---- CHANGE: pushed-down UPDATE and DELETE ---- */
 
+struct change_progress {
+    struct written reply;
+    uint32_t rows; /* the budgets of its steps so far */
+};
+
 struct change_work {
+    const struct change_progress *progress; /* of the earlier steps, or NULL */
+    uint64_t write_count;                   /* the transaction's writes before this step */
     uint32_t matched, changed;
     struct buffer row;
     enum assign_mode mode;
@@ -582,12 +593,39 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
     return SCAN_STOP_NONE;
 }
 
+/* Keeps the reply if the request goes on in another quantum (PARTICIPANT-WRITE-9). */
+static bool change_keep_progress(const struct run *run, const struct written *reply) {
+    const struct change *change = &run->message->change;
+    if (run->job_rows == 0 || run->shard->participants->work_left > 0) return false;
+    if (change->position_kind != POSITION_RANGES || change->row_limit != 0) return false;
+    struct request *request = run->request;
+    if (request->change == NULL)
+        request->change = arena_new(&request->request_arena, struct change_progress);
+    request->change->reply = *reply;
+    request->change->reply.resume = arena_copy(&request->request_arena, reply->resume);
+    request->change->rows += run->job_rows;
+    return request->change->rows < run->shard->store->options.step_rows;
+}
+
+/* Ends a request with the progress of its earlier steps (PARTICIPANT-WRITE-9). */
+static struct run_end change_end_early(struct run *run, const struct change_work *work) {
+    const struct writer_slot *writer = writer_at(run->shard->writers, run->txn->slot);
+    while (writer->write_count > work->write_count)
+        (void)!txn_undo_writes(run->shard, run->txn, run->message->change.request_number, 1);
+    lock_cancel(run->shard->locks, run->txn->slot);
+    struct written reply = work->progress->reply;
+    reply.resume = arena_copy(run->out->arena, reply.resume);
+    return write_done(run, &reply, COMMIT_NO);
+}
+
 static struct run_end change_stopped(struct run *run, struct position_scan *scan,
                                      struct change_work *work, enum scan_stop stop) {
     CHECK(work->changed <= work->matched);
     const struct change *change = &run->message->change;
     uint32_t number = change->request_number;
     bool has_more = false;
+    if (work->progress != NULL && stop != SCAN_STOP_FULL && stop != SCAN_STOP_END)
+        return change_end_early(run, work);
     switch (stop) {
     case SCAN_STOP_LOAD:
     case SCAN_STOP_FAILED:
@@ -610,6 +648,12 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
     written.examined = position_scan_examined(scan);
     if (has_more) written.resume = position_scan_resume(scan);
+    if (work->progress != NULL) {
+        written.matched += work->progress->reply.matched;
+        written.changed += work->progress->reply.changed;
+        written.examined += work->progress->reply.examined;
+    }
+    if (has_more && change_keep_progress(run, &written)) return run_yielded();
     /* Send no rows to cache when committing, as that reply is sent after their memory is freed. */
     if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {
         written.locked_rows = buffer_slice(&scan->locked_rows.packed);
@@ -631,7 +675,9 @@ static enum status change_open(struct run *run, struct position_scan *scan) {
     bool assigns = scan->program != NULL && program_has_assignments(scan->program);
     if (change->change_kind == CHANGE_UPDATE && !assigns) return STATUS_INVALID;
     if (change->change_kind > CHANGE_DELETE || change->change_kind == 0) return STATUS_INVALID;
-    return position_scan_open(scan, change->resume, SLICE_EMPTY);
+    const struct change_progress *progress = ((struct change_work *)scan->context)->progress;
+    return position_scan_open(scan, progress == NULL ? change->resume : progress->reply.resume,
+                              SLICE_EMPTY);
 }
 
 /* Returns whether the request uses InnoDB's semi-consistent read. Only an UPDATE under READ
@@ -666,10 +712,14 @@ struct run_end participant_change(struct run *run) {
     scan.context = &work;
     scan.locked_rows = locked_rows_of(run, change->cache_bytes_max);
     enum status status = txn_enter(run, &request);
-    if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     if (run_must_yield(run)) return run_yielded();
-    status = change_open(run, &scan);
+    work.progress = run->request == NULL ? NULL : run->request->change;
+    work.write_count = writer_at(run->shard->writers, run->txn->slot)->write_count;
+    status = txn_check_limit(run);
+    if (status == STATUS_OK) status = change_open(run, &scan);
+    if (work.progress != NULL && (status != STATUS_OK || scope_is_in_doubt(run)))
+        return change_end_early(run, &work);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     struct run_end end;
     if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))

@@ -63,6 +63,7 @@ shard_tests = {
     'txn/inherited_range': 'txn/test_inherited_range.c',
     'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
     'txn/long_read': 'txn/test_long_read.c',
+    'txn/participant_job': 'txn/test_participant_job.c',
     'txn/participant': 'txn/test_participant.c',
     'txn/participant_load': 'txn/test_participant_load.c',
     'txn/participant_range': 'txn/test_participant_range.c',
