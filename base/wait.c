@@ -7,11 +7,17 @@
  */
 #include "base/wait.h"
 
-#define SHORT_SERVICE_US 2000u /* WAIT-9 */
+/* A statement is long after this much service, which leaves room for 500 keys (WAIT-9). */
+#define SHORT_SERVICE_US 3000u
 /* A step counts as at most this much service, because the kernel may have interrupted it. */
-#define STEP_SERVICE_US_MAX    500u
-#define INTERACTIVE_STATEMENTS 8u /* WAIT-10 */
-#define AWAITED_US             100000u
+#define STEP_SERVICE_US_MAX 500u
+/* A long statement counts for this many statements, itself included (WAIT-10). */
+#define LONG_STATEMENTS 8u
+/* The use of a table also counts for the COMMIT and the BEGIN that may follow. */
+#define INTERACTIVE_STATEMENTS 3u
+#define AWAITED_US             20000u
+/* A shorter delay is the ordinary cost of a turn, and counts as part of the wait before it. */
+#define CPU_WAIT_US_MIN 200u
 
 void wait_queue_open(struct wait_queue *queue) {
     scheduler_open(&queue->scheduler);
@@ -57,8 +63,10 @@ void waiter_refine(struct waiter *waiter, enum wait_reason general,
 
 /* Ends a wait. The time since the wake-up was spent in the scheduler's queue. */
 static void charge_resumed(struct waiter *waiter) {
-    charge(waiter, waiter->ready_us);
-    waiter->reason = WAIT_CPU;
+    if (waiter->now_us >= MAX(waiter->ready_us, waiter->charged_until_us) + CPU_WAIT_US_MIN) {
+        charge(waiter, waiter->ready_us);
+        waiter->reason = WAIT_CPU;
+    }
     charge(waiter, waiter->now_us);
 }
 
@@ -107,6 +115,8 @@ void waiter_cancel(struct waiter *waiter, enum cancel_cause cause) {
     CHECK(cause != CANCEL_NOT);
     waiter->cancel = MAX(waiter->cancel, cause);
     waiter_wake(waiter);
+    /* The next step gives up the statement's requests, so it must not wait for other long work. */
+    scheduler_set_class(&waiter->queue->scheduler, &waiter->entry, WORK_SHORT);
 }
 
 void waiter_clear_cancel(struct waiter *waiter) { waiter->cancel = CANCEL_NOT; }
@@ -115,21 +125,41 @@ void waiter_close(struct waiter *waiter) { scheduler_remove(&waiter->entry); }
 
 /* ---- classes ---- */
 
+void waiter_set_role(struct waiter *waiter, enum waiter_role role, uint8_t flow) {
+    waiter->role = (uint8_t)role;
+    waiter->entry.flow = flow;
+    waiter->service_us = role == WAITER_MAINTENANCE ? SHORT_SERVICE_US : 0;
+    waiter->long_left = waiter->interactive_left = 0;
+}
+
 void waiter_begin_statement(struct waiter *waiter) {
+    if (waiter->service_us == 0 || waiter->role == WAITER_MAINTENANCE) return;
     waiter->service_us = 0;
-    waiter->short_count += waiter->short_count < INTERACTIVE_STATEMENTS;
+    if (waiter->long_left > 0) waiter->long_left--;
+    if (waiter->interactive_left > 0) waiter->interactive_left--;
+}
+
+void waiter_make_long(struct waiter *waiter) {
+    waiter->service_us = SHORT_SERVICE_US;
+    waiter->long_left = LONG_STATEMENTS;
+    waiter->interactive_left = 0;
 }
 
 void waiter_add_service(struct waiter *waiter, uint64_t us) {
-    waiter->service_us = (uint32_t)MIN(waiter->service_us + us, (uint64_t)SHORT_SERVICE_US);
-    if (waiter_is_long(waiter)) waiter->short_count = 0;
+    if (us < SHORT_SERVICE_US - waiter->service_us)
+        waiter->service_us += (uint32_t)us;
+    else
+        waiter_make_long(waiter);
+}
+
+void waiter_note_table_use(struct waiter *waiter) {
+    if (waiter->role == WAITER_CLIENT && waiter->long_left == 0)
+        waiter->interactive_left = INTERACTIVE_STATEMENTS;
 }
 
 bool waiter_is_long(const struct waiter *waiter) { return waiter->service_us >= SHORT_SERVICE_US; }
 
-bool waiter_is_interactive(const struct waiter *waiter) {
-    return waiter->short_count == INTERACTIVE_STATEMENTS;
-}
+bool waiter_is_interactive(const struct waiter *waiter) { return waiter->interactive_left > 0; }
 
 void waiter_note_awaited(struct waiter *waiter) {
     struct scheduler *scheduler = &waiter->queue->scheduler;
@@ -157,7 +187,9 @@ uint64_t waiter_resume(struct waiter *waiter) {
     scheduler_charge(scheduler, work_class, waiter->entry.flow, step_us * 1000);
     scheduler->now_us += step_us;
     waiter->charged_until_us = waiter->entry.since_us = scheduler->now_us;
-    waiter_add_service(waiter, MIN(step_us, (uint64_t)STEP_SERVICE_US_MAX));
+    waiter_add_service(waiter, MIN(step_us + 1, (uint64_t)STEP_SERVICE_US_MAX));
+    if (waiter->reason == WAIT_DEADLINE && waiter->role == WAITER_INTERNAL)
+        waiter_begin_statement(waiter);
     if (waiter_is_interactive(waiter)) scheduler_note_client(scheduler);
     return step_us;
 }
@@ -168,8 +200,11 @@ uint32_t wait_queue_run(struct wait_queue *queue, uint64_t now_us) {
     uint32_t count = 0,
              left[] = {scheduler->ready[WORK_SHORT].count, scheduler->ready[WORK_LONG].count};
     for (enum work_class i = 0; i < WORK_CLASS_COUNT; i++)
-        for (; left[i] > 0 && scheduler->ready[i].count > 0; left[i]--, count++)
-            (void)waiter_resume(waiter_of(scheduler_pop(scheduler, i)));
+        for (; left[i] > 0 && scheduler->ready[i].count > 0; left[i]--, count++) {
+            struct waiter *waiter = waiter_of(scheduler_pop(scheduler, i));
+            waiter->ready_us = scheduler->now_us;
+            (void)waiter_resume(waiter);
+        }
     return count;
 }
 

@@ -20,13 +20,15 @@
  *   (WAIT-7) The waiter counts the work on strings since the fiber last waited
  *       (base/work_budget.h). Many medium-sized values therefore cause a yield, just as one long
  *       value does.
- *   (WAIT-8) The time from a suspension to the turn that resumes the fiber is charged to the reason
- *       of the wait. A reply may tell afterwards why it took so long, and waiter_refine then moves
- *       time to those reasons. Requests that waited in parallel share the time that has elapsed.
+ *   (WAIT-8) The time from a suspension to the wake-up is charged to the reason of the wait, and a
+ *       noticeable delay after that to WAIT_CPU. A reply may tell afterwards why it took so long,
+ *       and waiter_refine then moves time to those reasons. Requests that waited in parallel share
+ *       the time that has elapsed.
  *   (WAIT-9) A statement begins as short work. It becomes long work when it has received a few
  *       milliseconds of service in all daemons together, or when its owner knows that it will.
- *   (WAIT-10) A waiter is interactive if its last few statements were short. Only such waiters make
- *       the daemons contended, so a series of reports does not slow itself down by its beginnings.
+ *   (WAIT-10) A client's waiter is interactive if one of its last statements has used a table, and
+ *       none of them was long. Only such waiters make the daemons contended. So neither monitoring
+ *       nor the beginnings of a series of reports slow long work down.
  */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
@@ -42,6 +44,12 @@ enum cancel_cause {
     CANCEL_TIMEOUT,
     CANCEL_CONNECTION,
     CANCEL_SHUTDOWN
+};
+
+enum waiter_role {
+    WAITER_INTERNAL, /* It is never interactive, and forgets its service whenever it sleeps. */
+    WAITER_CLIENT,
+    WAITER_MAINTENANCE, /* All its work is long. */
 };
 
 struct waiter;
@@ -76,9 +84,11 @@ struct wait_queue {
 struct waiter {
     struct wait_queue *queue;
     struct fiber *fiber;          /* The fiber that waits. */
-    struct scheduler_entry entry; /* WAIT-4. The owner of the waiter sets its flow. */
-    uint32_t service_us;  /* The service of the current statement, up to a limit (WAIT-9). */
-    uint32_t short_count; /* The statements that have begun since the last long one. */
+    struct scheduler_entry entry; /* WAIT-4 */
+    uint32_t service_us; /* The service of the current statement, up to a limit (WAIT-9). */
+    uint8_t role;        /* enum waiter_role */
+    /* For how many more statements a long one, and the use of a table, count (WAIT-10). */
+    uint8_t long_left, interactive_left;
     /* Short work waits for this fiber, which is therefore scheduled as short until this time. */
     uint64_t awaited_until_us;
     uint64_t ready_us;       /* When it was woken. */
@@ -145,10 +155,16 @@ void waiter_close(struct waiter *waiter);
 
 /* ---- classes ---- */
 
-/* Makes the running fiber's work short, and forgets its service (WAIT-9). */
+/* Says for whom the waiter works from now on, and forgets its earlier statements. */
+void waiter_set_role(struct waiter *waiter, enum waiter_role role, uint8_t flow);
+/* Makes the fiber's work short, unless it is maintenance (WAIT-9). Several layers may call this for
+ * one statement, because it does nothing before the statement has received service. */
 void waiter_begin_statement(struct waiter *waiter);
-/* Adds service that the statement has received, or is known to need. UINT32_MAX makes it long. */
+/* Adds service that the statement has received. */
 void waiter_add_service(struct waiter *waiter, uint64_t us);
+/* Makes the rest of the statement long work. */
+void waiter_make_long(struct waiter *waiter);
+void waiter_note_table_use(struct waiter *waiter); /* WAIT-10 */
 bool waiter_is_long(const struct waiter *waiter);
 bool waiter_is_interactive(const struct waiter *waiter); /* WAIT-10 */
 /* Lets the fiber inherit the class of short work that waits for it. That lasts for a fraction of a
@@ -164,7 +180,7 @@ static inline struct waiter *waiter_of(struct scheduler_entry *entry) {
  * begins at the scheduler's time, and moves that time to its end. Returns its microseconds. */
 uint64_t waiter_resume(struct waiter *waiter);
 /* Resumes as many waiters of each class as are ready now, and returns their number. This is the
- * whole driver of tests that need no quanta. */
+ * whole driver of tests that need no quanta, and it charges nothing to WAIT_CPU. */
 uint32_t wait_queue_run(struct wait_queue *queue, uint64_t now_us);
 bool wait_queue_is_empty(const struct wait_queue *queue);
 

@@ -13,10 +13,10 @@
  *   (BACKFILL-2) Every row of the target is derived from a current row. An equal row is therefore
  *       the work of a writer or of an earlier attempt, and a row with the same key but other bytes
  *       proves a duplicate.
- *   (BACKFILL-3) The requests of a chunk queue together with those of clients, so a slow chunk
- *       means that clients are delayed too. The backfill then halves its chunks, and otherwise
- *       enlarges them step by step. The commit is not measured, because its time is that of the
- *       disk. Its requests are long work (base/scheduler.h).
+ *   (BACKFILL-3) A backfill is long work (base/scheduler.h), but clients that write the rows of a
+ *       chunk wait for its locks. The backfill therefore halves its chunks after a slow one, and
+ *       otherwise enlarges them step by step. The commit is not measured, because its time is that
+ *       of the disk.
  *   (BACKFILL-4) After several chunks in a row have found none of their derived rows in the target,
  *       the next ones insert without looking. A refusal then proves nothing, so the chunk is rolled
  *       back and repeated with the lookup.
@@ -68,11 +68,11 @@ static enum status backfill_yield(const struct backfill *backfill, uint32_t row_
 }
 
 static enum status step_try(struct backfill *backfill, backfill_work *work, void *context) {
+    waiter_make_long(backfill->waiter);
     backfill->is_committed = false;
     enum status status = backfill->methods->begin_step(backfill);
     if (status == STATUS_OK) {
         const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
-                                            .is_background = true,
                                             .awaits_sync = true,
                                             .lock_wait_ms = LOCK_WAIT_MS,
                                             .session_floor = backfill->floor};

@@ -4,7 +4,7 @@
 #include "cluster/txn/committer.h"
 
 /* The cost of a row in a shard, with the replication of a write. */
-enum { READ_ROWS_PER_US = 2, WRITE_US = 4 };
+enum { READ_ROWS_PER_US = 2, READ_BYTES_PER_US = 1024, WRITE_US = 8 };
 
 enum wait_reason rpc_time_reason(const struct rpc *rpc) {
     switch (rpc->kind) {
@@ -77,7 +77,8 @@ void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_u
 
 /* Estimates the time that a shard has worked for this reply. */
 static uint64_t reply_service_us(const struct message *reply) {
-    if (reply->header.kind == MESSAGE_ROWS) return reply->rows.examined / READ_ROWS_PER_US;
+    if (reply->header.kind == MESSAGE_ROWS)
+        return reply->rows.examined / READ_ROWS_PER_US + reply->rows.rows.size / READ_BYTES_PER_US;
     if (reply->header.kind != MESSAGE_WRITTEN) return 0;
     return reply->written.examined / READ_ROWS_PER_US + (uint64_t)reply->written.changed * WRITE_US;
 }

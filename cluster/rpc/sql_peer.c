@@ -128,6 +128,7 @@ void sql_peer_on_query(struct cluster *cluster, const struct message *message) {
 
 struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter) {
     enum wait_result result = WAIT_WOKEN;
+    waiter_begin_statement(waiter);
     cluster->query_waiter = waiter;
     while (list_is_empty(&cluster->incoming_queries) && result == WAIT_WOKEN)
         result = waiter_wait(waiter, WAIT_CLUSTER);

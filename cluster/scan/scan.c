@@ -543,6 +543,7 @@ enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, s
 
 enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                       struct scan **scan_out) {
+    txn_classify(txn, spec->position_count, SHORT_READ_KEYS_MAX);
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;

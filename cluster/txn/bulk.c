@@ -7,6 +7,8 @@
  *   (CLUSTER-BULK-1) All requests follow the bucket map with which the load has begun (BULK-2).
  *   (CLUSTER-BULK-2) No stream ends before every row is applied. A bucket move therefore copies
  *       either all rows of a fragment or none.
+ *   (CLUSTER-BULK-3) A small commit follows the load's unanswered requests in the log. While clients
+ *       are active, the requests and the window are therefore small (WRITE-16).
  */
 #include "cluster/bulk.h"
 
@@ -61,6 +63,7 @@ static void entry_send(const struct bulk_load *load, struct window_entry *entry)
     rpc_forget(cluster, &entry->rpc);
     entry->rpc = (struct rpc){.owner = RPC_OF_FIBER, .waiter = load->txn->waiter};
     struct message *message = rpc_to_shard(cluster, &entry->rpc, MESSAGE_BULK, stream->shard);
+    message->header.scheduling = txn_scheduling(load->txn);
     message->header.schema_version = (uint32_t)load->table->definition->schema_version;
     message->header.map_version = route_map_version(load->taker.map, stream->shard);
     message->bulk_request =
@@ -135,7 +138,8 @@ static enum status window_drain(struct bulk_load *load) {
 
 /* Sends the stream's next request as soon as the window has room. */
 static enum status window_add(struct bulk_load *load, struct stream *stream, struct slice ops) {
-    while (load->window_bytes >= WINDOW_BYTES_MAX || load->window_count == WINDOW_COUNT_MAX) {
+    const size_t bytes_max = txn_sends_small(load->txn) ? SMALL_WINDOW_BYTES : WINDOW_BYTES_MAX;
+    while (load->window_bytes >= bytes_max || load->window_count == WINDOW_COUNT_MAX) {
         const enum status status = window_advance(load);
         if (status != STATUS_OK) return status;
     }
@@ -221,6 +225,7 @@ enum status bulk_load_add(struct bulk_load *load, const struct row_write *writes
                           struct arena *scratch) {
     const struct write_spec spec = {.table = load->table, .writes = writes, .count = count};
     if (count == 0) return STATUS_OK;
+    waiter_make_long(load->txn->waiter);
     const enum status status =
         quota_write(load->txn, &spec, add_admitted, &(struct bulk_addition){&load->taker, scratch});
     quota_end_txn(load->txn); /* The shards count these rows without a commit. */

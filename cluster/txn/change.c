@@ -440,6 +440,7 @@ static enum status change_in_shards(struct txn *txn, const struct change_spec *s
 
 enum status txn_change(struct txn *txn, const struct change_spec *spec, struct arena *arena,
                        struct change_result *result_out) {
+    txn_classify(txn, spec->position_count, SHORT_WRITE_ROWS_MAX);
     *result_out = (struct change_result){0};
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     /* A temporary table is in this process, so pushing the change down would save nothing. */

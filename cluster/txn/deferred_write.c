@@ -78,6 +78,10 @@ static bool batch_add(struct deferred_batch *batch, const struct cached_row *old
 }
 
 static bool batch_is_allowed(const struct deferred_batch *batch) {
+    /* A deferred write has no reply, and does not wait for a quantum (WRITE-16). */
+    if ((batch->count > SMALL_REQUEST_OPS || batch->bytes > SMALL_REQUEST_BYTES) &&
+        txn_sends_small(batch->txn))
+        return false;
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct txn_shard *entry = txn_shard_find(batch->txn, batch->ops[i].shard);
         if (entry->deferred_bytes_left < batch->bytes) return false;
@@ -116,6 +120,7 @@ static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint3
     entry->deferred_bytes_left -= MIN(entry->deferred_bytes_left, (uint32_t)batch->bytes);
     struct message *message =
         cluster_message_to_shard(cluster, MESSAGE_WRITE, route_shard_find(&cluster->route, shard));
+    message->header.scheduling = txn_scheduling(txn);
     message->header.schema_version = (uint32_t)batch->table->definition->schema_version;
     message->write = (struct write){.incarnation = txn->incarnation,
                                     .txn_number = txn->watermark_entry.number,

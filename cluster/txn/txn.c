@@ -382,7 +382,9 @@ static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
     entry->request_count++;
     const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
     if (route == NULL || !route->is_reachable || route->term != entry->term) return NULL;
-    return cluster_message_to_shard(txn->cluster, kind, route);
+    struct message *message = cluster_message_to_shard(txn->cluster, kind, route);
+    message->header.scheduling = txn_scheduling(txn);
+    return message;
 }
 
 static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
@@ -905,7 +907,6 @@ void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
 
 uint8_t txn_scheduling(const struct txn *txn) {
     static_assert(SCHEDULING_LONG + FLOW_COUNT == SCHEDULING_SHORT, "each flow has a value");
-    if (txn->options.is_background || waiter_is_long(txn->waiter))
-        return SCHEDULING_LONG + txn->waiter->entry.flow;
+    if (waiter_is_long(txn->waiter)) return SCHEDULING_LONG + txn->waiter->entry.flow;
     return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE : SCHEDULING_SHORT;
 }

@@ -329,6 +329,21 @@ static inline void txn_note_examined(struct txn *txn, uint64_t row_count) {
     if (txn->options.work != NULL) txn->options.work->examined_count += row_count;
 }
 
+/* A shard serves a short request in one step, so larger reads and writes are long from the start. */
+enum { SHORT_READ_KEYS_MAX = 1000, SHORT_WRITE_ROWS_MAX = 256, SHORT_WRITE_BYTES_MAX = 256 * KIB };
+/* Classifies a statement that is about to use `count` keys or rows of a table (WAIT-9, WAIT-10). */
+static inline void txn_classify(const struct txn *txn, uint32_t count, uint32_t short_count_max) {
+    if (count > short_count_max)
+        waiter_make_long(txn->waiter);
+    else if (txn->options.is_of_client)
+        waiter_note_table_use(txn->waiter);
+}
+/* The limits of one request, and of all unanswered ones, while txn_sends_small holds. */
+enum { SMALL_REQUEST_OPS = 64, SMALL_REQUEST_BYTES = 32 * KIB, SMALL_WINDOW_BYTES = 128 * KIB };
+/* Returns whether the transaction's writes are long work that could delay clients (WRITE-16). */
+static inline bool txn_sends_small(const struct txn *txn) {
+    return waiter_is_long(txn->waiter) && scheduler_is_contended(&txn->waiter->queue->scheduler);
+}
 /* Returns the enum request_scheduling for the transaction's next request. */
 uint8_t txn_scheduling(const struct txn *txn);
 

@@ -42,6 +42,9 @@
  *   (WRITE-15) The inserts of an upsert are puts, whose replies count the rows that they found
  *       (X23). If a shard cannot judge such a row, the batch releases its tentative locks and fails
  *       with UNSUPPORTED.
+ *   (WRITE-16) A shard runs a WRITE in one step, and a link is a FIFO queue. So while clients are
+ *       active, long work has small groups, and sends them through a sliding window. WRITE-1,
+ *       WRITE-2 and WRITE-7 make the result independent of this division.
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -126,12 +129,26 @@ static enum status group_await(struct write_batch *batch, struct write_group *gr
     return STATUS_OK;
 }
 
+/* Sends the groups in parallel (WRITE-16). It goes on after the error of a row, because a later
+ * group may have an earlier row (WRITE-2). After other refusals, unsent groups keep the status OK. */
 static enum status batch_send_at_once(struct write_batch *batch) {
+    const size_t bytes_max = batch->has_small_groups ? SMALL_WINDOW_BYTES : SIZE_MAX;
+    size_t bytes = 0;
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
-        status = group_send(batch, batch->groups[i]);
-    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
-        status = group_await(batch, batch->groups[i]);
+    for (uint32_t sent = 0, done = 0, end = batch->group_count;
+         done < end && status == STATUS_OK;) {
+        if (sent < end && bytes < bytes_max) {
+            bytes += batch->groups[sent]->ops.size;
+            status = group_send(batch, batch->groups[sent++]);
+            continue;
+        }
+        struct write_group *group = batch->groups[done++];
+        status = group_await(batch, group);
+        bytes -= group->ops.size;
+        if (sent < end && group->status != STATUS_OK &&
+            (group->status == STATUS_OLD_MAP || refusal_is_beyond_statement(group->status)))
+            end = sent;
+    }
     return status;
 }
 
@@ -247,6 +264,7 @@ static enum status batch_check_primaries(const struct write_batch *batch, uint32
         const uint16_t shard = txn->shards[i].shard;
         struct rpc rpc = {.waiter = txn->waiter};
         struct message *message = rpc_to_shard(txn->cluster, &rpc, MESSAGE_READ, shard);
+        message->header.scheduling = txn_scheduling(txn);
         message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
         message->header.map_version = route_map_version(batch->map, shard);
         message->read.incarnation = txn->incarnation;
@@ -537,12 +555,21 @@ static enum status restate_old_rows(struct txn *txn, const struct write_spec *sp
     return status;
 }
 
+static void write_classify(const struct txn *txn, const struct write_spec *spec) {
+    size_t bytes = 0;
+    txn_classify(txn, spec->count, SHORT_WRITE_ROWS_MAX);
+    if (spec->count > SHORT_WRITE_ROWS_MAX) return;
+    for (uint32_t i = 0; i < spec->count; i++) bytes += spec->writes[i].row.size;
+    if (bytes > SHORT_WRITE_BYTES_MAX) waiter_make_long(txn->waiter);
+}
+
 enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     expiry_validate(txn); /* The write may also commit (WRITE-3). */
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return temp_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
+    write_classify(txn, spec);
     enum status status = txn_check_writable(txn, spec->table);
     if (status == STATUS_OK) status = cluster_check_entries(txn->cluster, spec->table);
     txn_note_expressions(txn, spec->table);

@@ -74,12 +74,18 @@ static struct slice batch_add_long(struct write_batch *batch, const struct write
     return stub;
 }
 
+static bool group_is_full(const struct write_batch *batch, const struct write_group *group) {
+    if (batch->has_small_groups)
+        return group->op_count == SMALL_REQUEST_OPS || group->ops.size >= SMALL_REQUEST_BYTES;
+    return group->op_count == GROUP_OPS_MAX || group->ops.size > GROUP_BYTES_MAX;
+}
+
 static void batch_add(struct write_batch *batch, uint32_t index, const struct batch_op *op) {
     const struct key_layout *shard_key = index == 0 ? batch->spec->table->partition_key
                                                     : batch->entry->index_tables[index].partition;
     uint32_t place = route_place(batch->map, shard_key, op->partition);
     struct write_group **open = &batch->at->open[index * batch->map->shard_count + place];
-    if (*open == NULL || (*open)->op_count == GROUP_OPS_MAX || (*open)->ops.size > GROUP_BYTES_MAX)
+    if (*open == NULL || group_is_full(batch, *open))
         *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
     struct pack_op packed = {op->kind, op->key, op->kind == WRITE_DELETE ? SLICE_EMPTY : op->row};
     if (index == 0 && packed.row.size > batch->txn->cluster->options.row_bytes_max)
@@ -323,6 +329,12 @@ enum status write_build_groups(struct write_batch *batch, struct route_map *map)
     batch->group_bytes = MIN((batch->write_end - batch->write_first) * op_bytes /
                                  ((size_t)batch->map->shard_count * partition_count),
                              (size_t)GROUP_BYTES_MAX);
+    /* The groups of a single write may be sent one at a time, so more of them would cost time. */
+    batch->has_small_groups =
+        batch->write_end - batch->write_first > 1 && txn_sends_small(batch->txn);
+    if (batch->has_small_groups)
+        batch->group_bytes =
+            MIN(batch->group_bytes, MIN(SMALL_REQUEST_OPS * op_bytes, (size_t)SMALL_REQUEST_BYTES));
     enum status status = STATUS_OK;
     batch->write_at = batch->write_first;
     for (; batch->write_at < batch->write_end && status == STATUS_OK; batch->write_at++)

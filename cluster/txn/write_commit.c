@@ -40,12 +40,20 @@ static bool shards_are_reachable(const struct write_batch *batch) {
     return cluster->incarnation != 0;
 }
 
+/* Requests without replies cannot move a window (WRITE-16). */
+static bool batch_exceeds_window(const struct write_batch *batch) {
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < batch->group_count; i++) bytes += batch->groups[i]->ops.size;
+    return bytes > SMALL_WINDOW_BYTES;
+}
+
 bool write_commit_is_advisable(const struct write_batch *batch) {
     const struct write_upsert *upsert = batch->spec->upsert;
     /* A prepare record has no row counts, so they would be lost with a reply. */
     if (batch->group_count < 2 || !batch->is_first_request || batch->has_tried_commit ||
         (upsert != NULL && upsert->needs_counts) || waiter_must_stop(batch->txn->waiter))
         return false;
+    if (batch->has_small_groups && batch_exceeds_window(batch)) return false;
     uint16_t *debt = debt_of(batch);
     if (*debt > 0) --*debt;
     return *debt < DEBT_HIGH && shards_are_reachable(batch);

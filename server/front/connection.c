@@ -201,6 +201,7 @@ static void connection_shut_down(struct connection *connection) {
 static void connection_work(struct task *task, void *argument) {
     struct connection *connection = argument;
     while (connection->machine.state == WORKING && connection->step == DIALECT_WORK) {
+        waiter_begin_statement(&connection->waiter);
         connection->dialect->work(connection, task);
         arena_reset(&task->arena);
         connection->step = connection->dialect->next(connection);

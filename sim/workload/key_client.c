@@ -60,6 +60,7 @@ static bool batch_run(struct group_batch *own) {
     struct session *session = own->client->session;
     if (session_must_close(session)) return false;
     sql_history(own->client)->statements++;
+    waiter_begin_statement(&own->client->waiter);
     const bool is_done = session_run_keys(session, &own->batch);
     sql_history(own->client)->errors += !is_done;
     return is_done;

@@ -277,6 +277,7 @@ static bool has_session(struct sql_client *sql_client) {
     struct session_options session = {.waiter = &sql_client->waiter,
                                       .stored_code = STORED_CODE_ALL,
                                       .connection_id = options->connection_id,
+                                      .transport = "TCP/IP",
                                       .capabilities = options->capabilities,
                                       .user = user,
                                       .host = host,

@@ -58,6 +58,8 @@ static bool kv_open(struct kv_txn *kv, struct workload_client *client,
     struct txn_options own = *options;
     own.lock_wait_ms = LOCK_WAIT_MS;
     own.session_floor = client->floor;
+    waiter_begin_statement(&client->waiter);
+    waiter_note_table_use(&client->waiter);
     kv->txn = txn_open(client->options.cluster, &client->waiter, &own);
     txn_begin_statement(kv->txn);
     client->is_busy = true;
@@ -821,6 +823,7 @@ void workload_open(struct workload_client *client, const struct workload_options
     client->stack = options->source->take(options->source, FIBER_STACK_BYTES);
     fiber_open(&client->fiber, client->stack, FIBER_STACK_BYTES, client_run, client);
     waiter_open(&client->waiter, options->queue, &client->fiber);
+    waiter_set_role(&client->waiter, WAITER_CLIENT, scheduler_flow_of(options->seed));
     waiter_wake(&client->waiter);
 }
 

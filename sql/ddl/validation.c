@@ -224,6 +224,7 @@ static enum status validation_run(struct validation *validation) {
     if (status != STATUS_OK) return status;
     session_stage_begin(session, STAGE_VALIDATE, validation->table->definition);
     arena_open(&validation->batch_arena, session_source(session), 0);
+    waiter_make_long(session->waiter);
     validation->txn = txn_open(session_cluster(session), session->waiter, &options);
     txn_set_expired(validation->txn, EXPIRED_SHOWN);
     status = validate_table(validation);

@@ -170,6 +170,8 @@ enum status dml_push_down(struct execution *execution, struct change_result *res
     if (txn_quota_needs_rows(execution->context->txn, &spec,
                              row_growth_max(&modify->bound->targets[0])))
         return STATUS_UNSUPPORTED;
+    if (access_is_large(plan->path) && plan->limit == NULL)
+        waiter_make_long(execution->context->waiter);
     struct change_result changed;
     const uint64_t since_us = execution->context->waiter->now_us;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);

@@ -235,6 +235,9 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     access_pack(&list, self->arena, &positions);
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
+    if (access_is_large(plan->path) && !self->stage.node->may_stop_early && plan->limit == NULL &&
+        plan->trial == NULL && self->stage.demand == 0)
+        waiter_make_long(execution->context->waiter);
     const struct scan_run run = {
         .positions = &positions,
         .order = scan_order_of(execution, plan),

@@ -274,7 +274,7 @@ static void run_open(struct key_run *run, struct session *session, struct key_ba
                          .arena_bytes_max = batch->arena->used_bytes + frame_budget_bytes(session),
                          .sink = {.error = sink_error}};
     batch->error = NULL;
-    statement_begin(session, &run->sink, batch->description, COMMAND_QUERY);
+    statement_begin_part(session, &run->sink, batch->description, COMMAND_QUERY);
 }
 
 bool session_run_keys(struct session *session, struct key_batch *batch) {

@@ -145,6 +145,12 @@ struct access_path {
     const struct bound_array *array; /* the array of a multi-valued index; NULL for a full scan */
 };
 
+/* Returns whether reading the whole path is known to be long work (WAIT-9). The estimate of a range
+ * does not count, because a cached plan also runs with other bounds. */
+static inline bool access_is_large(const struct access_path *path) {
+    return path->kind == ACCESS_FULL && path->rows > 10 * ASSUMED_TABLE_ROWS;
+}
+
 static inline bool access_part_is_single(const struct access_path *path, uint32_t part) {
     return part < path->part_count && path->parts[part].is_points &&
            path->parts[part].interval_count == 1;

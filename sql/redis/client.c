@@ -62,6 +62,7 @@ static uint32_t run_next(struct redis_client *client, struct redis_call *calls, 
     else
         size = group_size(calls, count);
     if (session != NULL) session->server->redis_counts.commands += size;
+    waiter_begin_statement(client->options.waiter);
     redis_run_pipeline(client, calls, size);
     if (client->scratch.used_bytes > ARENA_CHUNK_BYTES) arena_reset(&client->scratch);
     return size;

@@ -59,6 +59,7 @@ static bool session_begin(const struct redis_sweeper *sweeper) {
                     {VARIABLE_max_execution_time, 0},
                     {VARIABLE_innodb_lock_wait_timeout, 1}};
     struct session *session = server->sweeper_session = session_open(server, &options);
+    waiter_set_role(session->waiter, WAITER_MAINTENANCE, FLOW_SYSTEM);
     session->client.kind = PRINCIPAL_REDIS;
     enum status status = STATUS_OK;
     for (size_t i = 0; i < ARRAY_COUNT(settings) && status == STATUS_OK; i++) {

@@ -284,6 +284,7 @@ static enum status arguments_read(struct session *session, const struct procedur
 enum status backup_run_call(struct session *session, const struct ast_statement *statement) {
     const struct procedure *procedure = procedure_find(session, &statement->call->name);
     if (procedure == NULL) return routine_call_run(session, statement);
+    waiter_make_long(session->waiter);
     struct argument arguments[ARGUMENTS_MAX] = {0};
     enum status status = arguments_read(session, procedure, &statement->call->args, arguments);
     /* The procedures install other accounts' definitions and rows (PRINCIPAL-3). */

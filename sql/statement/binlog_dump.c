@@ -438,6 +438,7 @@ void session_dump_binlog(struct session *session, const struct dump_request *req
                          struct event_sink *events, struct result_sink *sink) {
     statement_begin(session, sink, SLICE_EMPTY,
                     request->start == DUMP_FROM_GTID_SET ? COMMAND_DUMPS_BY_GTID : COMMAND_DUMPS);
+    waiter_make_long(session->waiter);
     struct dump dump = {.session = session,
                         .request = request,
                         .sink = events,

@@ -88,6 +88,7 @@ static enum status session_begin(struct purger *purger) {
                     {VARIABLE_transaction_read_only, 0},
                     {VARIABLE_innodb_lock_wait_timeout, 1}};
     struct session *session = purger->session = session_open(purger->server, &options);
+    waiter_set_role(session->waiter, WAITER_MAINTENANCE, FLOW_SYSTEM);
     recorder_open(&purger->discard, &session->arena, 0);
     statement_begin(session, &purger->discard.sink, SLICE_LITERAL("/* purging expired rows */"),
                     COMMAND_QUERY);

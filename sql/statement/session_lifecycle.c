@@ -7,6 +7,7 @@
  * Any other text is parsed statement by statement, and each statement gets its own reply. Reads in
  * such a text use the plan cache too, and overlap (pipeline.c).
  */
+#include "base/hash.h"
 #include "base/text.h"
 #include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
@@ -123,6 +124,8 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     meter_move_arena(&session->arena, session_source(session));
     session->identity = identity_of(session, options);
     session->client = client_of(session, options);
+    waiter_set_role(session->waiter, options->transport != NULL ? WAITER_CLIENT : WAITER_INTERNAL,
+                    scheduler_flow_of(hash_bytes(session->identity->current_user)));
     quota_holder_open(&session->quota, &server->quotas, &session->identity->account);
     arena_open(&session->state_arena, session_source(session), 0);
     session->frame = &session->lowest;

@@ -282,8 +282,8 @@ static void diagnostics_restore(struct session *session) {
     session->frame->diagnostics = &own->diagnostics[own->place];
 }
 
-void statement_begin(struct session *session, struct result_sink *client, struct slice text,
-                     enum command_kind kind) {
+void statement_begin_part(struct session *session, struct result_sink *client, struct slice text,
+                          enum command_kind kind) {
     struct waiter *waiter = session->waiter;
     struct client_statement *own = own_of(session);
     uint64_t wall_us = session->server->wall_us;
@@ -307,6 +307,12 @@ void statement_begin(struct session *session, struct result_sink *client, struct
     session->frame->sink = charset_sink_for(session, client);
     session->frame->stored_code = session->settings->stored_code;
     statement_record_begin(session);
+}
+
+void statement_begin(struct session *session, struct result_sink *client, struct slice text,
+                     enum command_kind kind) {
+    waiter_begin_statement(session->waiter);
+    statement_begin_part(session, client, text, kind);
 }
 
 void statement_show(struct session *session, enum command_kind kind, struct slice text) {

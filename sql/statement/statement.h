@@ -39,6 +39,10 @@ bool statement_is_preparable_by_name(const struct ast_statement *statement);
  * newest dictionary version until statement_end, and the results go to `client`. */
 void statement_begin(struct session *session, struct result_sink *client, struct slice text,
                      enum command_kind kind);
+/* Like statement_begin, but the fiber keeps the service that it has received (WAIT-9). A Redis
+ * script or another command may consist of any number of such statements. */
+void statement_begin_part(struct session *session, struct result_sink *client, struct slice text,
+                          enum command_kind kind);
 enum more_results { LAST_RESULT, MORE_RESULTS };
 /* Records whether another statement follows this one in the client's text. */
 void statement_announce_more(struct session *session, enum more_results more);

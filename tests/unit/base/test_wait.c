@@ -186,3 +186,64 @@ Test(wait, a_reply_cannot_claim_more_time_than_has_passed) {
     cr_assert_eq(guest.waiter.waits.us[WAIT_CLUSTER], 0);
     guest_close(&guest);
 }
+
+/* Runs a statement that uses a table, and returns whether its waiter was interactive at the end. */
+static bool statement_is_interactive(struct waiter *waiter, uint64_t service_us) {
+    waiter_begin_statement(waiter);
+    waiter_note_table_use(waiter);
+    waiter_add_service(waiter, service_us);
+    return waiter_is_interactive(waiter);
+}
+
+Test(wait, only_clients_with_short_statements_on_tables_are_interactive) {
+    struct waiter waiter = {0};
+    cr_assert_not(statement_is_interactive(&waiter, 10));
+    waiter_set_role(&waiter, WAITER_CLIENT, 1);
+    cr_assert_not(waiter_is_interactive(&waiter));
+    cr_assert(statement_is_interactive(&waiter, 10));
+    cr_assert_not(statement_is_interactive(&waiter, 100000));
+    for (int i = 0; i < 7; i++) cr_assert_not(statement_is_interactive(&waiter, 10));
+    cr_assert(statement_is_interactive(&waiter, 10));
+    for (int i = 0; i < 3; i++) {
+        waiter_begin_statement(&waiter);
+        waiter_add_service(&waiter, 10);
+    }
+    cr_assert_not(waiter_is_interactive(&waiter));
+}
+
+Test(wait, sleep_makes_only_an_internal_fiber_short_and_a_cancel_any) {
+    for (enum waiter_role role = WAITER_INTERNAL; role <= WAITER_MAINTENANCE; role++) {
+        struct wait_queue queue;
+        wait_queue_open(&queue);
+        struct guest guest;
+        guest_open(&guest, &queue, WAIT_DEADLINE);
+        waiter_set_role(&guest.waiter, role, 1);
+        waiter_make_long(&guest.waiter);
+        wait_queue_run(&queue, 1);
+        waiter_wake(&guest.waiter);
+        cr_assert_eq(queue.scheduler.ready[WORK_SHORT].count, role == WAITER_INTERNAL);
+        waiter_cancel(&guest.waiter, CANCEL_QUERY);
+        cr_assert_eq(queue.scheduler.ready[WORK_SHORT].count, 1);
+        waiter_begin_statement(&guest.waiter);
+        cr_assert_eq(waiter_is_long(&guest.waiter), role == WAITER_MAINTENANCE);
+        guest_close(&guest);
+    }
+}
+
+Test(wait, only_a_noticeable_delay_is_a_wait_for_the_cpu) {
+    struct wait_queue queue;
+    wait_queue_open(&queue);
+    struct guest guest;
+    guest_open(&guest, &queue, WAIT_CLUSTER);
+    wait_queue_run(&queue, 1);
+    const uint64_t delays_us[] = {30, 700};
+    for (size_t i = 0; i < ARRAY_COUNT(delays_us); i++) {
+        queue.scheduler.now_us += 1000;
+        waiter_wake(&guest.waiter);
+        queue.scheduler.now_us += delays_us[i];
+        waiter_resume(waiter_of(scheduler_pop(&queue.scheduler, WORK_SHORT)));
+    }
+    cr_assert_eq(guest.waiter.waits.us[WAIT_CLUSTER], 2030);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_CPU], 700);
+    guest_close(&guest);
+}
