@@ -1,5 +1,6 @@
 io_sources = files(
     'append_log.c',
+    'background.c',
     'certificate.c',
     'cgroup.c',
     'channel.c',

@@ -267,6 +267,10 @@ void disk_files_report(struct disk_files *files) {
     disk_files_on_done(&CONTAINER_OF(list_pop_first(&files->made), struct file_job, link)->job);
 }
 
+void disk_files_pace(struct disk_files *files, const struct scheduler *scheduler) {
+    if (files->tasks != NULL) disk_tasks_pace(files->tasks, scheduler);
+}
+
 void disk_files_describe(const struct disk_files *files, struct json_builder *json) {
     file_statistics_describe(&files->statistics, json);
 }

@@ -8,6 +8,7 @@
 
 struct disk_files;
 struct json_builder;
+struct scheduler;
 
 struct disk_files_options {
     struct loop *loop;
@@ -33,6 +34,9 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op);
  * handling an event. disk_files_report calls it for one such write. */
 bool disk_files_has_report(const struct disk_files *files);
 void disk_files_report(struct disk_files *files);
+/* Tells the threads whether the node is contended, and how urgent their tasks are now. Call it in
+ * each turn of the event loop. `scheduler` may be NULL. */
+void disk_files_pace(struct disk_files *files, const struct scheduler *scheduler);
 /* Adds the counts and durations of the operations so far to the node's status. */
 void disk_files_describe(const struct disk_files *files, struct json_builder *json);
 

@@ -16,5 +16,7 @@ void disk_tasks_close(struct disk_tasks *tasks);
 /* Starts a DISK_TASK, or the DISK_READ, DISK_WRITE, DISK_PUBLISH or DISK_REMOVE of a sorted
  * file. */
 void disk_tasks_submit(struct disk_tasks *tasks, const struct disk_op *op);
+/* See disk_files_pace. */
+void disk_tasks_pace(struct disk_tasks *tasks, const struct scheduler *scheduler);
 
 #endif

@@ -558,7 +558,11 @@ static void driver_forget_turn(struct driver *driver) {
 
 static void driver_flush(struct driver *driver) {
     if (driver->guest.flush != NULL) driver->guest.flush(driver->guest.context);
-    for (uint32_t i = 0; i < driver->machine_count; i++) driven_carry_out(&driver->machines[i]);
+    for (uint32_t i = 0; i < driver->machine_count; i++) {
+        struct driven *driven = &driver->machines[i];
+        driven_carry_out(driven);
+        if (driven->files != NULL) disk_files_pace(driven->files, driven->scheduler);
+    }
     peers_flush(driver->peers);
 }
 

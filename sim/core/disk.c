@@ -205,8 +205,10 @@ static struct dirty *dirty_of(struct sim_disk *disk, const struct disk_file *nam
 }
 
 static enum lane lane_of(const struct disk_op *op) {
-    static const enum lane task_lanes[] = {
-        [TASK_READ] = LANE_READS, [TASK_FLUSH] = LANE_FLUSH, [TASK_COMPACTION] = LANE_COMPACTION};
+    static const enum lane task_lanes[] = {[TASK_READ] = LANE_READS,
+                                           [TASK_FLUSH] = LANE_FLUSH,
+                                           [TASK_COMPACTION] = LANE_COMPACTION,
+                                           [TASK_LONG_READ] = LANE_READS};
     if (op->kind == DISK_TASK) return task_lanes[op->task->queue];
     if (op->kind == DISK_READ || op->kind == DISK_LIST || op->kind == DISK_RESERVE)
         return LANE_READS;
@@ -372,8 +374,10 @@ static enum status task_publish(struct task_disk *task_disk, struct disk_file na
 }
 
 struct task_disk *sim_disk_task_disk(struct sim_disk *disk) {
-    disk->task_disk =
-        (struct task_disk){&disk->task_memory.source, task_read, task_write, task_publish};
+    disk->task_disk = (struct task_disk){.source = &disk->task_memory.source,
+                                         .read = task_read,
+                                         .write = task_write,
+                                         .publish = task_publish};
     return &disk->task_disk;
 }
 

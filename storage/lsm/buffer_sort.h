@@ -4,14 +4,16 @@
 
 #include "base/abbreviated_sort.h"
 #include "storage/lsm/buffered_entry.h"
+#include "wire/disk_task.h"
 
 /* Each item points to a struct buffered_entry. */
 struct buffer_order {
     struct abbreviated_item *items;
     size_t count;
+    struct task_disk *disk; /* The sort reports its work here. */
 };
 /* Orders the entries by full key, and those of one key newest first (LSM-ENTRY-1). */
 struct buffer_order buffer_sort(const struct slice *chunks, uint32_t chunk_count,
-                                struct arena *arena);
+                                struct task_disk *disk, struct arena *arena);
 
 #endif

@@ -299,6 +299,17 @@ static void compact_fullest_level(struct lsm *lsm, struct effects *out) {
         compaction_push(best, best_height, 0, out);
 }
 
+enum task_urgency compaction_urgency(const struct lsm *lsm) {
+    if (lsm->backlog_runs >= RUNS_PRESSED) return TASK_URGENT; /* L9 */
+    if (lsm->room.is_tight) return TASK_NEEDED;                /* D6 */
+    LIST_EACH(link, &lsm->trees) {
+        const struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
+        for (uint32_t height = 1; height <= tree->level_count; height++)
+            if (level_score(tree, height) >= SCORE_OVERDUE) return TASK_NEEDED;
+    }
+    return TASK_DEFERRABLE;
+}
+
 void compaction_advance(struct lsm *lsm, struct effects *out) {
     if (lsm->compaction != NULL) return;
     if (lsm->room.is_unknown && lsm->backlog_runs < RUNS_PRESSED) return;

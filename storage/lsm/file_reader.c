@@ -36,6 +36,7 @@ static enum status window_try(struct file_window *window, const struct block_ref
 
 enum status file_window_load(struct file_window *window, const struct block_reference *reference,
                              uint64_t ahead_end, struct sorted_block *block_out) {
+    task_note_work(window->disk, reference->plain_size);
     const enum status status = window_try(window, reference, ahead_end, block_out);
     return status == STATUS_DAMAGED ? window_try(window, reference, 0, block_out) : status;
 }

@@ -174,7 +174,7 @@ void lsm_verify_all(struct lsm *lsm) {
 bool lsm_has_verified_all(const struct lsm *lsm) {
     const struct lsm_files *files = &lsm->files;
     return files->urgent_count == 0 &&
-           (files->verified == NULL || files->verify.task.queue != TASK_READ);
+           (files->verified == NULL || files->verify.task.queue != TASK_LONG_READ);
 }
 
 /* Returns the next intact file of a tree, or NULL. Often most files belong only to checkpoints. */
@@ -203,7 +203,7 @@ static void verify_advance(struct lsm *lsm, struct effects *out) {
     file_set_hold(lsm, (struct sorted_run){&sorted, 1});
     files->verified = file;
     files->verify = (struct verify_task){
-        .task = {.queue = is_urgent ? TASK_READ : TASK_COMPACTION, .run = verify_task_run},
+        .task = {.queue = is_urgent ? TASK_LONG_READ : TASK_COMPACTION, .run = verify_task_run},
         .file = sorted};
     effects_disk(out, &(struct disk_op){.kind = DISK_TASK,
                                         .tag = lsm_tag(lsm, LSM_TAG_VERIFY),
@@ -262,7 +262,7 @@ bool lsm_file_is_in_tree(const struct lsm *lsm, uint64_t number) {
 }
 
 struct verify_task lsm_file_verify_task(const struct lsm *lsm, uint64_t number) {
-    return (struct verify_task){.task = {.queue = TASK_READ, .run = verify_task_run},
+    return (struct verify_task){.task = {.queue = TASK_LONG_READ, .run = verify_task_run},
                                 .file = &held_file(lsm, number)->sorted};
 }
 

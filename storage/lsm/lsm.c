@@ -101,6 +101,13 @@ uint8_t lsm_backlog_percent(const struct lsm *lsm) {
     return MAX(of_buffers, of_runs);
 }
 
+/* Large commits alone take the buffers just beyond pressed_bytes. Small ones begin to notice their
+ * throttling at a backlog of 25% (REPLICA-PACE-3). */
+static enum task_urgency flush_urgency(const struct lsm *lsm) {
+    const uint64_t urgent_bytes = pressed_bytes(lsm) + lsm->options.buffer_bytes / 8;
+    return lsm->filling_bytes + lsm->frozen_bytes >= urgent_bytes ? TASK_URGENT : TASK_NEEDED;
+}
+
 struct lsm_awaited lsm_awaited_task(const struct lsm *lsm, enum task_queue queue) {
     if (queue == TASK_READ) return (struct lsm_awaited){block_cache_oldest_ticket(lsm->cache), 0};
     const struct lsm_job *job = queue == TASK_FLUSH ? lsm->flush : lsm->compaction;
@@ -193,6 +200,7 @@ static void advance(struct lsm *lsm, uint64_t now_us, struct effects *out) {
     file_set_advance(lsm, out);
     uint32_t runs_before = lsm->backlog_runs;
     backlog_update(lsm);
+    if (lsm->compaction != NULL) lsm->compaction->merge.task.urgency = compaction_urgency(lsm);
     /* The step after this one lets paused writers and compactions see the new pressure. */
     if (lsm->backlog_runs != runs_before || !list_is_empty(&lsm->spent_chunks)) lsm_wake(lsm, 0);
     flush_free_chunks(lsm, STEP_FREED_BYTES);
@@ -203,6 +211,7 @@ void lsm_end_step(struct lsm *lsm, uint64_t now_us, struct effects *out) {
     block_cache_end_step(lsm->cache, out);
     if (now_us >= lsm->due_us || *lsm->cache_damage_count != lsm->files.cache_damage_count)
         advance(lsm, now_us, out);
+    if (lsm->flush != NULL) lsm->flush->merge.task.urgency = flush_urgency(lsm);
     out->deadline_us = MIN(out->deadline_us, lsm->due_us);
 }
 

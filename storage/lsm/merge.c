@@ -15,6 +15,8 @@
 
 /* The expiry of a row that cannot be interpreted. It makes a purge look at the file. */
 #define EXPIRY_UNKNOWN 1
+/* The fixed cost of an entry, for task_note_work. */
+#define ENTRY_WORK_BYTES 64
 
 struct current_space {
     uint64_t id;
@@ -200,12 +202,14 @@ static enum status merge_entry(struct merge *merge, struct file_entry *entry) {
 
 /* ---- the task ---- */
 
-static enum status merge_all(struct merge *merge) {
+static enum status merge_all(struct merge *merge, struct task_disk *disk) {
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         struct file_entry entry;
         status = merge_input_next(merge->input, &entry);
-        if (status == STATUS_OK) status = merge_entry(merge, &entry);
+        if (status != STATUS_OK) break;
+        task_note_work(disk, ENTRY_WORK_BYTES + entry.full_key.size + entry.version.value.size);
+        status = merge_entry(merge, &entry);
     }
     if (status != STATUS_END) return status;
     if (merge->output == NULL) return STATUS_OK;
@@ -220,7 +224,7 @@ enum status merge_task_run(struct disk_task *task, struct task_disk *disk, struc
     arena_open(&merge.row_arena, disk->source, 0);
     merge.input = merge_input_open(merge.task, disk, &merge.arena);
     merge.writer = file_writer_open(disk, merge.task->block_bytes, &merge.arena);
-    const enum status status = merge_all(&merge);
+    const enum status status = merge_all(&merge, disk);
     if (status != STATUS_OK) {
         result->size = 0;
         buffer_append_le64(result, merge.output_count);

@@ -32,7 +32,7 @@ struct merge_input *merge_input_open(const struct merge_task *task, struct task_
                                      struct arena *arena) {
     struct merge_input *input = arena_new(arena, struct merge_input);
     input->disk = disk;
-    input->buffer = buffer_sort(task->chunks, task->chunk_count, arena);
+    input->buffer = buffer_sort(task->chunks, task->chunk_count, disk, arena);
     input->last_key = buffer_of(arena);
     input->source_count = input->stale_count = 1 + task->input_count;
     input->sources = arena_array(arena, struct source *, input->source_count);
@@ -57,7 +57,8 @@ static enum status buffer_next(struct buffer_order *buffer, struct file_entry *e
     if (buffer->count > PREFETCH_DISTANCE)
         __builtin_prefetch(buffer->items[PREFETCH_DISTANCE].item);
     const struct buffered_entry *entry = buffer->items[0].item;
-    *buffer = (struct buffer_order){buffer->items + 1, buffer->count - 1};
+    buffer->items++;
+    buffer->count--;
     entry_out->full_key = buffered_entry_key(entry);
     entry_out->prefix_size = entry->prefix_size;
     entry_out->version = (struct lsm_version){entry->timestamp, entry->position,

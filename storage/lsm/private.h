@@ -257,6 +257,7 @@ void flush_free_chunks(struct lsm *lsm, uint64_t bytes_max);
 /* ---- compaction.c ---- */
 
 void compaction_advance(struct lsm *lsm, struct effects *out);
+enum task_urgency compaction_urgency(const struct lsm *lsm);
 void compaction_on_done(struct lsm *lsm, const struct disk_done *done, struct effects *out);
 /* Does or begins the next piece of work that brings a file down. Returns false if a damaged file
  * prevents that. */

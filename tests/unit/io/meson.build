@@ -1,5 +1,6 @@
 # The file test_<name>.c tests io/<name>.c.
 io_tests = [
+    'background',
     'certificate',
     'cgroup',
     'channel',
@@ -25,6 +26,7 @@ io_tests = [
 foreach name : io_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
+            link_args: name == 'background' ? ['-Wl,--wrap=clock_gettime,--wrap=usleep'] : [],
             dependencies: [io_dep, criterion_dep]),
         suite: ['unit', 'io', name == 'log' ? ['native'] : []], timeout: 120)
 endforeach

@@ -194,7 +194,8 @@ static enum status task_publish(struct task_disk *task_disk, struct disk_file na
 }
 
 struct task_disk *fake_disk_task_disk(struct fake_disk *disk, struct chunk_source *source) {
-    disk->task_disk = (struct task_disk){source, task_read, task_write, task_publish};
+    disk->task_disk = (struct task_disk){
+        .source = source, .read = task_read, .write = task_write, .publish = task_publish};
     return &disk->task_disk;
 }
 
@@ -234,7 +235,8 @@ bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *e
     if (disk->op_count == 0) return false;
     uint32_t at = disk->in_order ? 0 : (uint32_t)random_below(&disk->random, disk->op_count);
     while (disk->holds_reads && disk->ops[at].op.kind == DISK_TASK &&
-           disk->ops[at].op.task->queue == TASK_READ) {
+           (disk->ops[at].op.task->queue == TASK_READ ||
+            disk->ops[at].op.task->queue == TASK_LONG_READ)) {
         if (disk->passed_read_count > 0) {
             disk->passed_read_count--;
             break;

@@ -278,6 +278,23 @@ Test(tree, pressure_rises_gradually_while_compactions_lag) {
     tree_world_close(world);
 }
 
+Test(tree, a_running_compaction_gets_more_urgent_as_its_backlog_grows) {
+    struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
+    const uint64_t space = load(world, 4000);
+    world->holds_compactions = true;
+    while (world->lsm->compaction == NULL) commit(world, space, draw(world, 4000), ROW_BYTES);
+    const struct disk_task *task = &world->lsm->compaction->merge.task;
+    cr_assert_eq(task->urgency, TASK_DEFERRABLE);
+    while (world->lsm->backlog_runs < 2 * RUNS_DUE)
+        commit(world, space, draw(world, 4000), ROW_BYTES);
+    cr_assert_eq(task->urgency, TASK_NEEDED);
+    while (world->lsm->backlog_runs < RUNS_PRESSED)
+        commit(world, space, draw(world, 4000), ROW_BYTES);
+    cr_assert_eq(task->urgency, TASK_URGENT);
+    world->holds_compactions = false;
+    tree_world_close(world);
+}
+
 Test(tree, bulk_work_gets_turns_during_a_lasting_backlog) {
     struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
     const uint64_t space = load(world, 1000);

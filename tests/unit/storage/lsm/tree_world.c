@@ -10,8 +10,9 @@ static enum status disk_read(struct task_disk *disk, struct disk_file name, uint
                              uint8_t *bytes_out, size_t size) {
     struct tree_world *world = CONTAINER_OF(disk, struct tree_world, disk);
     const struct memory_file *file = map_find(&world->files, name.number);
-    if (file == NULL && world->running == TASK_READ) return STATUS_DAMAGED; /* It pins no file. */
-    CHECK(file != NULL && file->is_published);                              /* L8 */
+    if (file == NULL && (world->running == TASK_READ || world->running == TASK_LONG_READ))
+        return STATUS_DAMAGED;                 /* It pins no file. */
+    CHECK(file != NULL && file->is_published); /* L8 */
     memcpy(bytes_out, file->bytes + offset, size);
     return STATUS_OK;
 }

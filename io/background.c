@@ -1,0 +1,67 @@
+/* background.c: the quanta of threads with long work. background.h states the invariants. */
+#include "io/background.h"
+
+#include <sched.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/scheduler.h"
+#include "io/loop.h"
+
+#define SHARE_DIVISOR 5
+/* A single long wait, such as a sync, must not cause a long quantum. */
+#define LEAD_US_MAX 50000
+#define LEAD_US_MIN (-20000)
+#define REST_US     (SCHEDULER_QUANTUM_US * 3 / 2)
+
+static _Thread_local struct {
+    enum background_pace pace;
+    bool has_changed_policy;
+    uint64_t ended_us, ended_cpu_us; /* Both clocks at the end of the last quantum. */
+    uint64_t check_us;               /* The present quantum cannot end before this time. */
+    int64_t lead_us; /* The thread can wait this long and still have its share (BACKGROUND-2). */
+} own;
+
+static uint64_t thread_cpu_us(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
+}
+
+/* A policy that the operator has chosen for the process stays. */
+static void policy_follow_pace(void) {
+    const struct sched_param none = {0};
+    if (own.pace == BACKGROUND_UNPACED && own.has_changed_policy)
+        own.has_changed_policy = sched_setscheduler(0, SCHED_OTHER, &none) != 0;
+    else if (own.pace != BACKGROUND_UNPACED && sched_getscheduler(0) == SCHED_OTHER)
+        own.has_changed_policy = sched_setscheduler(0, SCHED_BATCH, &none) == 0;
+}
+
+void background_begin(enum background_pace pace) {
+    if (pace != own.pace) {
+        own.pace = pace;
+        policy_follow_pace();
+    }
+    if (pace == BACKGROUND_UNPACED) return;
+    own.ended_us = clock_monotonic_us();
+    own.lead_us = LEAD_US_MAX;
+}
+
+void background_yield(enum background_pace pace) {
+    if (pace != own.pace) background_begin(pace);
+    if (pace == BACKGROUND_UNPACED) return;
+    /* The clock of CPU time needs a system call, and this one does not. */
+    const uint64_t now_us = clock_monotonic_us();
+    if (now_us < own.check_us) return;
+    const uint64_t used_us = thread_cpu_us() - own.ended_cpu_us;
+    if (used_us < SCHEDULER_QUANTUM_US) {
+        own.check_us = now_us + SCHEDULER_QUANTUM_US - used_us;
+        return;
+    }
+    own.lead_us += (int64_t)used_us * SHARE_DIVISOR - (int64_t)(now_us - own.ended_us);
+    own.lead_us = MIN(MAX(own.lead_us, LEAD_US_MIN), LEAD_US_MAX);
+    own.ended_us = now_us;
+    own.ended_cpu_us += used_us;
+    /* The kernel's timer slack adds about 50 microseconds. */
+    if (own.lead_us > 0) usleep(pace == BACKGROUND_RESTING ? REST_US : 1);
+}
