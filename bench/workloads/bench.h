@@ -71,6 +71,8 @@ struct workload {
 
     /* Sets bench->state for bench->scale, and adds the ledgers. Returns the number of load jobs. */
     uint32_t (*open)(struct bench *bench);
+    /* Releases what `open` has taken outside the arena. It may be NULL. */
+    void (*close)(struct bench *bench);
     /* Inserts one part of the data. Jobs run in parallel, in any order. */
     void (*load)(struct client *client, uint32_t job);
     /* Runs once on the first client before the run and the checks. It may be NULL. */
@@ -83,7 +85,7 @@ struct workload {
     void (*check)(struct client *client);
 };
 extern const struct workload sysbench_workload, tpcc_workload, tpch_workload, keys_workload,
-    features_workload, hopsfs_workload;
+    features_workload, hopsfs_workload, mixed_workload;
 
 /* A number in the database that committed operations change by known amounts (check.c). */
 struct bench_ledger {
@@ -113,7 +115,8 @@ struct bench {
     const char *server_name; /* Such as "MySQL 8.4.2". */
     bool is_tessera;
 
-    void *state;            /* The workload's own. */
+    void *state; /* The workload's own. */
+    uint32_t load_job_count;
     struct client *clients; /* One for each thread. */
     atomic_bool has_failed; /* A client has failed for good, so the others stop too. */
     struct bench_ledger ledgers[BENCH_LEDGERS_MAX];

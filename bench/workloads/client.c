@@ -52,6 +52,14 @@ void client_fail(struct client *client, enum client_failure failure, const char 
     va_end(arguments);
 }
 
+void client_take_failure(struct client *client, struct client *other) {
+    if (other->failure > client->failure) {
+        client->failure = other->failure;
+        memcpy(client->message, other->message, sizeof client->message);
+    }
+    if (other != client) other->failure = CLIENT_OK;
+}
+
 void client_note_disconnection(struct client *client) {
     client->generation++;
     client->address_index = (client->address_index + 1) % client->bench->servers.count;

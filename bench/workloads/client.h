@@ -63,6 +63,8 @@ void client_fail(struct client *client, enum client_failure failure, const char 
     PRINTF_LIKE(3, 4);
 #define client_expect(client, condition, ...)                                                      \
     ((condition) ? (void)0 : client_fail((client), CLIENT_WRONG, __VA_ARGS__))
+/* Moves the failure of `other` to `client`, unless that has one which is as grave. */
+void client_take_failure(struct client *client, struct client *other);
 
 /* Ends an attempt, and returns whether to make another. In that case it has rolled the transaction
  * back, cleared the failure, and perhaps slept. A failure becomes CLIENT_FATAL when the attempts

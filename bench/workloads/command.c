@@ -22,25 +22,28 @@ static const char usage[] =
     "  tpch      22 queries modelled on TPC-H. Scale 1 is 6,000,000 order lines.\n"
     "  keys      Asynchronous batches of reads or writes by key. Scale 1 is 100,000 rows.\n"
     "  features  Serving and ingesting machine-learning features. Scale 1 is 10,000 entities.\n"
-    "  hopsfs    The metadata operations of a file system. Scale 1 is 20,000 files.";
+    "  hopsfs    The metadata operations of a file system. Scale 1 is 20,000 files.\n"
+    "  mixed     The latency of small requests beside large work. Scale 1 is 1,000,000 rows.";
 
 enum {
     SECONDS_DEFAULT = 10,
     SECONDS_MAX = 1000000,
     TIMEOUT_S_DEFAULT = 120,
+    RATE_MAX = 100000,
     NAME_BYTES_MAX = 64,
     REDIS_PORT_DEFAULT = 6379,
     /* Connector/C blocks while it sends, so the requests in flight must fit into the sockets. */
     TEXT_KEYS_IN_FLIGHT_MAX = 4096,
 };
 
-static const struct workload *const workloads[] = {&sysbench_workload, &tpcc_workload,
-                                                   &tpch_workload,     &keys_workload,
-                                                   &features_workload, &hopsfs_workload};
+static const struct workload *const workloads[] = {
+    &sysbench_workload, &tpcc_workload,   &tpch_workload, &keys_workload,
+    &features_workload, &hopsfs_workload, &mixed_workload};
 
 /* A number is 0 and a text is NULL if its option was not given. */
 struct bench_options {
     struct sql_options server;
+    struct mixed_options mixed;
     char *seconds, *warmup, *scale, *mix, *database, *pids;
     uint64_t operation_count, thread_count, batch_size, in_flight, timeout_s, api, tls;
     bool has_api, only_loads, only_runs, only_checks, keeps_data, skips_checks, prints_json;
@@ -61,8 +64,8 @@ static bool choose_workload(struct bench *bench, const char *name) {
     for (size_t i = 0; name != NULL && i < ARRAY_COUNT(workloads); i++)
         if (strcmp(name, workloads[i]->name) == 0) bench->workload = workloads[i];
     return bench->workload != NULL ||
-           refuse("name one of the benchmarks sysbench, tpcc, tpch, keys, features and hopsfs. See "
-                  "`tessera bench --help`.");
+           refuse("name one of the benchmarks sysbench, tpcc, tpch, keys, features, hopsfs and "
+                  "mixed. See `tessera bench --help`.");
 }
 
 static bool choose_mix(struct bench *bench, const char *name) {
@@ -151,6 +154,20 @@ static bool refuse_url(void) {
                   "`tessera bench --help`.");
 }
 
+static bool choose_redis(const struct bench_options *options, const struct server_url *url,
+                         struct sql_servers *servers_out, uint32_t *database_out) {
+    uint64_t number = 0;
+    if (strcmp(url->scheme, "redis") != 0 || !server_url_apply(url, "REDISCLI_AUTH", servers_out) ||
+        (url->path[0] != '\0' && text_parse_u64(slice_of_text(url->path), &number) != STATUS_OK) ||
+        number > INT32_MAX)
+        return refuse_url();
+    if (options->server.ca_file != NULL || options->tls == SQL_TLS_REQUIRED)
+        return refuse("the benchmark's Redis client has no TLS. Leave --ssl and --ssl-ca out.");
+    if (!url->has_port) servers_out->addresses[0].port = REDIS_PORT_DEFAULT;
+    *database_out = (uint32_t)number;
+    return true;
+}
+
 static bool choose_url(struct bench *bench, const struct bench_options *options,
                        const struct server_url *url) {
     const struct sql_options *given = &options->server;
@@ -166,17 +183,7 @@ static bool choose_url(struct bench *bench, const struct bench_options *options,
         return (url->user != NULL && server_url_apply(url, "MYSQL_PWD", &bench->servers)) ||
                refuse_url();
     }
-    uint64_t number = 0;
-    if (strcmp(url->scheme, "redis") != 0 ||
-        !server_url_apply(url, "REDISCLI_AUTH", &bench->servers) ||
-        (url->path[0] != '\0' && text_parse_u64(slice_of_text(url->path), &number) != STATUS_OK) ||
-        number > INT32_MAX)
-        return refuse_url();
-    if (given->ca_file != NULL || options->tls == SQL_TLS_REQUIRED)
-        return refuse("the benchmark's Redis client has no TLS. Leave --ssl and --ssl-ca out.");
-    if (!url->has_port) bench->servers.addresses[0].port = REDIS_PORT_DEFAULT;
-    bench->redis_database = (uint32_t)number;
-    return true;
+    return choose_redis(options, url, &bench->servers, &bench->redis_database);
 }
 
 static bool choose_server(struct bench *bench, const struct bench_options *options,
@@ -208,6 +215,25 @@ static bool choose_processes(struct server_cpu *cpu, const struct bench *bench,
 
 /* ---- the command ---- */
 
+static bool choose_phases(struct bench *bench, struct bench_plan *plan,
+                          const struct bench_options *options) {
+    const struct mixed_options *given = &options->mixed;
+    if (bench->workload != &mixed_workload)
+        return (given->small == NULL && given->large == NULL && given->rate == 0 &&
+                !given->measures_alone && given->redis == NULL && given->command == NULL) ||
+               refuse("--small, --large, --rate, --alone, --redis and --command are for mixed.");
+    if (options->operation_count != 0 || options->pids != NULL ||
+        bench->thread_count > MIXED_THREADS_MAX)
+        return refuse("mixed takes neither --operations nor --pids, and at most %d --threads.",
+                      MIXED_THREADS_MAX);
+    bench->state = plan->mixed = mixed_plan(bench->arena, given);
+    if (plan->mixed == NULL) return false;
+    if (given->redis == NULL) return true;
+    struct server_url url;
+    if (!server_url_parse(bench->arena, given->redis, &url)) return refuse_url();
+    return choose_redis(options, &url, &plan->mixed->redis_servers, &plan->mixed->redis_database);
+}
+
 static bool bench_start(struct arena *arena, const struct bench_options *options, const char *name,
                         const char *address) {
     struct bench *bench = arena_new(arena, struct bench);
@@ -219,7 +245,8 @@ static bool bench_start(struct arena *arena, const struct bench_options *options
     if (address != NULL && !server_url_parse(arena, address, &parsed)) return refuse_url();
     if (!choose_mix(bench, options->mix) || !choose_api(bench, options, url) ||
         !choose_sizes(bench, options) || !choose_stages(plan, options) ||
-        !choose_server(bench, options, url) || !choose_processes(&plan->cpu, bench, options))
+        !choose_phases(bench, plan, options) || !choose_server(bench, options, url) ||
+        !choose_processes(&plan->cpu, bench, options))
         return false;
     bench->has_checks = plan->checks;
     plan->api_name = api_name(arena, bench->api);
@@ -249,7 +276,27 @@ static struct setting count_setting(const char *name, uint64_t *value, uint64_t 
                             .help = help};
 }
 
-enum { OWN_SETTING_COUNT = 19 };
+enum { OWN_SETTING_COUNT = 19, MIXED_SETTING_COUNT = 6 };
+
+static void mixed_settings(struct mixed_options *options, struct setting *settings_out) {
+    const struct setting own[] = {
+        tool_text_setting("small", &options->small, "NAME,..",
+                          "mixed: the small requests. A wrong name lists the right ones."),
+        tool_text_setting("large", &options->large, "NAME,..",
+                          "mixed: the large work of each phase, such as rest,scan,update."),
+        count_setting("rate", &options->rate, RATE_MAX,
+                      "mixed: the requests per second of each small client. Transactions and "
+                      "batches have a tenth of it. Default: 100."),
+        tool_flag_setting("alone", &options->measures_alone,
+                          "mixed: also measure the large work without small requests."),
+        tool_text_setting("redis", &options->redis, "URL",
+                          "mixed: the server's Redis port, for GET and Lua."),
+        tool_text_setting("command", &options->command, "TEXT",
+                          "mixed: run this shell command once, as the large work."),
+    };
+    static_assert(ARRAY_COUNT(own) == MIXED_SETTING_COUNT, "the caller has room for all");
+    memcpy(settings_out, own, sizeof own);
+}
 
 static void bench_settings(struct bench_options *options, struct setting *settings_out) {
     const struct setting own[] = {
@@ -298,7 +345,8 @@ static void bench_settings(struct bench_options *options, struct setting *settin
     };
     static_assert(ARRAY_COUNT(own) == OWN_SETTING_COUNT, "the caller has room for all");
     memcpy(settings_out, own, sizeof own);
-    sql_options_settings(&options->server, settings_out + OWN_SETTING_COUNT);
+    mixed_settings(&options->mixed, settings_out + OWN_SETTING_COUNT);
+    sql_options_settings(&options->server, settings_out + OWN_SETTING_COUNT + MIXED_SETTING_COUNT);
 }
 
 int main(int argument_count, char **arguments) {
@@ -307,7 +355,7 @@ int main(int argument_count, char **arguments) {
         return 0;
     }
     struct bench_options options = {.timeout_s = TIMEOUT_S_DEFAULT};
-    struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT];
+    struct setting settings[OWN_SETTING_COUNT + MIXED_SETTING_COUNT + SQL_SETTING_COUNT];
     const char *words[2] = {NULL, NULL};
     bench_settings(&options, settings);
     struct program_options program = {.name = "tessera bench",

@@ -173,31 +173,32 @@ void bench_report_checks(const struct bench_report *report) {
 
 /* ---- JSON ---- */
 
-static void add_real(struct json_builder *builder, const char *key, double number) {
+void report_add_real(struct json_builder *builder, const char *key, double number) {
     json_add(builder, key, &(struct json){.kind = JSON_DOUBLE, .d = round(number * 1e4) / 1e4});
 }
 
-static void add_latency(struct json_builder *parent, const char *key,
+void report_add_latency(struct json_builder *parent, const char *key,
                         const struct fine_histogram *latency) {
     struct json_builder object = json_build_object(parent->arena);
     json_add_number(&object, "count", latency->count);
-    add_real(&object, "min", (double)latency->min_us / 1e3);
+    report_add_real(&object, "min", (double)latency->min_us / 1e3);
     for (size_t i = 0; i < ARRAY_COUNT(percentiles); i++)
-        add_real(&object, percentiles[i].name, percentile_ms(latency, percentiles[i].percent));
+        report_add_real(&object, percentiles[i].name,
+                        percentile_ms(latency, percentiles[i].percent));
     json_add(parent, key, &object.value);
 }
 
 static void add_cpu(struct json_builder *parent, const struct bench_report *report) {
     const struct server_cpu *cpu = report->cpu;
     const uint64_t count = report->run->total.count;
-    add_real(parent, "client_cpu_us", us_for_each(report->run->client_cpu_ns, count));
+    report_add_real(parent, "client_cpu_us", us_for_each(report->run->client_cpu_ns, count));
     if (cpu->count == 0) return;
-    add_real(parent, "server_cpu_us", us_for_each(servers_used_ns(cpu), count));
+    report_add_real(parent, "server_cpu_us", us_for_each(servers_used_ns(cpu), count));
     struct json_builder processes = json_build_array(parent->arena);
     for (uint32_t i = 0; i < cpu->count; i++) {
         struct json_builder process = json_build_object(parent->arena);
         json_add_text(&process, "name", cpu->processes[i].node.name);
-        add_real(&process, "cpu_us", us_for_each(cpu->processes[i].used_ns, count));
+        report_add_real(&process, "cpu_us", us_for_each(cpu->processes[i].used_ns, count));
         json_add(&processes, NULL, &process.value);
     }
     json_add(parent, "processes", &processes.value);
@@ -207,8 +208,8 @@ static void add_timeline(struct json_builder *parent, const struct bench_result 
     struct json_builder timeline = json_build_array(parent->arena);
     for (uint32_t i = 0; i < run->sample_count; i++) {
         struct json_builder sample = json_build_object(parent->arena);
-        add_real(&sample, "seconds", (double)run->samples[i].elapsed_us / 1e6);
-        add_real(&sample, "per_second", sample_rate(run, i));
+        report_add_real(&sample, "seconds", (double)run->samples[i].elapsed_us / 1e6);
+        report_add_real(&sample, "per_second", sample_rate(run, i));
         json_add(&timeline, NULL, &sample.value);
     }
     json_add(parent, "timeline", &timeline.value);
@@ -227,19 +228,19 @@ static void add_run(struct json_builder *parent, const struct bench_report *repo
         json_add_number(&object, "in_flight", bench->in_flight);
         json_add_number(&object, "rows", run->row_count);
     }
-    add_real(&object, "seconds", (double)run->duration_us / 1e6);
+    report_add_real(&object, "seconds", (double)run->duration_us / 1e6);
     json_add_number(&object, "operations", run->total.count);
-    add_real(&object, "per_second", per_second(run->total.count, run->duration_us));
+    report_add_real(&object, "per_second", per_second(run->total.count, run->duration_us));
     if (workload->minute_rate_name != NULL)
-        add_real(&object, workload->minute_rate_name, minute_rate(run));
+        report_add_real(&object, workload->minute_rate_name, minute_rate(run));
     json_add_number(&object, "retries", run->retry_count);
     json_add_number(&object, "unknown_outcomes", run->in_doubt_count);
     add_cpu(&object, report);
     struct json_builder latencies = json_build_object(parent->arena);
-    add_latency(&latencies, "all", &run->total);
+    report_add_latency(&latencies, "all", &run->total);
     for (uint32_t kind = 0; kind < BENCH_KINDS_MAX; kind++)
         if (run->kinds[kind].count > 0)
-            add_latency(&latencies, workload->kinds[kind], &run->kinds[kind]);
+            report_add_latency(&latencies, workload->kinds[kind], &run->kinds[kind]);
     json_add(&object, "latency_ms", &latencies.value);
     add_timeline(&object, run);
     json_add(parent, "run", &object.value);
@@ -267,10 +268,11 @@ void bench_report_json(const struct bench_report *report) {
     if (report->load_us > 0) {
         struct json_builder load = json_build_object(bench->arena);
         json_add_number(&load, "rows", report->loaded_row_count);
-        add_real(&load, "seconds", (double)report->load_us / 1e6);
+        report_add_real(&load, "seconds", (double)report->load_us / 1e6);
         json_add(&document, "load", &load.value);
     }
     if (report->run != NULL) add_run(&document, report);
+    if (report->mixed != NULL) mixed_report_json(report->mixed, &document);
     add_checks(&document, bench);
     const struct slice text = json_build_text(&document);
     printf("%.*s\n", (int)text.size, text.data);

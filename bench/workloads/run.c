@@ -9,8 +9,6 @@
  */
 #include "bench/workloads/run.h"
 
-#include <signal.h>
-
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/statement.h"
 #include "io/entropy.h"
@@ -49,11 +47,7 @@ static uint64_t clients_gather(struct bench *bench) {
     uint64_t row_count = 0;
     for (uint32_t i = 0; i < bench->thread_count; i++) {
         struct client *client = &bench->clients[i];
-        if (client->failure > first->failure) {
-            first->failure = client->failure;
-            memcpy(first->message, client->message, sizeof first->message);
-        }
-        if (client != first) client->failure = CLIENT_OK;
+        client_take_failure(first, client);
         row_count += client->row_count;
         client->row_count = 0;
     }
@@ -193,7 +187,28 @@ static void lane_work(struct parallel *parallel, void *context, uint32_t index) 
     client_note_end(client);
 }
 
+void run_operation(struct client *client, uint32_t kind, uint64_t seed) {
+    CHECK(client->bench->in_flight == 1);
+    struct flight flight = {.operation.kind = kind, .seed = seed};
+    struct lane lane = {.client = client, .ring = &flight};
+    do lane_push(&lane, flight);
+    while (client_is_ok(client) && lane_finish(&lane, &flight));
+}
+
 /* ---- the run ---- */
+
+void run_block_signals(sigset_t *signals_out) {
+    sigemptyset(signals_out);
+    sigaddset(signals_out, SIGINT);
+    sigaddset(signals_out, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, signals_out, NULL);
+}
+
+void run_poll_signals(const sigset_t *signals, atomic_bool *is_interrupted) {
+    if (*is_interrupted || sigtimedwait(signals, NULL, &(struct timespec){0}) <= 0) return;
+    *is_interrupted = true;
+    pthread_sigmask(SIG_UNBLOCK, signals, NULL);
+}
 
 static void run_add_sample(struct run *run) {
     struct bench_result *result = run->result;
@@ -214,11 +229,7 @@ static void run_tick(struct parallel *parallel, void *context) {
     (void)parallel;
     server_cpu_sample(run->cpu);
     if (++run->tick_count % run->ticks_per_sample == 0) run_add_sample(run);
-    if (!run->is_interrupted && sigtimedwait(&run->stop_signals, NULL, &(struct timespec){0}) > 0) {
-        run->is_interrupted = true;
-        /* A second signal ends the process. */
-        pthread_sigmask(SIG_UNBLOCK, &run->stop_signals, NULL);
-    }
+    run_poll_signals(&run->stop_signals, &run->is_interrupted);
 }
 
 static struct lane *lane_open(const struct run *run, uint32_t index, uint64_t operation_count) {
@@ -276,10 +287,7 @@ void run_operations(struct bench *bench, struct run_limits limits, struct server
         run.lanes[i] = lane_open(&run, i, limits.operation_count);
     parallel_run(&(struct parallel_work){
         .thread_count = bench->thread_count, .run = client_connect_job, .context = bench});
-    sigemptyset(&run.stop_signals);
-    sigaddset(&run.stop_signals, SIGINT);
-    sigaddset(&run.stop_signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &run.stop_signals, NULL);
+    run_block_signals(&run.stop_signals);
 
     server_cpu_restart(cpu);
     const uint64_t client_cpu_ns = server_cpu_read_ns(0);

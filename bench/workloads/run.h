@@ -2,6 +2,8 @@
 #ifndef BENCH_WORKLOADS_RUN_H
 #define BENCH_WORKLOADS_RUN_H
 
+#include <signal.h>
+
 #include "base/histogram.h"
 #include "bench/workloads/client.h"
 #include "bench/workloads/server_cpu.h"
@@ -39,5 +41,14 @@ uint64_t run_jobs(struct bench *bench, uint32_t count,
 /* Runs operations of the mix until a limit is reached, or SIGINT or SIGTERM arrives. */
 void run_operations(struct bench *bench, struct run_limits limits, struct server_cpu *cpu,
                     struct bench_result *result_out);
+
+/* Runs one operation on the calling thread, until it succeeds or the client fails for good. The
+ * benchmark's `in_flight` must be 1. */
+void run_operation(struct client *client, uint32_t kind, uint64_t seed);
+
+/* Blocks SIGINT and SIGTERM in this thread, and in those that it starts. */
+void run_block_signals(sigset_t *signals_out);
+/* Sets the flag if one of them has arrived. A second signal then ends the process. */
+void run_poll_signals(const sigset_t *signals, atomic_bool *is_interrupted);
 
 #endif

@@ -20,7 +20,6 @@ struct stages {
     struct client *client;
     const struct data_store *store;
     struct data_set set;
-    uint32_t load_job_count;
     struct bench_report report;
 };
 
@@ -70,26 +69,42 @@ static void stage_load(struct stages *stages) {
     snprintf(stages->set.layout, sizeof stages->set.layout, "%s", stages_layout(stages));
     stages->store->create(stages->client, &stages->set);
     const uint64_t started_us = clock_monotonic_us();
-    stages->report.loaded_row_count =
-        run_jobs(bench, stages->load_job_count, bench->workload->load);
+    stages->report.loaded_row_count = run_jobs(bench, bench->load_job_count, bench->workload->load);
     stages->report.load_us = clock_monotonic_us() - started_us;
     stages->store->complete(stages->client, &stages->set);
     stages_print(stages, bench_report_load);
 }
 
-static void stage_run(struct stages *stages) {
+static void run_closed_loop(struct stages *stages) {
     struct bench *bench = stages->bench;
     struct bench_plan *plan = stages->plan;
     struct client *client = stages->client;
     struct bench_result *result = arena_new(bench->arena, struct bench_result);
-    if (plan->checks) check_open_ledgers(client);
     if (client_is_ok(client) && plan->warmup_us > 0)
         run_operations(bench, (struct run_limits){plan->warmup_us, 0}, &plan->cpu, result);
     if (client_is_ok(client) && !result->was_interrupted)
         run_operations(bench, plan->limits, &plan->cpu, result);
-    const bool is_complete = client_is_ok(client);
-    if (is_complete) stages->report.run = result;
+    if (client_is_ok(client)) stages->report.run = result;
     stages_print(stages, bench_report_run);
+}
+
+static void run_phases(struct stages *stages) {
+    const struct bench_plan *plan = stages->plan;
+    mixed_run(stages->bench, plan->warmup_us, plan->limits.duration_us);
+    stages->report.mixed = plan->mixed;
+    if (!plan->prints_json && plan->mixed->finished_count > 0) mixed_report_text(plan->mixed);
+}
+
+static void stage_run(struct stages *stages) {
+    struct bench *bench = stages->bench;
+    const struct bench_plan *plan = stages->plan;
+    struct client *client = stages->client;
+    if (plan->checks) check_open_ledgers(client);
+    if (plan->mixed != NULL)
+        run_phases(stages);
+    else
+        run_closed_loop(stages);
+    const bool is_complete = client_is_ok(client);
     /* Operations may be left in flight, and their replies must not reach the checks. */
     if (!is_complete) bench_clients_disconnect(bench);
     check_conclude(client, "every operation has returned right results");
@@ -104,7 +119,7 @@ static void stages_work(struct stages *stages) {
     stage_find(stages);
     if (!client_is_ok(client)) return;
     stages_print(stages, bench_report_title);
-    stages->load_job_count = workload->open(bench);
+    bench->load_job_count = workload->open(bench);
     if (plan->loads) stage_load(stages);
     if ((plan->runs || plan->checks) && client_is_ok(client) && workload->prepare != NULL)
         workload->prepare(client);
@@ -135,6 +150,7 @@ bool bench_stages_run(struct bench *bench, struct bench_plan *plan) {
     else if (failed_count > 0)
         log_error("%u of the checks failed. The data stays in %s, so that you can examine it.",
                   failed_count, bench->database);
+    if (bench->workload->close != NULL) bench->workload->close(bench);
     bench_clients_close(bench);
     return has_ended && failed_count == 0;
 }

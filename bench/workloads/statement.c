@@ -220,6 +220,19 @@ struct reply bench_text(struct client *client, const char *format, ...) {
     return reply;
 }
 
+uint64_t bench_count_rows(struct client *client, struct slice query) {
+    bench_send(client, query);
+    if (!client_is_ok(client)) return 0;
+    MYSQL *connection = client->link.connection;
+    MYSQL_RES *result =
+        mysql_read_query_result(connection) == 0 ? mysql_use_result(connection) : NULL;
+    uint64_t count = 0;
+    while (result != NULL && mysql_fetch_row(result) != NULL) count++;
+    mysql_free_result(result);
+    if (mysql_errno(connection) != 0) text_fail(client, query);
+    return count;
+}
+
 void bench_begin(struct client *client) {
     if (!bench_sql_connect(client)) return;
     client->is_in_transaction = true;

@@ -52,6 +52,8 @@ void bench_roll_back(struct client *client);
 /* Runs the text that printf makes of the arguments. */
 struct reply bench_text(struct client *client, const char *format, ...) PRINTF_LIKE(2, 3);
 struct reply bench_text_of(struct client *client, struct slice text);
+/* Runs a query, and counts its rows without keeping them. */
+uint64_t bench_count_rows(struct client *client, struct slice query);
 /* Sends one or more statements outside a transaction, without waiting. Their replies must be read
  * in order, with one call of bench_receive for each statement up to the first that fails. */
 void bench_send(struct client *client, struct slice text);
