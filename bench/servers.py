@@ -99,7 +99,8 @@ class MySQL(Processes):
     def start(self):
         data, self.port = os.path.join(self.directory, self.name), free_port()
         command = [self.program, "--no-defaults", f"--datadir={data}", *(["--user=root"] if os.geteuid() == 0 else [])]
-        subprocess.run([*command, "--initialize-insecure"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        if not os.path.exists(data):
+            subprocess.run([*command, "--initialize-insecure"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         # The log writer threads spin, which costs a small machine more than they save.
         self.spawn([*command, f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={data}/s", "--mysqlx=0",
                     "--performance-schema=0", "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M",
