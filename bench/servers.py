@@ -158,7 +158,7 @@ class Tessera:
     """A Tessera cluster, started by `tessera up` with the given options."""
 
     def __init__(self, name, directory, build, options, redis_port=0):
-        self.name, self.build = name, build
+        self.name, self.directory, self.build = name, directory, build
         self.options = [*options, *(["--redis-port", str(redis_port)] if redis_port else [])]
         self.data = os.path.join(directory, name)
         self.port, self.redis_port = 0, redis_port
