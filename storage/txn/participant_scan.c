@@ -844,8 +844,22 @@ __attribute__((noinline)) static void scan_prefetch(struct position_scan *scan) 
     shard->participants->work_left -= MIN(shard->participants->work_left, work);
 }
 
+/* Shortens the step of a short request that locks ranges. Its statement may turn out to be large,
+ * and has then sent such a request to every shard of this daemon. */
+static void scan_limit_short_step(const struct position_scan *scan) {
+    const struct run *run = scan->run;
+    const struct store_common *store = run->shard->store;
+    if (request_header_is_long(&run->message->header) || !scheduler_is_contended(&store->scheduler))
+        return;
+    const uint32_t read_rows = MAX(store->even_rows / 2, 2u * JOB_SMALL_ROWS);
+    uint32_t *left = &run->shard->participants->work_left;
+    *left = MIN(*left, run->message->header.kind == MESSAGE_READ ? read_rows : read_rows / 2);
+}
+
 enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
+    if (scan->lock_mode != LOCK_NONE && scan->position_kind == POSITION_RANGES)
+        scan_limit_short_step(scan);
     scan->covers_rows = scan_escalates(scan);
     struct lock_name awaited;
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
