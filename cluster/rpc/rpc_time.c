@@ -2,6 +2,7 @@
 #include "cluster/rpc/rpc_time.h"
 
 #include "cluster/txn/committer.h"
+#include "cluster/txn/txn.h"
 
 /* The cost of a row in a shard, with the replication of a write. */
 enum { READ_ROWS_PER_US = 2, READ_BYTES_PER_US = 1024, WRITE_US = 8 };
@@ -75,11 +76,13 @@ void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_u
     waiter_refine(waiter, rpc_time_reason(rpc), &(struct wait_parts){parts, count, now_us});
 }
 
-/* Estimates the time that a shard has worked for this reply. */
+/* Estimates the time that a shard has worked for this reply. A change that has many rows and is
+ * unfinished counts as long at once, because its next step would be a full one. */
 static uint64_t reply_service_us(const struct message *reply) {
     if (reply->header.kind == MESSAGE_ROWS)
         return reply->rows.examined / READ_ROWS_PER_US + reply->rows.rows.size / READ_BYTES_PER_US;
     if (reply->header.kind != MESSAGE_WRITTEN) return 0;
+    if (reply->written.more && reply->written.changed > SMALL_REQUEST_OPS) return UINT32_MAX;
     return reply->written.examined / READ_ROWS_PER_US + (uint64_t)reply->written.changed * WRITE_US;
 }
 

@@ -55,7 +55,10 @@ static void wait_in_queue(struct redis_group *group, struct redis_room_request *
     struct sql_server *server = group->session->server;
     struct waiter *waiter = group->waiter;
     list_push_last(&server->redis_room_requests, &request->link);
-    if (server->sweeper_waiter != NULL) waiter_wake(server->sweeper_waiter);
+    if (server->sweeper_waiter != NULL) {
+        waiter_note_awaited(server->sweeper_waiter);
+        waiter_wake(server->sweeper_waiter);
+    }
     while (list_holds(&request->link) && waiter->now_us < group->room_until_us) {
         waiter->deadline_us = group->room_until_us;
         if (waiter_wait(waiter, WAIT_THROTTLE) == WAIT_CANCELLED) break;

@@ -143,6 +143,7 @@ bool redis_await_turn(struct redis_group *group) {
     if (leader == NULL) return true;
     ticket->state = QUEUED;
     list_push_last(&leader->queued, &ticket->link);
+    if (!waiter_is_long(group->waiter)) waiter_note_awaited(leader->group->waiter);
     group->session->wait_state = "Waiting for group commit";
     wait_while_queued(group);
     wait_while_taken(ticket, group->waiter);

@@ -121,7 +121,6 @@ static bool read_suspend(struct run *run, enum run_result result) {
     struct request *request = run_keep_request(run, &reads->queue);
     if (request == NULL) return false;
     if (result == RUN_YIELD) {
-        wait_clock_switch(&request->waits, LISTED_WAIT_CPU, now_us);
         run_enqueue(run, request);
         return true;
     }

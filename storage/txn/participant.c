@@ -509,6 +509,7 @@ static void run_wait_for_lock(const struct run *run, struct request *request) {
     awaited->key = arena_copy(&request->request_arena, awaited->key);
     hot_keys_count_wait(run->shard, awaited);
     wait_report_want(run->shard);
+    run_promote_holders(run);
     lazy_commit_expedite_holders(run->shard, run->txn, run->out);
     txn_break_deadlocks(run->shard, run->txn, run->out);
 }
@@ -559,7 +560,7 @@ static const enum listed_wait_kind wait_kinds[] = {
     [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,
     [RUN_WAIT_DISK] = LISTED_WAIT_DISK,
     [RUN_AGAIN] = LISTED_WAIT_NONE,
-    [RUN_YIELD] = LISTED_WAIT_CPU,
+    [RUN_YIELD] = LISTED_WAIT_NONE,
 };
 
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
@@ -749,6 +750,7 @@ static void run_stamping(struct shard *shard) {
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
         struct shard_txn *txn =
             CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
+        txn_classify_job(shard, txn, JOB_STAMP);
         rows = participants->work_left - kept;
         if (txn_awaits_eviction(shard, txn) || !slot_may_stamp(shard, txn->slot) ||
             (rows = txn_stamp_budget(shard, txn, rows)) == 0) {

@@ -115,6 +115,7 @@ struct shard_txn {
      * replica, which keeps neither row versions nor locks for it. */
     uint32_t slot;
     uint16_t daemon_node;
+    uint8_t flow;           /* that of its latest long request (SCHEDULER-5) */
     uint32_t request_count; /* locking and writing requests received so far (PARTICIPANT-1) */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
     uint64_t damaged_file; /* the sorted file that keeps its cleanup from a spilled row, or 0 */

@@ -425,6 +425,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         return;
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
+    if (txn->chain_first != 0) txn_classify_job(shard, txn, JOB_LOG);
     if (txn->chain_first != 0 && !part_take_budget(shard, &ops)) {
         txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
         return;

@@ -2,8 +2,79 @@
  *
  * A request is long if its header says so, or if it has yielded once. It waits as it would for a
  * lock, so a rollback, an abort and a hand-over find it in the usual place.
+ *
+ *   (INHERIT-1) While a short request waits for a lock or for the outcome of a transaction, the
+ *       requests, the commit and the cleanup of that transaction go before other long work. They
+ *       still run in quanta. This is priority inheritance, but it is not transitive. The class is
+ *       derived from the waits before each step, so nothing has to end it.
+ *   (INHERIT-2) The replies say so, and the transaction's fiber then inherits the class too.
  */
 #include "storage/txn/run.h"
+
+/* The search for waiters covers this many of the oldest requests. */
+#define SEARCHED_REQUESTS_MAX 256
+
+/* ---- inheritance ---- */
+
+/* Returns the class of a transaction's long work (INHERIT-1). `txn` may be NULL. */
+static enum work_class txn_work_class(const struct shard *shard, const struct shard_txn *txn) {
+    if (txn == NULL || txn->slot == WRITER_NONE) return WORK_LONG;
+    LIST_EACH(link, &txn->waiters) {
+        const struct request *request = CONTAINER_OF(link, struct request, link);
+        if (!request_header_is_long(&request->message->header)) return WORK_SHORT;
+    }
+    if (lock_wait_count(shard->locks) == 0) return WORK_LONG;
+    uint32_t count = 0;
+    LIST_EACH(link, &shard->participants->requests.all) {
+        const struct request *request = CONTAINER_OF(link, struct request, all_link);
+        if (request->wait == REQUEST_LOCK && !request_header_is_long(&request->message->header) &&
+            lock_waits_for(shard->locks, request->writer_slot, txn->slot))
+            return WORK_SHORT;
+        if (++count == SEARCHED_REQUESTS_MAX) break;
+    }
+    return WORK_LONG;
+}
+
+/* A read without locks does not enter its transaction, which may hold locks nevertheless. */
+static enum work_class run_work_class(const struct run *run) {
+    const struct read *read = &run->message->read;
+    const struct shard_txn *txn = run->txn;
+    if (txn == NULL && run->message->header.kind == MESSAGE_READ && read->txn_number != 0)
+        txn = participant_find(run->shard, (struct writer_id){read->incarnation, read->txn_number});
+    return txn_work_class(run->shard, txn);
+}
+
+void run_promote_holders(const struct run *run) {
+    struct shard *shard = run->shard;
+    struct scheduler *scheduler = &shard->store->scheduler;
+    if (!scheduler_has_ready(scheduler)) return;
+    uint32_t slots[LOCK_BLOCKERS_MAX];
+    const uint32_t count = lock_awaited_holders(shard->locks, run->txn->slot, slots);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct shard_txn *holder = shard->participants->by_slot[slots[i]];
+        if (holder != NULL && holder->suspended != NULL && holder->suspended->job.queue != NULL)
+            scheduler_set_class(scheduler, &holder->suspended->job, txn_work_class(shard, holder));
+    }
+}
+
+void run_report_awaited(const struct run *run, struct message *answer) {
+    if (request_header_is_long(&run->message->header) && run_work_class(run) == WORK_SHORT)
+        answer->header.scheduling = CONTENTION_AWAITED;
+}
+
+/* The transactions of a shard share the job, so one that finds it queued may only promote it. */
+void txn_classify_job(struct shard *shard, const struct shard_txn *txn, enum job_kind kind) {
+    struct scheduler_entry *job = &shard->jobs[kind];
+    if (job->queue == NULL) job->flow = txn->flow;
+    if (job->queue == NULL || job->work_class == WORK_LONG)
+        job_set_class(shard, kind, txn_work_class(shard, txn));
+}
+
+/* ---- requests ---- */
+
+static uint8_t flow_of(const struct message_header *header) {
+    return request_header_is_long(header) ? header->scheduling - SCHEDULING_LONG : FLOW_SYSTEM;
+}
 
 static enum job_kind job_kind_of(const struct message *message) {
     switch (message->header.kind) {
@@ -19,6 +90,7 @@ bool run_take_budget(struct run *run) {
     const struct request *request = run->request;
     const bool has_quantum = request != NULL && store->jobs.running == &request->job;
     const bool has_blocks = request != NULL && store->jobs.has_blocks; /* JOB-3 */
+    if (run->txn != NULL) run->txn->flow = flow_of(&run->message->header);
     if (!has_quantum && !has_blocks)
         return !scheduler_is_contended(&store->scheduler) &&
                !scheduler_has_ready(&store->scheduler);
@@ -38,10 +110,14 @@ void run_enqueue(const struct run *run, struct request *request) {
     struct store_common *store = run->shard->store;
     const struct message_header *header = &request->message->header;
     request->wait = REQUEST_NEXT_STEP;
-    request->job = (struct scheduler_entry){
-        .work_class = WORK_LONG,
-        .flow = request_header_is_long(header) ? header->scheduling - SCHEDULING_LONG : FLOW_SYSTEM,
-        .kind = job_kind_of(request->message)};
+    /* The request's own step is no wait. Without clients, it mostly follows its own statement. */
+    const uint64_t own_us = store->jobs.running == &request->job ? store->scheduler.quantum_us : 0;
+    wait_clock_switch(&request->waits, LISTED_WAIT_NONE, store->now_us);
+    if (scheduler_is_contended(&store->scheduler))
+        wait_clock_switch(&request->waits, LISTED_WAIT_CPU, store->now_us + own_us);
+    request->job = (struct scheduler_entry){.work_class = run_work_class(run),
+                                            .flow = flow_of(header),
+                                            .kind = job_kind_of(request->message)};
     if (request->progress != NULL && store->options.long_read_pause_us != 0)
         scheduler_hold(&store->scheduler, &request->job,
                        store->now_us + store->options.long_read_pause_us);

@@ -382,6 +382,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     enum rows_more more = read_more(scan, stop);
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
+    run_report_awaited(run, &answer);
     const struct read *read = &run->message->read;
     /* Report the snapshot instead of the shard's max commit timestamp as the newest timestamp seen,
      * because the reply reveals no later commit (T4). */

@@ -46,6 +46,7 @@
 static void answer_written(struct run *run, const struct written *written) {
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_WRITTEN, &answer);
+    run_report_awaited(run, &answer);
     answer.written = *written;
     answer.written.waits = run_waits_encoded(run);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);

@@ -4,6 +4,7 @@ cluster_tests = [
     'txn/absent',
     'txn/bulk',
     'txn/change',
+    'txn/classes',
     'txn/durable',
     'txn/floor',
     'txn/lazy_commit',

@@ -60,6 +60,7 @@ shard_tests = {
     'txn/branch': 'txn/test_branch.c',
     'txn/bucket_use': 'txn/test_bucket_use.c',
     'txn/chain': 'txn/test_chain.c',
+    'txn/inheritance': 'txn/test_inheritance.c',
     'txn/inherited_range': 'txn/test_inherited_range.c',
     'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
     'txn/long_read': 'txn/test_long_read.c',
