@@ -44,8 +44,9 @@ struct large_work {
     } mode;
     /* Runs one operation, and checks its result. */
     void (*run)(struct client *client);
-    /* Removes what operations have left behind, also interrupted ones. It may be NULL. */
-    void (*clean)(struct client *client);
+    /* Runs on the first client before and after a measurement. It removes the remains of
+ * operations, also of interrupted ones. It may be NULL. */
+    void (*reset)(struct client *client);
 };
 extern const struct large_work large_works[];
 extern const uint32_t large_work_count;

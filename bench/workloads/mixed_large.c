@@ -85,11 +85,6 @@ static void large_delete(struct client *client) {
 }
 
 static void large_value(struct client *client) {
-    /* The value is made only once, because that takes as much CPU time as a server needs for it. */
-    if (client->state == NULL) {
-        const char *text = client_string(client, "0123456789abcdefghijklmnopqrstuv", VALUE_BYTES);
-        client->state = arena_text(&client->lasting_arena, slice_of(text, VALUE_BYTES));
-    }
     char *value = client->state;
     value[0] = value[0] == 'a' ? 'b' : 'a'; /* A server may skip a write that changes nothing. */
     bench_text_of(client, slice_of_text(arena_printf(
@@ -113,12 +108,20 @@ static void large_churn(struct client *client) {
                   reply.changed_count, count);
 }
 
-static void sink_clean(struct client *client) { bench_text(client, "TRUNCATE TABLE sink"); }
-static void blobs_clean(struct client *client) { bench_text(client, "TRUNCATE TABLE blobs"); }
+static void sink_reset(struct client *client) { bench_text(client, "TRUNCATE TABLE sink"); }
+static void blobs_reset(struct client *client) { bench_text(client, "TRUNCATE TABLE blobs"); }
+
+/* The value is made here, so that the client's time for that is not measured. */
+static void value_reset(struct client *client) {
+    blobs_reset(client);
+    if (client->state != NULL) return;
+    const char *text = client_string(client, "0123456789abcdefghijklmnopqrstuv", VALUE_BYTES);
+    client->state = arena_text(&client->lasting_arena, slice_of(text, VALUE_BYTES));
+}
 
 /* ---- schema changes ---- */
 
-static void index_clean(struct client *client) {
+static void index_reset(struct client *client) {
     if (bench_text(client, "SHOW INDEX FROM large WHERE Key_name = 'by_k'").row_count > 0)
         bench_text(client, "DROP INDEX by_k ON large");
 }
@@ -187,13 +190,13 @@ const struct large_work large_works[] = {
     {"sort", LARGE_PARALLEL, large_sort, NULL},
     {"result", LARGE_SERIAL, large_result, NULL},
     {"lua", LARGE_REDIS, large_script, NULL},
-    {"ingest", LARGE_PARALLEL, large_ingest, sink_clean},
+    {"ingest", LARGE_PARALLEL, large_ingest, sink_reset},
     {"update", LARGE_PARALLEL, large_update, NULL},
     {"delete", LARGE_PARALLEL, large_delete, NULL},
-    {"value", LARGE_SERIAL, large_value, blobs_clean},
-    {"index", LARGE_SERIAL, large_index, index_clean},
+    {"value", LARGE_SERIAL, large_value, value_reset},
+    {"index", LARGE_SERIAL, large_index, index_reset},
     {"rebuild", LARGE_SERIAL, large_rebuild, NULL},
-    {"compaction", LARGE_SERIAL, large_churn, blobs_clean},
+    {"compaction", LARGE_SERIAL, large_churn, blobs_reset},
     {"command", LARGE_ONCE, large_command, NULL},
 };
 const uint32_t large_work_count = ARRAY_COUNT(large_works);

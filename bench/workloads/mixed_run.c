@@ -148,7 +148,8 @@ static struct large_result trial_run(struct bench *bench, const struct large_wor
                           .large_count = work->mode == LARGE_PARALLEL ? bench->thread_count : 1,
                           .small = small_out,
                           .end_us = UINT64_MAX};
-    if (work->clean != NULL) work->clean(first);
+    random_open(&first->random, entropy_u64());
+    if (work->reset != NULL) work->reset(first);
     if (!client_is_ok(first) || mixed->is_interrupted) return (struct large_result){0};
     trial.start_us = clock_monotonic_us() + (small_out != NULL ? START_DELAY_US : SETTLE_US);
     trial.last_start_us = trial.start_us + duration_us;
@@ -176,7 +177,7 @@ static void phase_run(struct bench *bench, struct mixed_phase *phase, uint64_t w
         if (mixed->options.measures_alone) phase->alone = trial_run(bench, work, duration_us, NULL);
     }
     phase->beside = trial_run(bench, work, duration_us, phase->small);
-    if (work->clean != NULL) work->clean(&bench->clients[0]);
+    if (work->reset != NULL) work->reset(&bench->clients[0]);
 }
 
 /* The few Redis keys exist only during a run, so that loaded data serves with and without them. */
