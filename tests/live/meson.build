@@ -110,6 +110,7 @@ live_tests = {
     'limits/database_quotas': [],
     'limits/full_memory': ['extended', 'early'],
     'limits/large_data': ['full', 'all-alone'],
+    'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],
     'limits/long_values': ['extended'],
     'limits/quotas': [],

@@ -1,10 +1,10 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
 # argument. tests/run.py passes them, and adds them to the timeout.
 
-# These get more time. The soak test must load its data and go through each kind of
+# These get more time. The soak test and the mixed work must load their data and go through each kind of
 # event, and the others may have to compile the programs again.
 release_tests = ['cluster/arm64.sh', 'hosts/helm_chart.py', 'hosts/container_image.py', 'hosts/debian_package.py',
-    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py']
+    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py', 'limits/mixed_work.sh']
 other_builds = {'security/decoder_fuzzers.sh': 'needs-clang', 'security/statement_fuzzer.sh': 'needs-asan',
     'security/unprivileged_fuzzer.sh': 'needs-asan'}
 
@@ -47,6 +47,7 @@ foreach script : [
     'limits/large_statements.py',
     'limits/larger_than_memory.py',
     'limits/memory_growth.py',
+    'limits/mixed_work.sh',
     'monitoring/console_in_browser.py',
     'schema/alter_methods.py',
     'schema/application_schemas.py',

@@ -5,9 +5,9 @@ import re
 import pytest
 
 from commands import attempt, fails, sql, succeeds
-from live import TOOL, Cluster, free_port
+from live import ROOT, TOOL, Cluster, free_port
 
-SCALES = {"sysbench": 0.01, "tpcc": 0.004, "tpch": 0.001, "keys": 0.01, "features": 0.01, "hopsfs": 0.01}
+SCALES = {"sysbench": 0.01, "tpcc": 0.004, "tpch": 0.001, "keys": 0.01, "features": 0.01, "hopsfs": 0.01, "mixed": 0.002}
 REDIS_PORT = free_port()
 
 
@@ -92,6 +92,8 @@ DAMAGES = [
      "DELETE FROM hdfs_inodes WHERE parent_id = 9999", r"has one name(.*\n)+.*but the root is in a directory"),
     ("hopsfs", *(f"UPDATE hdfs_inodes SET children_num = children_num {sign} 1 WHERE id = 3" for sign in "+-"), "as it counts"),
     ("hopsfs", "INSERT INTO hdfs_replicas VALUES (1, 0, 0)", "DELETE FROM hdfs_replicas WHERE inode_id = 1", "three replicas"),
+    ("mixed", *["UPDATE large SET id = -id WHERE id IN (7, -7)"] * 2, "the large table has"),
+    ("mixed", *["UPDATE group2 SET f2 = -f2 WHERE id = 42"] * 2, "key 42 of group2 has a wrong f2"),
 ]
 
 
@@ -123,6 +125,40 @@ def test_a_ledger_finds_an_acknowledged_change_that_is_lost(cluster):
     assert "the sum of k" in failed_checks(cluster, "sysbench", *options, "--run-only", "--mix", "update_index", "--operations", 200)
 
 
+def test_mixed_runs_all_its_kinds_and_removes_its_database(cluster, tmp_path):
+    report = report_of(cluster, "mixed", "--database", "phases", f"--redis=redis://127.0.0.1:{REDIS_PORT}", "--scale", SCALES["mixed"],
+                       "--seconds", 0.07)
+    rest, *others = report["phases"]
+    assert len(others) == 11 and all(phase["operations"] > 0 and len(phase["small"]) == 5 for phase in others)
+    assert rest["small"]["read"]["p99_to_rest"] == 1
+    assert sql(cluster.port, "SHOW DATABASES LIKE 'phases'") == ""
+    (tmp_path / "report").write_text(json.dumps(report))
+    assert succeeds(f"{ROOT}/bench/mixed_chart", tmp_path / "report").count("<g ") == 12 * 5
+
+
+def test_mixed_counts_from_the_due_time_and_does_not_work_a_backlog_off(cluster):
+    options = ("--database", "behind")
+    report_of(cluster, "mixed", *options, "--load-only", "--scale", SCALES["mixed"])
+    for table in range(1, 5):
+        sql(cluster.port, f"CREATE TRIGGER slow{table} BEFORE UPDATE ON sbtest{table} FOR EACH ROW SET @slept = SLEEP(0.01)", "behind")
+    phase, = report_of(cluster, "mixed", *options, "--run-only", "--small", "write", "--rate", 1000, "--large", "command",
+                       "--command", "sleep 0.5")["phases"]
+    write = phase["small"]["write"]
+    assert write["latency_ms"]["count"] == pytest.approx(1000 * phase["seconds"], abs=2)
+    assert not write["kept_rate"] and write["unsent"] > 400 and write["backlog_ms"] > 490 and write["latency_ms"]["p50"] > 200
+
+
+def test_mixed_finds_wrong_answers_and_a_command_that_fails(cluster):
+    report_of(cluster, "mixed", "--database", "wrong", "--load-only", "--scale", SCALES["mixed"])
+    options = ("--database", "wrong", "--run-only", "--no-check", "--seconds", 0.01, "--small", "read")
+    succeeds(*command(cluster, "mixed", *options, "--small", "cold_read", "--large", "scan", "--alone"), saying="of the speed alone")
+    fails(*command(cluster, "mixed", *options, "--command", "false"), saying="the command has failed")
+    sql(cluster.port, "DELETE FROM large WHERE id <= 100; UPDATE large SET c = ''", "wrong")
+    for large, finding in {"scan": "wrong count", "sort": "in the middle", "result": "1900 rows", "update": "instead of 200"}.items():
+        assert finding in failed_checks(cluster, "mixed", *options, "--large", large)
+    assert "has a wrong c" in failed_checks(cluster, "mixed", *options, "--small", "cold_read")
+
+
 def test_a_plain_run_prints_percentiles_and_a_chart_and_removes_its_database(cluster):
     output = succeeds(TOOL, "bench", "keys", f"mysql://root@127.0.0.1:{cluster.port}/plain", "--scale", 0.01, "--seconds", 1)
     for line in (r"Throughput +\d", r"Server CPU .*store2", r"Latency in ms +count +p50 +p95 +p99", r"\d \|.*#", "2 of 2 checks passed"):
@@ -147,6 +183,10 @@ def test_other_data_stays_untouched(cluster, load):
     ("keys --api redis", "need a redis:// address"),
     ("keys http://127.0.0.1", "expected an address"),
     ("tpcc --batch 10", "has no batches"),
+    ("keys --rate 5", "are for mixed"),
+    ("mixed --large scan,move", "no kind 'move'. It has: rest, scan"),
+    ("mixed --small get", "Give it with --redis"),
+    ("mixed --large command", "give both --command"),
     ("keys --scale 0", "takes a positive number"),
     ("keys --load-only --run-only", "only one of"),
     ("keys mysql://root@127.0.0.1:1", "cannot connect"),
