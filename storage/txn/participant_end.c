@@ -206,6 +206,7 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
     machine_move(&txn->machine, TXN_STAMPING);
     if (txn->chain_first != 0) shard->chains->decided_position = shard->log.applied;
     txn_wake_waiters(shard, txn);
+    if (txn->flow != FLOW_SYSTEM) txn_classify_job(shard, txn, JOB_STAMP);
     const uint32_t rows = txn_stamp_budget(shard, txn, txn_stamp_share(shard));
     if (rows > 0 && slot_may_stamp(shard, txn->slot) && txn_stamp(shard, txn, rows)) return;
     list_push_last(&shard->participants->stamping, &txn->work_link);
