@@ -372,6 +372,7 @@ void shard_run_job(struct shard *shard, enum job_kind kind, struct effects *out)
         shard_settle(shard, out);
         if (!shard_leads(shard) && shard->role.state != SHARD_IDLE)
             backup_replica_on_kept(shard, out);
+        follower_read_work(shard, out); /* FOLLOWER-READ-7 */
         return;
     case JOB_COLLECT:
     case JOB_SCHEMA: shard_work(shard, out); return;

@@ -312,6 +312,16 @@ static const struct shard_txn *batch_awaited_branch(const struct shard *shard) {
     return oldest != NULL && oldest->branch.size > 0 ? oldest : NULL;
 }
 
+/* FOLLOWER-READ-7. A large prepared transaction may wait while other shards log their parts. */
+static bool batch_awaits_long_commit(const struct shard *shard) {
+    const struct follower_reads *reads = shard->follower_reads;
+    if (shard->jobs[JOB_APPLY].queue != NULL) return true;
+    if (reads->machine.state != APPLYING || !scheduler_is_contended(&shard->store->scheduler))
+        return false;
+    const struct shard_txn *oldest = undecided_up_to(shard, reads->position);
+    return oldest != NULL && oldest->chain != NULL;
+}
+
 /* Refuses the requests that should not wait any longer (FOLLOWER-READ-4, FOLLOWER-READ-5), and ends
  * the batch if none is left. */
 static void batch_give_up(struct shard *shard, struct effects *out) {
@@ -323,8 +333,7 @@ static void batch_give_up(struct shard *shard, struct effects *out) {
     bool is_branch_idle = branch != NULL && branch->machine.state == TXN_PREPARED &&
                           now_us >= branch->prepared_us + COVER_PATIENCE_US;
     if (has_failed || is_branch_idle) reads_refuse(shard, &reads->covers, out);
-    const bool applies_long_commit = shard->jobs[JOB_APPLY].queue != NULL; /* FOLLOWER-READ-7 */
-    if (has_failed || branch != NULL || applies_long_commit ||
+    if (has_failed || branch != NULL || batch_awaits_long_commit(shard) ||
         now_us >= reads->asked_us + PATIENCE_US) {
         reads_refuse(shard, &reads->batch, out);
         reads_refuse(shard, &reads->arrived, out);
