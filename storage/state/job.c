@@ -5,6 +5,8 @@
 
 /* A step has a fixed cost too, so fewer rows would only slow the job down. */
 #define ROWS_MIN 16u
+/* All lower costs give a usual step, and the estimate would need many such steps to rise from them. */
+#define ROW_NS_MIN (SCHEDULER_QUANTUM_US * 1000 / STEP_ROWS_MAX)
 
 uint32_t job_quantum_rows(const struct store_common *store, enum job_kind kind,
                           uint32_t usual_rows) {
@@ -45,7 +47,7 @@ void job_charge_step(struct store_common *store, uint64_t step_ns) {
     if (jobs->step.rows == 0) return;
     const uint64_t old_ns = jobs->row_ns[jobs->step.kind];
     const uint64_t new_ns =
-        MIN(step_ns / jobs->step.rows + 1, SCHEDULER_QUANTUM_US * 1000 / ROWS_MIN);
+        MIN(MAX(step_ns / jobs->step.rows + 1, ROW_NS_MIN), SCHEDULER_QUANTUM_US * 1000 / ROWS_MIN);
     /* A step that has ended early gives only a lower bound. */
     if (!jobs->step.has_spent_budget && new_ns <= old_ns) return;
     /* The kernel may have interrupted the step, so one measurement has a limited effect. */
