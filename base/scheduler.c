@@ -126,6 +126,10 @@ void scheduler_charge(struct scheduler *scheduler, enum work_class work_class, u
     if (work_class == WORK_SHORT) return;
     scheduler->long_since_us = scheduler->now_us + step_ns / 1000;
     scheduler->pause_budget_us += step_ns / 1000 / PAUSE_BUDGET_DIVISOR;
+    if (!scheduler->is_share_owed) return;
+    /* The next step may not fit into the rest of the quantum, which then stays owed. */
+    scheduler->quantum_us -= MIN(scheduler->quantum_us, step_ns / 1000);
+    scheduler->long_since_us -= SHORT_PARTS * MIN(scheduler->quantum_us, SCHEDULER_QUANTUM_US);
 }
 
 /* ---- quanta ---- */
