@@ -7,6 +7,8 @@
 #define ROWS_MIN 16u
 /* All lower costs give a usual step, and the estimate would need many such steps to rise from them. */
 #define ROW_NS_MIN (SCHEDULER_QUANTUM_US * 1000 / STEP_ROWS_MAX)
+/* The first guess for a row that is not only read. A usual step of those lasts ten quanta. */
+#define FIRST_ROW_NS 2000u
 
 uint32_t job_quantum_rows(const struct store_common *store, enum job_kind kind,
                           uint32_t usual_rows) {
@@ -44,6 +46,9 @@ void job_charge_step(struct store_common *store, uint64_t step_ns) {
     struct jobs *jobs = &store->jobs;
     jobs->step.is_open = false;
     scheduler_charge(&store->scheduler, jobs->step.work_class, jobs->step.flow, step_ns);
+    if (jobs->row_ns[JOB_READ] == 0) /* Only a driver that measures steps can correct a guess. */
+        for (uint32_t kind = 0; kind < JOB_KIND_COUNT; kind++)
+            jobs->row_ns[kind] = kind == JOB_READ ? ROW_NS_MIN : FIRST_ROW_NS;
     if (jobs->step.rows == 0) return;
     const uint64_t old_ns = jobs->row_ns[jobs->step.kind];
     const uint64_t new_ns =
@@ -51,6 +56,5 @@ void job_charge_step(struct store_common *store, uint64_t step_ns) {
     /* A step that has ended early gives only a lower bound. */
     if (!jobs->step.has_spent_budget && new_ns <= old_ns) return;
     /* The kernel may have interrupted the step, so one measurement has a limited effect. */
-    jobs->row_ns[jobs->step.kind] =
-        (uint32_t)(old_ns == 0 ? new_ns : (3 * old_ns + MIN(new_ns, 4 * old_ns) + 3) / 4);
+    jobs->row_ns[jobs->step.kind] = (uint32_t)((3 * old_ns + MIN(new_ns, 4 * old_ns) + 3) / 4);
 }
