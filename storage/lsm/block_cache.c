@@ -1,7 +1,8 @@
 /* block_cache.c: a hash table of blocks, with one LRU list for each use.
  *
  * Reads are numbered, and a ticket is the number of the latest one. It is served when no read up to
- * that number is unfinished. Requests for adjacent blocks share a read.
+ * that number is unfinished. The reads that short work needs are also numbered among themselves, so
+ * that its tickets ignore all others. Requests for adjacent blocks share a read.
  *
  *   (BLOCK-CACHE-1) A block is pinned if it was used in or after the step that requested the oldest
  *       unfinished read. That includes the blocks of all unserved tickets (LSM-CURSOR-2), and no
@@ -10,6 +11,9 @@
  *       unfinished. The refused attempt thus gets a ticket that a completion will serve.
  *   (BLOCK-CACHE-3) A running task owns the contents of its blocks. It reads no field that the
  *       cache changes meanwhile.
+ *   (BLOCK-CACHE-4) A read becomes short when short work needs one of its blocks. An attempt gets a
+ *       short ticket only if short reads bring all blocks that it has missed. A refused attempt thus
+ *       waits for all reads, whatever its class, and cannot starve the attempts before it.
  */
 #include "storage/lsm/block_cache.h"
 
@@ -19,8 +23,10 @@
 #include "wire/disk_task.h"
 
 #define READ_BYTES_MAX    (256 * KIB)
-#define RUNNING_COUNT_MAX 64
+#define RUNNING_COUNT_MAX 64 /* For each class. */
 #define BYTES_PER_BUCKET  (8 * KIB)
+/* A contended store starts no long read beyond this, because the disk knows no classes. */
+#define CONTENDED_RUNNING_BYTES (256 * KIB)
 /* Eviction leaves an eighth of the budget, or this much, for the requests of the next step. */
 #define HEADROOM_BYTES_MAX (8 * MIB)
 /* A step evicts at most this many blocks more than it has requested. */
@@ -36,6 +42,7 @@ static const uint64_t aging[] = {
 /* Its struct sorted_block follows it. */
 struct cached_block {
     struct cached_block *next_in_bucket, *next_in_read;
+    struct block_read *read; /* It is valid while the status is NOT_CACHED. */
     uint64_t number;
     struct block_reference reference;
     struct list_link link;
@@ -48,22 +55,31 @@ struct cached_block {
  * intact. */
 struct block_read {
     struct disk_task task;
-    struct list_link link;
-    uint64_t ticket, step;
+    struct list_link link, short_link, queue_link;
+    uint64_t number, step;
+    uint64_t short_number; /* It is 0 unless short work needs the read. */
     struct cached_block *first, *last;
+};
+
+struct read_queue {
+    struct list queued;
+    uint64_t running_count, running_bytes;
 };
 
 struct block_cache {
     struct chunk_source *source;
+    const struct scheduler *scheduler;
     uint64_t budget_bytes, target_bytes, tag_base;
     struct cached_block **buckets;
     size_t bucket_count;           /* It is a power of two. */
     struct list lists[LIST_COUNT]; /* In each, the least recently used block is the first. */
     uint64_t list_bytes[LIST_COUNT];
-    struct list running, queued; /* The unfinished reads, by ticket. */
-    uint32_t running_count;
+    struct list reads, short_reads; /* The unfinished ones, by number and by short_number. */
+    struct read_queue queues[WORK_CLASS_COUNT];
+    uint64_t short_count;
+    enum work_class work_class, ticket_class; /* Those of the current attempt (BLOCK-CACHE-4). */
     uint64_t step, step_request_count;
-    uint64_t taken_ticket; /* Later reads belong to the current attempt. */
+    uint64_t taken_number; /* Later reads belong to the current attempt. */
     struct block_cache_counters counters;
 };
 
@@ -118,15 +134,25 @@ static void block_free(struct block_cache *cache, struct cached_block *block) {
 /* ---- reads ---- */
 
 static struct block_read *read_of(struct list_link *link) {
-    return link == NULL ? NULL : CONTAINER_OF(link, struct block_read, link);
+    return link == NULL ? NULL : CONTAINER_OF(link, struct block_read, queue_link);
 }
 
 static const struct block_read *oldest_read(const struct block_cache *cache) {
-    return read_of(list_first(cache->running_count > 0 ? &cache->running : &cache->queued));
+    struct list_link *link = list_first(&cache->reads);
+    return link == NULL ? NULL : CONTAINER_OF(link, struct block_read, link);
+}
+
+static bool reads_are_done(const struct block_cache *cache, uint64_t number) {
+    const struct block_read *oldest = oldest_read(cache);
+    return oldest == NULL || oldest->number > number;
+}
+
+static uint64_t read_bytes(const struct block_read *read) {
+    return end_of(read->last) - read->first->reference.offset;
 }
 
 static uint64_t tag_of(const struct block_cache *cache, const struct block_read *read) {
-    return cache->tag_base + read->ticket % ((uint64_t)1 << BLOCK_CACHE_TAG_BITS);
+    return cache->tag_base + read->number % ((uint64_t)1 << BLOCK_CACHE_TAG_BITS);
 }
 
 static enum status read_run(struct disk_task *task, struct task_disk *disk, struct buffer *result) {
@@ -159,6 +185,20 @@ static bool read_extend(struct block_read *read, struct cached_block *block) {
     return true;
 }
 
+static void read_make_short(struct block_cache *cache, struct block_read *read) {
+    if (read->short_number != 0) return;
+    read->short_number = ++cache->short_count;
+    list_push_last(&cache->short_reads, &read->short_link);
+    if (!list_holds(&read->queue_link)) return; /* It is running. */
+    read->task.queue = TASK_READ;
+    list_remove(&read->queue_link);
+    list_push_last(&cache->queues[WORK_SHORT].queued, &read->queue_link);
+}
+
+static enum work_class class_of(const struct block_cache *cache, enum block_use use) {
+    return use == BLOCK_FOR_SCAN ? WORK_LONG : cache->work_class;
+}
+
 static struct cached_block *block_request(struct block_cache *cache, uint64_t number,
                                           const struct block_reference *reference,
                                           enum block_use use) {
@@ -171,22 +211,50 @@ static struct cached_block *block_request(struct block_cache *cache, uint64_t nu
     cache->counters.miss_count++;
     cache->counters.data_miss_count += use != BLOCK_FOR_INDEX;
     cache->counters.read_bytes += reference->stored_size;
-    if (read_extend(read_of(list_last(&cache->queued)), block)) return block;
-    struct block_read *read = cache->source->take(cache->source, sizeof *read);
-    *read = (struct block_read){.task = {.queue = TASK_READ, .run = read_run},
-                                .ticket = ++cache->counters.read_count,
+    block->read = read_of(list_last(&cache->queues[class_of(cache, use)].queued));
+    if (read_extend(block->read, block)) return block;
+    struct block_read *read = block->read = cache->source->take(cache->source, sizeof *read);
+    *read = (struct block_read){.task = {.queue = TASK_LONG_READ, .run = read_run},
+                                .number = ++cache->counters.read_count,
                                 .step = cache->step,
                                 .first = block,
                                 .last = block};
-    list_push_last(&cache->queued, &read->link);
+    list_push_last(&cache->reads, &read->link);
+    list_push_last(&cache->queues[WORK_LONG].queued, &read->queue_link);
+    if (class_of(cache, use) == WORK_SHORT) read_make_short(cache, read);
     return block;
 }
 
+static void reads_start(struct block_cache *cache, enum work_class work_class,
+                        struct effects *out) {
+    struct read_queue *queue = &cache->queues[work_class];
+    const bool is_limited = work_class == WORK_LONG && cache->scheduler != NULL &&
+                            scheduler_is_contended(cache->scheduler);
+    while (!list_is_empty(&queue->queued) && queue->running_count < RUNNING_COUNT_MAX) {
+        if (is_limited && queue->running_bytes >= CONTENDED_RUNNING_BYTES) return;
+        struct block_read *read = read_of(list_pop_first(&queue->queued));
+        queue->running_count++;
+        queue->running_bytes += read_bytes(read);
+        const struct disk_op op = {
+            .kind = DISK_TASK, .tag = tag_of(cache, read), .task = &read->task};
+        effects_disk(out, &op);
+    }
+}
+
+static struct block_read *read_find(const struct block_cache *cache, uint64_t tag) {
+    LIST_EACH(link, &cache->reads) {
+        struct block_read *read = CONTAINER_OF(link, struct block_read, link);
+        if (tag_of(cache, read) == tag) return read;
+    }
+    UNREACHABLE();
+}
+
 void block_cache_on_disk_done(struct block_cache *cache, const struct disk_done *done) {
-    struct block_read *read = read_of(list_first(&cache->running));
-    while (read != NULL && tag_of(cache, read) != done->tag)
-        read = read_of(list_next(&cache->running, &read->link));
-    CHECK(read != NULL);
+    struct block_read *read = read_find(cache, done->tag);
+    struct read_queue *queue =
+        &cache->queues[read->task.queue == TASK_READ ? WORK_SHORT : WORK_LONG];
+    queue->running_count--;
+    queue->running_bytes -= read_bytes(read);
     struct reader result = reader_of(done->bytes);
     for (struct cached_block *block = read->first, *next; block != NULL; block = next) {
         next = block->next_in_read;
@@ -197,7 +265,7 @@ void block_cache_on_disk_done(struct block_cache *cache, const struct disk_done 
             block_touch(cache, block, LIST_DAMAGED);
     }
     list_remove(&read->link);
-    cache->running_count--;
+    if (read->short_number != 0) list_remove(&read->short_link);
     cache->source->give(cache->source, read, sizeof *read);
 }
 
@@ -211,19 +279,32 @@ uint64_t block_cache_read_ahead_bytes(const struct block_cache *cache) {
     return MIN(2 * READ_BYTES_MAX, cache->budget_bytes / 64);
 }
 
-uint64_t block_cache_ticket(struct block_cache *cache) {
-    cache->taken_ticket = cache->counters.read_count;
-    return MAX(cache->taken_ticket, 1);
+void block_cache_set_class(struct block_cache *cache, enum work_class work_class) {
+    cache->work_class = cache->ticket_class = work_class;
 }
 
-uint64_t block_cache_oldest_ticket(const struct block_cache *cache) {
+uint64_t block_cache_ticket(struct block_cache *cache) {
+    cache->taken_number = cache->counters.read_count;
+    /* A ticket that is served already would make its holder retry without a pause. */
+    if (cache->ticket_class == WORK_SHORT && !list_is_empty(&cache->short_reads))
+        return cache->short_count * WORK_CLASS_COUNT + WORK_SHORT;
+    return cache->taken_number * WORK_CLASS_COUNT + WORK_LONG;
+}
+
+enum work_class block_cache_ticket_class(uint64_t ticket) {
+    return (enum work_class)(ticket % WORK_CLASS_COUNT);
+}
+
+uint64_t block_cache_oldest_read(const struct block_cache *cache) {
     const struct block_read *oldest = oldest_read(cache);
-    return oldest == NULL ? 0 : oldest->ticket;
+    return oldest == NULL ? 0 : oldest->number;
 }
 
 bool block_cache_is_served(const struct block_cache *cache, uint64_t ticket) {
-    const struct block_read *oldest = oldest_read(cache);
-    return oldest == NULL || oldest->ticket > ticket;
+    const uint64_t number = ticket / WORK_CLASS_COUNT;
+    if (block_cache_ticket_class(ticket) == WORK_LONG) return reads_are_done(cache, number);
+    struct list_link *link = list_first(&cache->short_reads);
+    return link == NULL || CONTAINER_OF(link, struct block_read, short_link)->short_number > number;
 }
 
 enum status block_cache_report_damage(struct block_cache *cache, struct sorted_file *file) {
@@ -233,6 +314,16 @@ enum status block_cache_report_damage(struct block_cache *cache, struct sorted_f
     return STATUS_DAMAGED;
 }
 
+/* Makes the attempt's ticket cover a block, which is NULL if it was refused (BLOCK-CACHE-4). */
+static enum status block_await(struct block_cache *cache, struct cached_block *block,
+                               enum block_use use) {
+    if (block != NULL && class_of(cache, use) == WORK_SHORT)
+        read_make_short(cache, block->read);
+    else
+        cache->ticket_class = WORK_LONG;
+    return STATUS_NOT_CACHED;
+}
+
 enum status block_cache_get(struct block_cache *cache, struct sorted_file *file,
                             const struct block_reference *reference, enum block_use use,
                             const struct sorted_block **block_out) {
@@ -240,15 +331,16 @@ enum status block_cache_get(struct block_cache *cache, struct sorted_file *file,
     struct cached_block *block = *place;
     if (block == NULL) {
         if (!block_reference_fits(reference, file)) return block_cache_report_damage(cache, file);
-        if (block_cache_has_room(cache) || block_cache_is_served(cache, cache->taken_ticket))
+        if (block_cache_has_room(cache) || reads_are_done(cache, cache->taken_number))
             *place = block_request(cache, file->number, reference, use); /* BLOCK-CACHE-2 */
-        return STATUS_NOT_CACHED;
+        return block_await(cache, *place, use);
     }
     block_touch(cache, block, use);
+    if (block->status == STATUS_NOT_CACHED) return block_await(cache, block, use);
     if (block->status == STATUS_DAMAGED) return block_cache_report_damage(cache, file);
-    cache->counters.hit_count += block->status == STATUS_OK;
+    cache->counters.hit_count++;
     *block_out = contents_of(block);
-    return block->status;
+    return STATUS_OK;
 }
 
 void block_cache_prefetch(struct block_cache *cache, const struct sorted_file *file,
@@ -287,48 +379,49 @@ static struct cached_block *choose_victim(const struct block_cache *cache) {
 }
 
 void block_cache_end_step(struct block_cache *cache, struct effects *out) {
-    while (!list_is_empty(&cache->queued) && cache->running_count < RUNNING_COUNT_MAX) {
-        struct block_read *read = read_of(list_pop_first(&cache->queued));
-        list_push_last(&cache->running, &read->link);
-        cache->running_count++;
-        const struct disk_op op = {
-            .kind = DISK_TASK, .tag = tag_of(cache, read), .task = &read->task};
-        effects_disk(out, &op);
+    if (!list_is_empty(&cache->reads)) {
+        reads_start(cache, WORK_SHORT, out);
+        reads_start(cache, WORK_LONG, out);
     }
     for (uint64_t i = 0; i < cache->step_request_count + EVICTION_COUNT_MAX; i++) {
         struct cached_block *victim = choose_victim(cache);
         if (victim == NULL) break;
         block_free(cache, victim);
     }
+    block_cache_set_class(cache, WORK_SHORT);
     cache->step++;
     cache->step_request_count = 0;
-    cache->taken_ticket = cache->counters.read_count;
+    cache->taken_number = cache->counters.read_count;
 }
 
 /* ---- the cache ---- */
 
 struct block_cache *block_cache_open(struct chunk_source *source, uint64_t budget_bytes,
-                                     uint64_t tag_base) {
+                                     uint64_t tag_base, const struct scheduler *scheduler) {
     struct block_cache *cache = source->take(source, sizeof *cache);
     *cache = (struct block_cache){.source = source,
                                   .budget_bytes = budget_bytes,
                                   .target_bytes =
                                       budget_bytes - MIN(budget_bytes / 8, HEADROOM_BYTES_MAX),
                                   .tag_base = tag_base,
+                                  .scheduler = scheduler,
                                   .bucket_count = 256};
     while (cache->bucket_count < budget_bytes / BYTES_PER_BUCKET) cache->bucket_count *= 2;
     const size_t size = cache->bucket_count * sizeof(struct cached_block *);
     cache->buckets = memset(source->take(source, size), 0, size);
     for (uint32_t list = 0; list < LIST_COUNT; list++) list_open(&cache->lists[list]);
-    list_open(&cache->running);
-    list_open(&cache->queued);
+    list_open(&cache->reads);
+    list_open(&cache->short_reads);
+    for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) list_open(&cache->queues[i].queued);
     return cache;
 }
 
 void block_cache_close(struct block_cache *cache) {
     struct chunk_source *source = cache->source;
-    list_append(&cache->running, &cache->queued);
-    LIST_EACH(link, &cache->running) source->give(source, read_of(link), sizeof(struct block_read));
+    LIST_EACH(link, &cache->reads) {
+        source->give(source, CONTAINER_OF(link, struct block_read, link),
+                     sizeof(struct block_read));
+    }
     for (size_t i = 0; i < cache->bucket_count; i++)
         while (cache->buckets[i] != NULL) block_free(cache, cache->buckets[i]);
     source->give(source, cache->buckets, cache->bucket_count * sizeof(struct cached_block *));

@@ -7,6 +7,7 @@
 #ifndef STORAGE_LSM_BLOCK_CACHE_H
 #define STORAGE_LSM_BLOCK_CACHE_H
 
+#include "base/scheduler.h"
 #include "storage/lsm/sorted_file.h"
 
 struct sorted_block;
@@ -16,8 +17,9 @@ struct effects;
 
 /* The tags of the reads are tag_base plus a number of this many bits. */
 #define BLOCK_CACHE_TAG_BITS 48
+/* `scheduler` tells whether the store is contended, and may be NULL. */
 struct block_cache *block_cache_open(struct chunk_source *source, uint64_t budget_bytes,
-                                     uint64_t tag_base);
+                                     uint64_t tag_base, const struct scheduler *scheduler);
 void block_cache_close(struct block_cache *cache);
 void block_cache_on_disk_done(struct block_cache *cache, const struct disk_done *done);
 /* Starts the requested reads, and evicts blocks. */
@@ -48,9 +50,11 @@ MUST_USE enum status block_cache_report_damage(struct block_cache *cache, struct
 /* Returns how many bytes a long scan should request at once. */
 uint64_t block_cache_read_ahead_bytes(const struct block_cache *cache);
 bool block_cache_has_room(const struct block_cache *cache);
+void block_cache_set_class(struct block_cache *cache, enum work_class work_class);
 uint64_t block_cache_ticket(struct block_cache *cache);
-/* Returns the ticket of the oldest unfinished read, or 0. */
-uint64_t block_cache_oldest_ticket(const struct block_cache *cache);
+enum work_class block_cache_ticket_class(uint64_t ticket);
+/* Returns the number of the oldest unfinished read, or 0. */
+uint64_t block_cache_oldest_read(const struct block_cache *cache);
 bool block_cache_is_served(const struct block_cache *cache, uint64_t ticket);
 
 #endif

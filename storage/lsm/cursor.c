@@ -393,6 +393,12 @@ struct lsm_cursor *lsm_cursor_open(struct lsm_tree *tree, const struct lsm_range
     return cursor;
 }
 
+void lsm_set_class(struct lsm *lsm, enum work_class work_class) {
+    block_cache_set_class(lsm_block_cache(lsm), work_class);
+}
+
+enum work_class lsm_ticket_class(uint64_t ticket) { return block_cache_ticket_class(ticket); }
+
 uint64_t lsm_ticket(struct lsm *lsm) { return block_cache_ticket(lsm_block_cache(lsm)); }
 
 bool lsm_ticket_is_served(const struct lsm *lsm, uint64_t ticket) {

@@ -14,11 +14,17 @@
 #ifndef STORAGE_LSM_CURSOR_H
 #define STORAGE_LSM_CURSOR_H
 
+#include "base/scheduler.h"
 #include "storage/lsm/lsm.h"
 
-/* Returns the ticket for the blocks that were requested so far. It is never 0, and tickets are
- * served in ascending order, by lsm_on_disk_done. */
+/* Begins an attempt of work of this class. The reads of short work precede all others. Each step
+ * begins as short work, but the data blocks of a long range always count as long work. */
+void lsm_set_class(struct lsm *lsm, enum work_class work_class);
+/* Returns the ticket for the blocks that the attempt has requested. It is never 0. The tickets of
+ * one class are served in ascending order, by lsm_on_disk_done. A long ticket covers the earlier
+ * reads of both classes, and UINT64_MAX covers all reads. */
 uint64_t lsm_ticket(struct lsm *lsm);
+enum work_class lsm_ticket_class(uint64_t ticket);
 bool lsm_ticket_is_served(const struct lsm *lsm, uint64_t ticket);
 /* Returns whether the cache has room for blocks that a caller will need only later. */
 bool lsm_may_prefetch(const struct lsm *lsm);

@@ -41,8 +41,8 @@ struct lsm *lsm_open(struct arena *arena, const struct lsm_options *options) {
     lsm->file_bytes = MAX(lsm->file_bytes, 4 * (uint64_t)lsm->options.block_bytes);
     lsm->small_file_bytes = MAX(lsm->file_bytes / SMALL_FILES_PER_FILE, lsm->options.block_bytes);
     lsm->room.free_bytes = UINT64_MAX;
-    lsm->cache =
-        block_cache_open(options->source, options->cache_bytes, lsm_tag(lsm, LSM_TAG_CACHE));
+    lsm->cache = block_cache_open(options->source, options->cache_bytes,
+                                  lsm_tag(lsm, LSM_TAG_CACHE), options->scheduler);
     lsm->cache_damage_count = &block_cache_counters(lsm->cache)->damaged_file_count;
     list_open(&lsm->trees);
     list_open(&lsm->frozen);
@@ -109,7 +109,7 @@ static enum task_urgency flush_urgency(const struct lsm *lsm) {
 }
 
 struct lsm_awaited lsm_awaited_task(const struct lsm *lsm, enum task_queue queue) {
-    if (queue == TASK_READ) return (struct lsm_awaited){block_cache_oldest_ticket(lsm->cache), 0};
+    if (queue == TASK_READ) return (struct lsm_awaited){block_cache_oldest_read(lsm->cache), 0};
     const struct lsm_job *job = queue == TASK_FLUSH ? lsm->flush : lsm->compaction;
     if (job == NULL || (queue == TASK_COMPACTION && lsm->backlog_runs < RUNS_PRESSED))
         return (struct lsm_awaited){0};

@@ -1,6 +1,7 @@
 /* job.c: the budgets of long work. job.h states the invariants. */
 #include "storage/state/job.h"
 
+#include "storage/lsm/cursor.h"
 #include "storage/state/state.h"
 
 /* A step has a fixed cost too, so fewer rows would only slow the job down. */
@@ -19,8 +20,8 @@ uint32_t job_quantum_rows(const struct store_common *store, enum job_kind kind,
     return (uint32_t)MIN(MAX(quantum_us * 1000 / row_ns, ROWS_MIN), usual_rows);
 }
 
-uint32_t job_budget_of(struct store_common *store, struct scheduler_entry *job,
-                       uint32_t usual_rows) {
+static uint32_t job_rows(struct store_common *store, struct scheduler_entry *job,
+                         uint32_t usual_rows) {
     struct jobs *jobs = &store->jobs;
     if (jobs->running == job && jobs->step.rows == 0)
         return jobs->step.rows = job_quantum_rows(store, job->kind, usual_rows);
@@ -28,6 +29,13 @@ uint32_t job_budget_of(struct store_common *store, struct scheduler_entry *job,
     if (jobs->has_blocks && job->queue == NULL) return MIN(usual_rows, ROWS_MIN);
     if (jobs->running == NULL) scheduler_push(&store->scheduler, job); /* JOB-4 */
     return 0;
+}
+
+uint32_t job_budget_of(struct store_common *store, struct scheduler_entry *job,
+                       uint32_t usual_rows) {
+    const uint32_t rows = job_rows(store, job, usual_rows);
+    if (rows > 0) lsm_set_class(store->lsm, job->work_class);
+    return rows;
 }
 
 uint32_t job_budget(struct shard *shard, enum job_kind kind, uint32_t usual_rows) {

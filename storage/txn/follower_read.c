@@ -26,6 +26,7 @@
 #include "storage/txn/follower_read.h"
 
 #include "base/planted.h"
+#include "storage/lsm/cursor.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
@@ -48,7 +49,7 @@ static const struct machine_state states[] = {
 
 struct follower_reads {
     struct request_queue queue;
-    struct list arrived, batch, disk_waiting;
+    struct list arrived, batch, disk_waiting[WORK_CLASS_COUNT];
     struct list covers;     /* requests to be told when a snapshot is readable here */
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
@@ -65,7 +66,7 @@ struct follower_reads *follower_reads_open(struct shard *shard) {
     request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
     list_open(&reads->arrived);
     list_open(&reads->batch);
-    list_open(&reads->disk_waiting);
+    for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) list_open(&reads->disk_waiting[i]);
     list_open(&reads->covers);
     machine_open(&reads->machine, states, NONE);
     return reads;
@@ -125,7 +126,7 @@ static bool read_suspend(struct run *run, enum run_result result) {
         return true;
     }
     wait_clock_switch(&request->waits, LISTED_WAIT_DISK, now_us);
-    request_await_blocks(run->shard, &reads->disk_waiting, request);
+    request_await_blocks(run->shard, reads->disk_waiting, request);
     request_wait_until(&reads->queue, request, now_us + DISK_PATIENCE_US);
     return true;
 }
@@ -139,6 +140,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
     } else if (message->read.snapshot == 0 && !rows_are_consistent(shard, &message->read)) {
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
+        lsm_set_class(shard->store->lsm, WORK_SHORT); /* until run_must_yield knows better */
         const enum run_result result = participant_read(&run).result;
         if ((result == RUN_WAIT_DISK || result == RUN_YIELD) && read_suspend(&run, result)) return;
         if (result == RUN_DONE)
@@ -373,13 +375,13 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
 /* Ends the waits for the disk that are over. The oldest read runs at once (LSM-CURSOR-2). */
 static void reads_wake(struct shard *shard, struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
-    request_promote_oldest(shard, &reads->disk_waiting);
-    struct request *request = request_first_served(shard, &reads->disk_waiting);
+    request_promote_oldest(shard, reads->disk_waiting);
+    struct request *request = request_first_served(shard, reads->disk_waiting);
     if (request != NULL) {
         request_resume(&reads->queue, request);
         read_run(shard, request->message, request, out);
     }
-    while ((request = request_first_served(shard, &reads->disk_waiting)) != NULL)
+    while ((request = request_first_served(shard, reads->disk_waiting)) != NULL)
         request_make_ready(&reads->queue, request);
     while ((request = request_expire_next(&reads->queue, shard->store->now_us)) != NULL) {
         wait_list_refuse(shard, request, STATUS_BUSY, out);
@@ -411,7 +413,8 @@ void follower_read_continue(struct shard *shard, struct request *request, struct
 
 uint64_t follower_read_deadline(const struct shard *shard) {
     const struct follower_reads *reads = shard->follower_reads;
-    const uint64_t disk_us = list_is_empty(&reads->disk_waiting)
+    const uint64_t disk_us = list_is_empty(&reads->disk_waiting[WORK_SHORT]) &&
+                                     list_is_empty(&reads->disk_waiting[WORK_LONG])
                                  ? UINT64_MAX
                                  : deadline_earliest_us(&reads->queue.timeout);
     if (reads->machine.state == NONE) return disk_us;

@@ -23,6 +23,7 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
+#include "storage/lsm/cursor.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 
@@ -525,7 +526,7 @@ static void run_hold(const struct run *run, struct request *request) {
 static void run_wait_for_disk(const struct run *run, struct request *request) {
     struct participants *participants = run->shard->participants;
     run_pin_rows(run, request);
-    request_await_blocks(run->shard, &participants->disk_waiting, request);
+    request_await_blocks(run->shard, participants->disk_waiting, request);
     request_wait_until(&participants->requests, request,
                        run->shard->store->now_us + TXN_DISK_WAIT_US);
 }
@@ -639,6 +640,7 @@ static void run_request(struct shard *shard, const struct message *message, stru
     struct shard_txn *txn = request_transaction(shard, slot);
     if (txn != NULL && txn->suspended == request) txn->suspended = NULL;
     if (request != NULL) wait_clock_switch(&request->waits, LISTED_WAIT_NONE, shard->store->now_us);
+    lsm_set_class(shard->store->lsm, WORK_SHORT); /* until run_must_yield knows better */
     struct run_end end = run_dispatch(&run);
     if (end.result != RUN_DONE)
         run_suspend(&run, &end);
@@ -704,9 +706,9 @@ static void participant_load_spilled(struct shard *shard, struct effects *out) {
 void participant_on_tree(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     struct request *request;
-    request_promote_oldest(shard, &participants->disk_waiting);
+    request_promote_oldest(shard, participants->disk_waiting);
     for (uint32_t runs = 0;
-         (request = request_first_served(shard, &participants->disk_waiting)) != NULL; runs++) {
+         (request = request_first_served(shard, participants->disk_waiting)) != NULL; runs++) {
         const bool has_budget =
             runs < RUNS_AT_ONCE && participants->work_left > shard->store->step_rows / 2;
         if (participants->is_frozen || (runs > 0 && !has_budget)) {

@@ -250,8 +250,8 @@ struct participants {
     /* The requests in memory_waiting are retried when the used memory falls below
      * memory_used_bytes, or when compaction has made room, but not before memory_retry_us. */
     uint64_t memory_used_bytes, memory_room_count, memory_retry_us;
-    struct list disk_waiting; /* requests that wait for blocks, in the order of their tickets */
-    struct list held;         /* requests that wait for the transfer of a bucket to finish */
+    struct list disk_waiting[WORK_CLASS_COUNT]; /* see request_await_blocks */
+    struct list held;              /* requests that wait for the transfer of a bucket to finish */
     struct bucket_use *bucket_use; /* which buckets are in use; NULL except during a move (E5) */
     struct request_queue requests;
     /* The wait statistics of a request that waited for a failover, while it is dispatched. */

@@ -9,6 +9,7 @@
  *       derived from the waits before each step, so nothing has to end it.
  *   (INHERIT-2) The replies say so, and the transaction's fiber then inherits the class too.
  */
+#include "storage/lsm/cursor.h"
 #include "storage/txn/run.h"
 
 /* The search for waiters covers this many of the oldest requests. */
@@ -76,6 +77,17 @@ static uint8_t flow_of(const struct message_header *header) {
     return request_header_is_long(header) ? header->scheduling - SCHEDULING_LONG : FLOW_SYSTEM;
 }
 
+/* Blocks nearly always stay cached until the request's quantum. A request that has made no progress
+ * for this long may be losing them, so it runs in the step in which they arrive (JOB-3). */
+#define BLOCKS_PATIENCE_US 20000
+
+static bool request_must_use_blocks(const struct store_common *store,
+                                    const struct request *request) {
+    if (request == NULL || !store->jobs.has_blocks) return false;
+    return !scheduler_is_contended(&store->scheduler) || !lsm_may_prefetch(store->lsm) ||
+           store->now_us >= request->disk_since_us + BLOCKS_PATIENCE_US;
+}
+
 static enum job_kind job_kind_of(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ: return message->read.lock_mode == LOCK_NONE ? JOB_READ : JOB_LOCKING_READ;
@@ -89,9 +101,9 @@ bool run_take_budget(struct run *run) {
     struct store_common *store = run->shard->store;
     const struct request *request = run->request;
     const bool has_quantum = request != NULL && store->jobs.running == &request->job;
-    const bool has_blocks = request != NULL && store->jobs.has_blocks; /* JOB-3 */
     if (run->txn != NULL) run->txn->flow = flow_of(&run->message->header);
-    if (!has_quantum && !has_blocks)
+    lsm_set_class(store->lsm, has_quantum ? request->job.work_class : WORK_LONG);
+    if (!has_quantum && !request_must_use_blocks(store, request))
         return !scheduler_is_contended(&store->scheduler) &&
                !scheduler_has_ready(&store->scheduler);
     const enum job_kind kind = job_kind_of(run->message);

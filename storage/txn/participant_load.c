@@ -27,29 +27,36 @@
 
 /* ---- waits and errors ---- */
 
-void request_await_blocks(struct shard *shard, struct list *list, struct request *request) {
+void request_await_blocks(struct shard *shard, struct list lists[WORK_CLASS_COUNT],
+                          struct request *request) {
     request->ticket = shard_take_ticket(shard);
     request->disk_wait_count++;
     if (request->disk_since_us == 0) request->disk_since_us = shard->store->now_us;
-    request_wait_in(list, request, REQUEST_DISK);
+    request_wait_in(&lists[lsm_ticket_class(request->ticket)], request, REQUEST_DISK);
 }
 
-struct request *request_first_served(struct shard *shard, const struct list *list) {
-    if (list_is_empty(list)) return NULL;
-    struct request *request = CONTAINER_OF(list_first(list), struct request, link);
-    return shard_awaits_ticket(shard, request->ticket) ? NULL : request;
+struct request *request_first_served(struct shard *shard,
+                                     const struct list lists[WORK_CLASS_COUNT]) {
+    for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) {
+        if (list_is_empty(&lists[i])) continue;
+        struct request *request = CONTAINER_OF(list_first(&lists[i]), struct request, link);
+        if (!shard_awaits_ticket(shard, request->ticket)) return request;
+    }
+    return NULL;
 }
 
-void request_promote_oldest(struct shard *shard, struct list *list) {
+void request_promote_oldest(struct shard *shard, struct list lists[WORK_CLASS_COUNT]) {
     struct request *oldest = NULL;
-    LIST_EACH(link, list) {
-        struct request *request = CONTAINER_OF(link, struct request, link);
-        if (!lsm_ticket_is_served(shard->store->lsm, request->ticket)) break;
-        if (oldest == NULL || request->disk_since_us < oldest->disk_since_us) oldest = request;
+    for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) {
+        LIST_EACH(link, &lists[i]) {
+            struct request *request = CONTAINER_OF(link, struct request, link);
+            if (!lsm_ticket_is_served(shard->store->lsm, request->ticket)) break;
+            if (oldest == NULL || request->disk_since_us < oldest->disk_since_us) oldest = request;
+        }
     }
     if (oldest == NULL) return;
     list_remove(&oldest->link);
-    list_push_first(list, &oldest->link);
+    list_push_first(&lists[WORK_SHORT], &oldest->link);
 }
 
 static void explain(struct shard *shard, const struct message *request, const char *text,

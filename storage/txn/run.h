@@ -238,12 +238,14 @@ MUST_USE enum status run_load_ops(struct run *run, const struct shard_table *tab
 struct run_end run_wait_after(const struct run *run, enum status status);
 /* Pins the rows that a request will write when its wait is over. */
 void run_pin_rows(const struct run *run, struct request *request);
-/* Takes a ticket for the request, and appends it to `list`. */
-void request_await_blocks(struct shard *shard, struct list *list, struct request *request);
-/* Returns the first request of such a list if its ticket is served, and otherwise NULL. */
-struct request *request_first_served(struct shard *shard, const struct list *list);
+/* Takes a ticket for the request, and appends it to the list for that ticket's class. */
+void request_await_blocks(struct shard *shard, struct list lists[WORK_CLASS_COUNT],
+                          struct request *request);
+/* Returns the first request of such lists whose ticket is served, or NULL. */
+struct request *request_first_served(struct shard *shard,
+                                     const struct list lists[WORK_CLASS_COUNT]);
 /* Moves the served request that has waited longest to the front (PARTICIPANT-LOAD-6). */
-void request_promote_oldest(struct shard *shard, struct list *list);
+void request_promote_oldest(struct shard *shard, struct list lists[WORK_CLASS_COUNT]);
 /* Tells the sender of a request why the holder of its lock cannot end (PARTICIPANT-END-4). */
 void request_explain_stuck(struct shard *shard, const struct request *request, uint64_t file_number,
                            struct effects *out);

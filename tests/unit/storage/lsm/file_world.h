@@ -23,6 +23,7 @@ struct file_world {
     struct merge_task merge; /* A test may change its options. */
     struct sorted_run runs[WORLD_RUNS_MAX];
     struct lsm_view view;
+    struct scheduler scheduler;
     struct effects reads; /* The reads that have started and are not done. */
 };
 
@@ -74,8 +75,8 @@ static inline struct file_world *world_open(uint32_t block_bytes, uint64_t cache
                                        .block_bytes = block_bytes,
                                        .file_bytes = UINT64_MAX,
                                        .large_space_bytes = UINT64_MAX};
-    world->view =
-        (struct lsm_view){block_cache_open(world->disk.source, cache_bytes, 0), world->runs, 0};
+    world->view = (struct lsm_view){
+        block_cache_open(world->disk.source, cache_bytes, 0, &world->scheduler), world->runs, 0};
     effects_open(&world->reads, &world->arena);
     return world;
 }

@@ -433,10 +433,52 @@ Test(files, a_long_scan_reads_large_pieces_and_spares_other_blocks) {
     world_close(world);
 }
 
+/* Returns the ticket of one attempt to find a key, or 0 if it was cached. */
+static uint64_t attempt(struct file_world *world, enum work_class work_class, uint32_t number) {
+    const struct lsm_key key = key_of(world, 1, number);
+    struct lsm_history history;
+    block_cache_set_class(world->view.cache, work_class);
+    if (lsm_view_get(&world->view, &key, 0, &world->arena, &history) == STATUS_OK) return 0;
+    const uint64_t ticket = block_cache_ticket(world->view.cache);
+    block_cache_end_step(world->view.cache, &world->reads);
+    return ticket;
+}
+
+Test(files, short_work_waits_only_for_the_reads_that_it_needs) {
+    enum { STRIDE = 4000, LONG_COUNT = 64 };
+    struct file_world *world = world_open(128 * KIB, 64 * MIB);
+    fill(world, 1, 0, 1, (LONG_COUNT + 1) * STRIDE);
+    merge(world, 0);
+    /* This leaves only data blocks to be read. */
+    for (uint32_t i = 0; i <= LONG_COUNT; i++)
+        cr_assert_eq(get(world, 1, i * STRIDE + STRIDE / 2), STATUS_OK);
+    scheduler_note_client(&world->scheduler);
+    uint64_t long_ticket = 0;
+    for (uint32_t i = 0; i < LONG_COUNT; i++) long_ticket = attempt(world, WORK_LONG, i * STRIDE);
+    cr_assert_lt(world->reads.count, LONG_COUNT);
+    /* The first block is new, the second has a queued read, and the third a running one. */
+    const uint32_t keys[] = {LONG_COUNT * STRIDE, (LONG_COUNT - 1) * STRIDE, STRIDE};
+    for (uint32_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        const uint64_t ticket = attempt(world, WORK_SHORT, keys[i]);
+        const uint32_t read = i < 2 ? world->reads.count - 1 : 1;
+        cr_assert_eq(world->reads.list[read].disk_op.task->queue,
+                     i < 2 ? TASK_READ : TASK_LONG_READ);
+        cr_assert_not(block_cache_is_served(world->view.cache, ticket));
+        world_step(world, read);
+        cr_assert(block_cache_is_served(world->view.cache, ticket));
+        cr_assert_eq(attempt(world, WORK_SHORT, keys[i]), 0);
+    }
+    while (!block_cache_is_served(world->view.cache, long_ticket)) world_step(world, 0);
+    for (uint32_t i = 0; i < LONG_COUNT; i++)
+        cr_assert_eq(attempt(world, WORK_LONG, i * STRIDE), 0);
+    world_close(world);
+}
+
 /* Looks up four keys in one attempt. Returns its ticket, or 0 if all were cached. */
 static uint64_t client_attempt(struct file_world *world, uint32_t client) {
     const struct arena_mark mark = arena_mark(&world->arena);
     bool has_missed = false;
+    block_cache_set_class(world->view.cache, client % 3 == 0 ? WORK_LONG : WORK_SHORT);
     for (uint32_t i = 0; i < 4; i++) {
         const struct lsm_key key = key_of(world, 1, client * 40 + i * 10);
         struct lsm_history history;
