@@ -1,6 +1,8 @@
 /* background.c: the quanta of threads with long work. background.h states the invariants. */
 #include "io/background.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,6 +15,8 @@
 #define LEAD_US_MAX 50000
 #define LEAD_US_MIN (-20000)
 #define REST_US     (SCHEDULER_QUANTUM_US * 3 / 2)
+
+enum { PIECE_BYTES = 1 << 20, PACED_PIECE_BYTES = 128 << 10 };
 
 static _Thread_local struct {
     enum background_pace pace;
@@ -64,4 +68,16 @@ void background_yield(enum background_pace pace) {
     own.ended_cpu_us += used_us;
     /* The kernel's timer slack adds about 50 microseconds. */
     if (own.lead_us > 0) usleep(pace == BACKGROUND_RESTING ? REST_US : 1);
+}
+
+size_t background_piece_bytes(void) {
+    return own.pace == BACKGROUND_UNPACED ? PIECE_BYTES : PACED_PIECE_BYTES;
+}
+
+bool background_write_back(int fd, uint64_t offset) {
+    if (sync_file_range(fd, (off_t)offset, 0,
+                        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
+        return true;
+    const bool is_unsupported = errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP;
+    return is_unsupported && fdatasync(fd) == 0;
 }

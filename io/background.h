@@ -1,4 +1,4 @@
-/* io/background.h: lets a thread with long work leave the processor to short work.
+/* io/background.h: lets a thread with long work leave the processor and the disk to short work.
  *
  * A low priority cannot do that. It counts only within a session or a cgroup, it does not shorten a
  * time slice that has begun, and a thread without privileges cannot raise it again when its work
@@ -8,6 +8,8 @@
  *       policy SCHED_BATCH, so it preempts no other thread when it wakes.
  *   (BACKGROUND-2) It does not sleep while it has had less than a fifth of the recent time. It then
  *       competes on equal terms, so neither clients nor other programs can starve it.
+ *   (BACKGROUND-3) A writer has at most two pieces of a file outstanding. A sync of the redo log
+ *       would otherwise wait until the device has written the whole file.
  *
  * All functions concern the calling thread, which is unpaced at first.
  */
@@ -26,5 +28,12 @@ enum background_pace {
 void background_begin(enum background_pace pace);
 /* Sets the pace, and sleeps if a quantum is over. The caller must hold no lock. */
 void background_yield(enum background_pace pace);
+
+/* Returns the size of a piece. That of a paced thread is small, which costs it some bandwidth. */
+size_t background_piece_bytes(void);
+/* Waits for the file's previous writeback, and begins that of its dirty pages from `offset` on
+ * (BACKGROUND-3). This makes nothing durable. Returns false with errno set on failure. The caller
+ * must treat that as a failed sync, because the kernel will not report the error to fsync again. */
+MUST_USE bool background_write_back(int fd, uint64_t offset);
 
 #endif

@@ -43,6 +43,7 @@
 #include <unistd.h>
 
 #include "base/codec/digest.h"
+#include "io/background.h"
 #include "io/data_file.h"
 #include "io/distrust.h"
 #include "io/file.h"
@@ -52,8 +53,11 @@
 enum { OPEN_FILES_MAX = 3 };
 
 /* A removed file is truncated by this much at a time, so that freeing it does not delay the syncs
- * of the redo log (IO-DISK-5). */
-#define REMOVE_BYTES       ((off_t)4 << 20)
+ * of the redo log (IO-DISK-5). Where a piece takes longer than REMOVE_SLOW_US, the next is larger,
+ * so that removals keep up with the writers. */
+#define REMOVE_BYTES       ((off_t)1 << 20)
+#define REMOVE_SLOW_BYTES  ((off_t)4 << 20)
+#define REMOVE_SLOW_US     5000
 #define DESCRIPTOR_WAIT_US 20000
 /* Written data is dropped from the page cache in pieces of this size, and this much stays cached
  * before the write position (IO-DISK-6). */
@@ -266,6 +270,10 @@ static enum status disk_write(struct disk *disk, struct disk_job *job) {
         if (!disk_find_space(disk, job)) return STATUS_FULL;
     file->writing_at = job->offset;
     if (job->kind == DISK_JOB_WRITE_SYNC) file->needs_sync = true;
+    if (!job->may_fail) return STATUS_OK; /* The redo log syncs its writes soon. */
+    const size_t piece_bytes = background_piece_bytes();
+    if (job->offset % piece_bytes + at >= piece_bytes && !background_write_back(file->fd, 0))
+        die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, file->name);
     return STATUS_OK;
 }
 
@@ -332,10 +340,12 @@ void disk_free_unlinked(int fd) {
     struct stat stat_buffer = {0};
     (void)fstat(fd, &stat_buffer);
     off_t size = stat_buffer.st_size;
-    while (size > REMOVE_BYTES && stat_buffer.st_nlink == 0) {
-        size -= REMOVE_BYTES;
+    for (off_t piece = REMOVE_BYTES; size > piece && stat_buffer.st_nlink == 0;) {
+        const uint64_t begin_us = clock_monotonic_us();
+        size -= piece;
         /* After a failure, closing the file frees the rest of its space at once. */
         if (ftruncate(fd, size) != 0 || fsync(fd) != 0) break;
+        piece = clock_monotonic_us() - begin_us > REMOVE_SLOW_US ? REMOVE_SLOW_BYTES : REMOVE_BYTES;
     }
     close(fd);
 }

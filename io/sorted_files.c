@@ -8,8 +8,6 @@
  *   (SORTED-FILES-2) A file stays open from its first write to its sync, because the kernel may
  *       forget a write error of a closed file. It gets its name only after that sync. So the cached
  *       pages of a published file are on the disk, even after a failed fsync (io/distrust.h).
- *   (SORTED-FILES-3) A writer has about two WRITEBACK_BYTES outstanding. A sync of the redo log
- *       would otherwise wait until the device has written a whole file.
  */
 #include "io/sorted_files.h"
 
@@ -25,6 +23,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "io/background.h"
 #include "io/data_file.h"
 #include "io/disk.h"
 #include "io/distrust.h"
@@ -32,7 +31,6 @@
 #include "io/ownership.h"
 
 #define UNPUBLISHED_SUFFIX ".new"
-#define WRITEBACK_BYTES    ((uint64_t)1 << 20)
 
 enum { SLOTS_MAX = 1024 };
 
@@ -47,7 +45,6 @@ struct unpublished {
     struct list_link link;
     uint64_t number;
     int fd;
-    uint64_t dirty_bytes; /* The bytes that were written since the last writeback began. */
 };
 
 struct sorted_files {
@@ -238,31 +235,22 @@ static _Noreturn void die_of_sync(const struct sorted_files *files, uint64_t num
                  (unsigned long)number);
 }
 
-/* Waits for the previous writeback, and begins the next (SORTED-FILES-3). An error is fatal,
- * because the kernel would not report it again to fdatasync. */
-static void unpublished_write_back(const struct sorted_files *files, struct unpublished *file) {
-    file->dirty_bytes = 0;
-    if (sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
-        return;
-    const bool is_unsupported = errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP;
-    if (!is_unsupported || fdatasync(file->fd) != 0) die_of_sync(files, file->number);
-}
-
 enum status sorted_files_write(struct sorted_files *files, uint64_t number, uint64_t offset,
                                struct slice bytes, uint64_t reserve_kept_bytes) {
     struct unpublished *file = unpublished_find(files, number);
     while (file == NULL && (file = unpublished_create(files, number)) == NULL)
         if (!write_may_repeat(files, number, reserve_kept_bytes)) return STATUS_FULL;
+    const size_t piece_bytes = background_piece_bytes();
     for (size_t at = 0; at < bytes.size;) {
-        const size_t size = MIN(bytes.size - at, WRITEBACK_BYTES);
+        const size_t size = MIN(bytes.size - at, piece_bytes - (offset + at) % piece_bytes);
         const ssize_t written = data_file_write((struct data_file){.fd = file->fd, .id = number},
                                                 offset + at, slice_of(bytes.data + at, size));
         if (written <= 0 && !write_may_repeat(files, number, reserve_kept_bytes))
             return STATUS_FULL;
         if (written <= 0) continue;
         at += (size_t)written;
-        file->dirty_bytes += (size_t)written;
-        if (file->dirty_bytes >= WRITEBACK_BYTES) unpublished_write_back(files, file);
+        if ((offset + at) % piece_bytes == 0 && !background_write_back(file->fd, 0))
+            die_of_sync(files, number);
     }
     return STATUS_OK;
 }

@@ -17,6 +17,8 @@
  *   (FRONT-SPILL-4) A file has at most one transfer in progress. A statement goes on while its
  *       write is in progress, so the next call reports a failure of that write.
  *   (FRONT-SPILL-5) A transfer has its own buffer, so KILL does not have to wait for the disk.
+ *   (FRONT-SPILL-6) Beside interactive clients, a large file is written back as it grows, because
+ *       the kernel would later do that in one burst. A small one is usually gone before then.
  */
 #include "server/front/spill.h"
 
@@ -30,6 +32,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "io/background.h"
 #include "io/data_file.h"
 #include "io/entropy.h"
 #include "io/log.h"
@@ -41,6 +44,7 @@
  * segments. A small disk reserves a quarter of its size instead. */
 #define RESERVE_BYTES (512 * MIB)
 #define WATCH_NS      50000000 /* The interval between checks of the free space (FRONT-SPILL-2). */
+#define CACHED_BYTES  (64 * MIB) /* The part of a file that is not written back (FRONT-SPILL-6). */
 
 /* The creation of a file, a write or a read. It belongs to the thread while the file is busy. */
 struct transfer {
@@ -48,6 +52,7 @@ struct transfer {
     uint8_t *bytes;
     uint64_t offset;
     size_t size;
+    enum background_pace pace;
     enum status status;
 };
 
@@ -179,13 +184,23 @@ static void create_run(struct worker_job *job) {
 
 static void write_run(struct worker_job *job) {
     struct transfer *transfer = &file_of(job)->transfer;
+    background_begin(transfer->pace);
+    const size_t piece_bytes = background_piece_bytes();
+    const bool writes_back =
+        transfer->pace != BACKGROUND_UNPACED && transfer->offset >= CACHED_BYTES;
     for (size_t at = 0; at < transfer->size && transfer->status == STATUS_OK;) {
-        const ssize_t count = data_file_write(file_of(job)->data, transfer->offset + at,
-                                              slice_of(transfer->bytes + at, transfer->size - at));
+        const size_t room = piece_bytes - (transfer->offset + at) % piece_bytes;
+        const ssize_t count =
+            data_file_write(file_of(job)->data, transfer->offset + at,
+                            slice_of(transfer->bytes + at, MIN(transfer->size - at, room)));
         if (count > 0)
             at += (size_t)count;
         else if (count == 0 || errno != EINTR)
             transfer->status = STATUS_FULL;
+        if (writes_back && (size_t)count == room &&
+            !background_write_back(file_of(job)->data.fd, transfer->offset + at - 2 * piece_bytes))
+            transfer->status = STATUS_FULL;
+        background_yield(transfer->pace);
     }
 }
 
@@ -270,6 +285,8 @@ static enum status temporary_append(struct spill_files *files, struct spill_file
     const enum status status = transfer_await(file);
     if (status != STATUS_OK) return status;
     transfer_prepare(&file->transfer, file->size, bytes.size);
+    if (scheduler_is_contended(&file->own->tasks->queue.scheduler))
+        file->transfer.pace = BACKGROUND_YIELDING;
     memcpy(file->transfer.bytes, bytes.data, bytes.size);
     transfer_start(file, (struct worker_job){.run = write_run, .done = write_on_done});
     return STATUS_OK;

@@ -176,7 +176,7 @@ MUST_USE enum status item_claim_file(const struct item_file *item, struct lsm_ma
 #define CHECKPOINT_BLOCK_BYTES (64 * KIB) /* item bytes per block, before compression */
 #define CHECKPOINT_BLOCKS_MAX  16         /* block writes in flight */
 /* The file is synced each time that this many blocks' worth of bytes were written. */
-#define CHECKPOINT_SYNC_BLOCKS 16
+#define CHECKPOINT_SYNC_BLOCKS 4
 
 /* Supplies the items of a checkpoint. The caller of checkpoint_begin starts the scan that `next`
  * continues. */

@@ -11,8 +11,9 @@
 
 static_assert(REDO_SHARDS_MAX == REDO_SLOTS_MAX, "a slot for each shard");
 
-#define REDO_PAGE_BYTES   4096
-#define REDO_EXTEND_BYTES MIB /* most zeros that one preallocation writes */
+#define REDO_PAGE_BYTES 4096
+/* The most zeros that one preallocation writes. The next sync of a batch waits for them. */
+#define REDO_EXTEND_BYTES (256 * KIB)
 
 /* The state of the log writer. redo.c has the table of transitions. */
 enum redo_writer_state {

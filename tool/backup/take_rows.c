@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "io/background.h"
 #include "io/entropy.h"
 #include "io/log.h"
 #include "io/loop.h"
@@ -139,7 +140,15 @@ static enum status file_write_bytes(struct job *job, struct file_work *work, str
             return job_report_store(job);
         work->writer = writer;
     }
-    return archive_write(work->writer, bytes) == STATUS_OK ? STATUS_OK : job_report_store(job);
+    /* This host may be serving clients. */
+    background_begin(BACKGROUND_YIELDING);
+    const size_t piece_bytes = background_piece_bytes();
+    for (size_t at = 0; at < bytes.size; at += piece_bytes) {
+        if (archive_write(work->writer, slice_part(bytes, at, piece_bytes)) != STATUS_OK)
+            return job_report_store(job);
+        background_yield(BACKGROUND_YIELDING);
+    }
+    return STATUS_OK;
 }
 
 static enum status file_receive(struct job *job, struct file_work *work) {

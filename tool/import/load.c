@@ -26,6 +26,7 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "io/background.h"
 #include "io/log.h"
 #include "io/loop.h"
 #include "io/parallel.h"
@@ -33,6 +34,7 @@
 #include "tool/link/progress_link.h"
 
 #define LOAD_BYTES (256 * KIB)
+#define YIELD_ROWS 32
 /* A bulk load costs a schema change and a flush, which fewer steps would not repay. */
 #define BULK_STEPS_MIN 8u
 enum {
@@ -405,8 +407,10 @@ bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
         step->text.size + row.size < LOAD_BYTES &&
         slice_equal(head, slice_of(step->text.data, step->head_size))) {
         buffer_append_byte(&step->text, ',');
+        if (step->row_count % YIELD_ROWS == 0) background_yield(BACKGROUND_YIELDING);
     } else {
         if (!series_continue(load, head)) return false;
+        background_begin(BACKGROUND_YIELDING); /* This host may be serving clients. */
         step = step_start(load, STEP_ROWS, head);
         queue->is_filling = true;
     }

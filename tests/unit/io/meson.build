@@ -26,7 +26,7 @@ io_tests = [
 foreach name : io_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
-            link_args: name == 'background' ? ['-Wl,--wrap=clock_gettime,--wrap=usleep'] : [],
+            link_args: name == 'background' ? ['-Wl,--wrap=clock_gettime,--wrap=usleep,--wrap=sync_file_range'] : [],
             dependencies: [io_dep, criterion_dep]),
         suite: ['unit', 'io', name == 'log' ? ['native'] : []], timeout: 120)
 endforeach

@@ -11,11 +11,14 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
+#include "io/background.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "tool/backup/archive/store.h"
@@ -25,6 +28,8 @@
 struct file_upload {
     struct upload upload;
     int fd;
+    uint64_t size;
+    bool is_remote; /* It is known after the first piece. */
     char path[PATH_MAX], directory[PATH_MAX];
     char beside[PATH_MAX + 32]; /* The file that is being written, or empty. */
 };
@@ -125,12 +130,28 @@ static enum status upload_open(struct archive *archive, const char *name, struct
     return status;
 }
 
+/* A remote file shares no disk with a redo log, and each piece would cost a round trip. */
+static bool file_is_remote(int fd) {
+    struct statfs system;
+    if (fstatfs(fd, &system) != 0) return false;
+    const uint32_t type = (uint32_t)system.f_type;
+    return type == NFS_SUPER_MAGIC || type == SMB2_SUPER_MAGIC || type == CEPH_SUPER_MAGIC ||
+           type == FUSE_SUPER_MAGIC;
+}
+
 static enum status upload_write(struct upload *upload, struct slice bytes) {
-    const struct file_upload *file = CONTAINER_OF(upload, struct file_upload, upload);
+    struct file_upload *file = CONTAINER_OF(upload, struct file_upload, upload);
+    const size_t piece_bytes = background_piece_bytes();
     while (bytes.size > 0) {
-        ssize_t written = write(file->fd, bytes.data, bytes.size);
+        ssize_t written =
+            write(file->fd, bytes.data, MIN(bytes.size, piece_bytes - file->size % piece_bytes));
         if (written < 0 && errno != EINTR) return fail(upload->archive, "write", file->path);
-        if (written > 0) bytes = slice_part(bytes, (size_t)written, bytes.size);
+        if (written <= 0) continue;
+        bytes = slice_part(bytes, (size_t)written, bytes.size);
+        file->size += (size_t)written;
+        if (file->size % piece_bytes != 0 || file->is_remote) continue;
+        file->is_remote = file_is_remote(file->fd);
+        if (!background_write_back(file->fd, 0)) return fail(upload->archive, "write", file->path);
     }
     return STATUS_OK;
 }

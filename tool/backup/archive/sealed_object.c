@@ -28,6 +28,9 @@
 
 #define MAGIC SLICE_LITERAL("TSRA")
 enum { ZSTD_LEVEL = 1 };
+/* A writer ends its blocks at this size, because it cannot yield while it compresses one. */
+enum { PLAIN_BYTES = 128 << 10 };
+static_assert(ARCHIVE_KEYS_MAX * ARCHIVE_KEY_BYTES <= PLAIN_BYTES, "a key ring is one block");
 enum { HEADER_FORMAT = 4, HEADER_IS_ENCRYPTED = 5, HEADER_SALT = 8, HEADER_KEY_ID = 40 };
 enum { HEADER_CRC = 44, HEADER_BYTES = 48 };
 enum { PLAIN_BYTES_MAX = 1 << 20, HEAD_BYTES = 9, CRC_BYTES = 4, TAG_BYTES = 16, NONCE_BYTES = 12 };
@@ -182,10 +185,9 @@ static enum status block_write(struct archive_writer *writer, uint8_t flags) {
 
 enum status archive_write(struct archive_writer *writer, struct slice bytes) {
     while (bytes.size > 0) {
-        enum status status =
-            writer->plain_size == PLAIN_BYTES_MAX ? block_write(writer, 0) : STATUS_OK;
+        enum status status = writer->plain_size == PLAIN_BYTES ? block_write(writer, 0) : STATUS_OK;
         if (status != STATUS_OK) return status;
-        struct slice part = slice_part(bytes, 0, PLAIN_BYTES_MAX - writer->plain_size);
+        struct slice part = slice_part(bytes, 0, PLAIN_BYTES - writer->plain_size);
         memcpy(writer->object.plain + writer->plain_size, part.data, part.size);
         writer->plain_size += part.size;
         bytes = slice_part(bytes, part.size, bytes.size);
