@@ -15,7 +15,7 @@
 #define TICK_TIGHT_US        300000
 #define RETRY_US_MIN         100000
 #define RETRY_US_MAX         30000000
-#define STEP_FREED_BYTES     (8 * MIB)
+#define STEP_FREED_BYTES     MIB
 /* During a backlog, bulk work may fill one in BULK_SHARE slices of the write buffers. */
 #define SLICES_PER_BUFFER 128
 #define BULK_SHARE        4

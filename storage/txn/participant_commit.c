@@ -354,8 +354,12 @@ static bool txn_outruns_backups(struct shard *shard, const struct shard_txn *txn
 /* Returns whether a long transaction must wait, because its parts may go to a full write buffer. If
  * the disk has no room for the flush, txn_check_disks refuses the transaction instead. */
 static bool txn_awaits_flush(struct shard *shard, const struct shard_txn *txn) {
-    return txn->chain_first != 0 && !lsm_disk_usage(shard->store->lsm).is_flush_failing &&
-           fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK;
+    if (txn->chain_first == 0 || lsm_disk_usage(shard->store->lsm).is_flush_failing) return false;
+    /* Spilled parts leave the last of the buffers to the small commits of clients. */
+    const struct chain *chain = chain_find(shard->chains, txn->chain_first);
+    const bool yields =
+        chain != NULL && chain->space != 0 && scheduler_is_contended(&shard->store->scheduler);
+    return fragments_await_room(shard->fragments, yields ? LSM_PRESSED : LSM_STALLED) != STATUS_OK;
 }
 
 /* Adds DDL history rows to a change of the dictionary whose other writes are collected. They hold

@@ -166,10 +166,11 @@ bool slot_may_stamp(struct shard *shard, uint32_t slot) {
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     if (writer->state != WRITER_COMMITTED || writer->write_count == 0) return true;
     /* A large commit leaves the rest of the write buffer to small ones. They cannot starve it,
-     * because their log soon makes the checkpoint late that waits for it. */
-    const bool yields = writer->write_count > shard->store->options.step_rows &&
-                        !checkpoint_is_late(shard->store->checkpoint);
-    return fragments_await_room(shard->fragments, yields ? LSM_SHARED : LSM_STALLED) == STATUS_OK;
+     * because their log soon makes the checkpoint late, and it then gets the share of bulk work. */
+    enum lsm_pressure limit = LSM_STALLED;
+    if (writer->write_count > shard->store->options.step_rows)
+        limit = checkpoint_is_late(shard->store->checkpoint) ? LSM_PRESSED : LSM_SHARED;
+    return fragments_await_room(shard->fragments, limit) == STATUS_OK;
 }
 
 bool participant_has_stamped(const struct shard *shard, uint64_t position) {

@@ -234,6 +234,11 @@ static void op_carry_out(struct fake_disk *disk, const struct fake_op *op, struc
 bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *event_out) {
     if (disk->op_count == 0) return false;
     uint32_t at = disk->in_order ? 0 : (uint32_t)random_below(&disk->random, disk->op_count);
+    if (disk->holds_flushes && disk->ops[at].op.kind == DISK_TASK &&
+        disk->ops[at].op.task->queue == TASK_FLUSH) {
+        if (disk->op_count == 1) return false;
+        at = (at + 1) % disk->op_count; /* There is only one flush (LSM-4). */
+    }
     while (disk->holds_reads && disk->ops[at].op.kind == DISK_TASK &&
            (disk->ops[at].op.task->queue == TASK_READ ||
             disk->ops[at].op.task->queue == TASK_LONG_READ)) {

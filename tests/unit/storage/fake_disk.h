@@ -50,7 +50,8 @@ struct fake_disk {
     bool is_full;               /* makes the writes of sorted files fail */
     bool holds_reads;           /* keeps the reads of blocks queued; it needs in_order */
     uint32_t passed_read_count; /* lets that many of them complete all the same */
-    bool in_order;              /* makes operations complete in the order of submission */
+    bool holds_flushes; /* keeps flushes queued, and must not be combined with holds_reads */
+    bool in_order;      /* makes operations complete in the order of submission */
 };
 
 struct fake_disk *fake_disk_open(uint64_t seed);

@@ -189,6 +189,31 @@ Test(chain, only_a_replica_with_little_memory_spills_the_parts) {
     world_close(world);
 }
 
+Test(chain, spilled_parts_leave_room_in_the_write_buffers_for_clients) {
+    struct shard_world *world = world_open(1, 2);
+    world_kill(world, 0);
+    world->write_buffer_bytes = 440 * KIB; /* The rows would fill both buffers. */
+    world_start(world, 0);
+    world_run_for(world, 3000000);
+    world_create_table(world);
+    write_rows(world, 1, 100, 5);
+    struct store_common *store = &world->nodes[0].store->common;
+    scheduler_note_client(&store->scheduler);
+    world->nodes[0].disk->holds_flushes = true;
+    world->drops = drops_inquiries;
+    struct message *request = prepare_message(world, 1);
+    world_send(world, request);
+    world_run_for(world, 300000);
+    cr_assert_eq(lsm_pressure(store->lsm), LSM_PRESSED);
+    cr_assert_null(world_answer(world, request));
+    world->nodes[0].disk->holds_flushes = false;
+    world_run_for(world, 100000);
+    cr_assert_not_null(world_answer(world, request));
+    complete(world, 1, world_answer(world, request)->prepared.timestamp);
+    expect_rows(world, 100, 5);
+    world_close(world);
+}
+
 /* CHAIN-5 */
 Test(chain, a_named_key_space_stays_until_the_manifest_is_captured) {
     struct shard_world *world = world_open(1, 2);
