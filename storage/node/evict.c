@@ -328,6 +328,13 @@ static void evict_for_test(struct store *store, const struct event *event) {
     own->test_touch_count = store->common.memory.touch_count;
 }
 
+/* Returns how much a step may add to its usual work. Beside clients, more steps do the rest. */
+static uint64_t step_debt_max(const struct store *store) {
+    const uint64_t step_rows = store->common.options.step_rows;
+    if (!scheduler_is_contended(&store->common.scheduler)) return STEP_BUDGETS_MAX * step_rows;
+    return memory_is_short(&store->common.memory) ? step_rows : 0;
+}
+
 void evict_end_step(struct store *store, const struct event *event, struct effects *out) {
     struct evict *own = &store->evict;
     const struct memory *memory = &store->common.memory;
@@ -344,7 +351,7 @@ void evict_end_step(struct store *store, const struct event *event, struct effec
         const uint64_t debt = (memory->touch_count - own->touch_count) * ROW_WORK;
         /* A store with few rows must not lose most of them in one step. */
         const uint64_t usual = MIN(step_rows / 4 + 1, (uint64_t)memory->margin_page_count * 16);
-        const uint64_t budget = usual + MIN(debt, STEP_BUDGETS_MAX * step_rows);
+        const uint64_t budget = usual + MIN(debt, step_debt_max(store));
         for (uint64_t spent = 0; spent < budget && (spent == 0 || own->pause_until_us == 0);
              spent += usual) {
             hands_advance(store, (uint32_t)usual);

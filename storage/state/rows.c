@@ -8,6 +8,7 @@
 #include "wire/record.h"
 
 #define PREFETCH_ROWS_MIN      32u
+#define CONTENDED_ROWS         128u
 #define PREFETCH_LOG_BYTES_MAX MIB
 #define DAMAGE_RETRY_US        1000000
 
@@ -36,6 +37,12 @@ static struct slice ops_after(struct slice ops, size_t done_bytes) {
 uint32_t shard_prefetch_budget(const struct shard *shard) {
     return lsm_may_prefetch(shard->store->lsm) ? MAX(shard->store->step_rows, PREFETCH_ROWS_MIN)
                                                : 0;
+}
+
+/* A large record is applied in quanta, so its look-ahead must not be a long step either. */
+static uint32_t record_prefetch_budget(const struct shard *shard) {
+    const uint32_t budget = shard_prefetch_budget(shard);
+    return scheduler_is_contended(&shard->store->scheduler) ? MIN(budget, CONTENDED_ROWS) : budget;
 }
 
 void shard_prefetch_row(struct shard *shard, uint32_t table_id, struct slice key,
@@ -96,7 +103,7 @@ enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_b
         const struct fragment_key key = fragment_key_of(op.key);
         table = schema_find(&shard->schema, op.table_id);
         if (fragment_load(table->fragment, &key, MEMORY_GROW) != STATUS_NOT_CACHED) continue;
-        uint32_t budget = shard_prefetch_budget(shard);
+        uint32_t budget = record_prefetch_budget(shard);
         shard_prefetch_ops(shard, ops_after(ops, *done_bytes_io), &budget);
         return STATUS_NOT_CACHED;
     }
@@ -137,7 +144,7 @@ enum status shard_apply_some(struct shard *shard, struct slice ops, uint64_t tim
         if (status == STATUS_OK) continue;
         shard->log.done_bytes = ops.size - left;
         if (status != STATUS_NOT_CACHED) return status;
-        uint32_t budget = shard_prefetch_budget(shard);
+        uint32_t budget = record_prefetch_budget(shard);
         shard_prefetch_ops(shard, ops_after(ops, shard->log.done_bytes), &budget);
         shard_log_await_blocks(shard, budget);
         return status;
