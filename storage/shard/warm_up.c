@@ -142,8 +142,10 @@ void shard_warm_up_work(struct shard *shard) {
     stages_skip(shard);
     if (loader->stage == LOAD_DONE) return;
     loader->resume_us = store->now_us + RETRY_US;
-    if (loader->ticket == 0 && (memory_is_short(&store->memory) || !lsm_may_prefetch(store->lsm)))
-        return;
+    /* The warm-up must not refill the room that eviction is making for a large row. */
+    const bool lacks_memory =
+        memory_is_short(&store->memory) || store->now_us < store->memory_wanted_until_us;
+    if (loader->ticket == 0 && (lacks_memory || !lsm_may_prefetch(store->lsm))) return;
     const uint32_t rows = job_budget(shard, JOB_WARM_UP, store->even_rows / 2 + 1);
     const enum status status = rows == 0 ? STATUS_NOT_CACHED : stage_continue(shard, rows);
     if (status != STATUS_FULL) loader->resume_us = store->now_us;

@@ -56,8 +56,9 @@ struct store_common {
     struct cpu_quotas cpu_quotas;
     /* When rows were last read or written by a request or by a replicated commit. */
     uint64_t client_rows_us;
-    uint64_t chain_bytes;     /* the PART records that all shards keep in memory (L10) */
-    uint64_t long_read_bytes; /* the state that long reads keep between their steps (T13) */
+    uint64_t memory_wanted_until_us; /* A request has waited for memory shortly before this. */
+    uint64_t chain_bytes;            /* the PART records that all shards keep in memory (L10) */
+    uint64_t long_read_bytes;        /* the state that long reads keep between their steps (T13) */
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
     /* Until this time, the daemon hands its primaries over for a rolling restart (DRAIN-4). */

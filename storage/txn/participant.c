@@ -27,10 +27,11 @@
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 
-#define MEMORY_RETRY_US 1000   /* the shortest backoff of a request that lacks memory */
-#define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
-#define VICTIMS_AT_ONCE 4
-#define RUNS_AT_ONCE    64
+#define MEMORY_RETRY_US  1000   /* the shortest backoff of a request that lacks memory */
+#define LOCK_ENDING_US   500000 /* how long NOWAIT waits for a lock holder that is committing */
+#define MEMORY_WANTED_US 1000000
+#define VICTIMS_AT_ONCE  4
+#define RUNS_AT_ONCE     64
 
 /* ---- requests of a transaction ---- */
 
@@ -536,6 +537,7 @@ static void run_wait_for_memory(struct run *run, struct request *request) {
     struct participants *participants = run->shard->participants;
     const struct store_common *store = run->shard->store;
     uint64_t retry_us = 0;
+    run->shard->store->memory_wanted_until_us = store->now_us + MEMORY_WANTED_US;
     if (request->since_us == 0) {
         request->since_us = store->now_us;
         request->eviction_turn = store->memory.eviction.turn;
