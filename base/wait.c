@@ -114,6 +114,8 @@ void waiter_wake(struct waiter *waiter) {
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause) {
     CHECK(cause != CANCEL_NOT);
     waiter->cancel = MAX(waiter->cancel, cause);
+    if (waiter->entry.queue != &waiter->queue->scheduler.ready[WORK_SHORT])
+        scheduler_remove(&waiter->entry);
     waiter_wake(waiter);
     /* The next step gives up the statement's requests, so it must not wait for other long work. */
     scheduler_set_class(&waiter->queue->scheduler, &waiter->entry, WORK_SHORT);

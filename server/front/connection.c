@@ -284,10 +284,11 @@ static void connection_proceed(struct connection *connection) {
         connection_mark_dirty(connection);
         return;
     }
-    if (connection->session == NULL || !session_has_work_open(connection->session))
-        connection->work_since_us = connection->front->now_us;
+    const bool is_new = connection->session == NULL || !session_has_work_open(connection->session);
+    if (is_new) connection->work_since_us = connection->front->now_us;
     machine_move(&connection->machine, WORKING);
     connection_start(connection);
+    if (is_new) task_await_admission(&connection->front->tasks, &connection->waiter);
 }
 
 /* Starts to close the connection, in any state. A running command is cancelled, and the connection

@@ -8,7 +8,11 @@
  *   (TASK-1) A finished task keeps its stack for reuse. The pool holds at most TASKS_IDLE_MAX of
  *       them.
  *   (TASK-2) The fiber of each waiter in this scheduler either belongs to a task or is `parked`.
- *   (TASK-3) No CPU quota holds a cancelled task back, so KILL works within 20 ms.
+ *   (TASK-3) No CPU quota holds a cancelled task back, and it needs no admission.
+ *   (TASK-4) Under overload, running statements and open transactions go before new work, so that
+ *       they hold their locks and their memory briefly. A round admits new tasks until ROUND_TASKS
+ *       are ready, taking turns among accounts. It always admits one, so none starves. Tasks that
+ *       wait do not count, so they cannot keep out the work that they wait for.
  */
 #include "server/front/task.h"
 
@@ -18,7 +22,7 @@
 #include "io/log.h"
 #include "io/loop.h"
 
-enum { TASKS_IDLE_MAX = 256 };
+enum { TASKS_IDLE_MAX = 256, ROUND_TASKS = 32 };
 /* The replies of short tasks are sent at least this often, however many tasks are ready. */
 #define BATCH_US 2000
 
@@ -26,6 +30,7 @@ void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter)) {
     *tasks = (struct tasks){.source = source, .on_parked_wake = on_parked_wake};
     wait_queue_open(&tasks->queue);
+    scheduler_open(&tasks->arrivals);
     stack_pool_open(&tasks->stacks);
     deadline_open(&tasks->deadlines, source);
     list_open(&tasks->idle);
@@ -84,6 +89,30 @@ void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_en
     tasks->running_count++;
     waiter_begin_statement(waiter);
     waiter_wake(waiter);
+}
+
+static bool tasks_have_arrivals(const struct tasks *tasks) {
+    return tasks->arrivals.ready[WORK_SHORT].count > 0;
+}
+
+void task_await_admission(struct tasks *tasks, struct waiter *waiter) {
+    if (tasks->queue.scheduler.ready[WORK_SHORT].count <= ROUND_TASKS &&
+        !tasks_have_arrivals(tasks))
+        return;
+    scheduler_remove(&waiter->entry);
+    waiter->entry.work_class = WORK_SHORT;
+    scheduler_push(&tasks->arrivals, &waiter->entry);
+}
+
+/* TASK-4 */
+static void tasks_admit(struct tasks *tasks) {
+    struct scheduler *scheduler = &tasks->queue.scheduler;
+    do {
+        struct scheduler_entry *entry = scheduler_pop(&tasks->arrivals, WORK_SHORT);
+        scheduler_charge(&tasks->arrivals, WORK_SHORT, entry->flow, SCHEDULER_QUANTUM_US * 1000);
+        scheduler_push(scheduler, entry);
+        entry->since_us = waiter_of(entry)->ready_us; /* The metrics show the whole delay. */
+    } while (tasks_have_arrivals(tasks) && scheduler->ready[WORK_SHORT].count < ROUND_TASKS);
 }
 
 /* Returns a task to the pool, and marks its waiter as having no fiber (parked). */
@@ -156,6 +185,7 @@ bool tasks_run(struct tasks *tasks, uint64_t now_us) {
     struct scheduler *scheduler = &tasks->queue.scheduler;
     scheduler_advance(scheduler, now_us);
     tasks_wake_late(tasks, now_us);
+    if (tasks_have_arrivals(tasks)) tasks_admit(tasks);
     const uint32_t count = scheduler->ready[WORK_SHORT].count;
     for (uint32_t i = 0; i < count && scheduler->now_us < now_us + BATCH_US; i++) {
         struct scheduler_entry *entry = scheduler_pop(scheduler, WORK_SHORT);
@@ -171,6 +201,6 @@ void tasks_run_quantum(struct tasks *tasks, uint64_t now_us) {
 }
 
 uint64_t tasks_deadline_us(const struct tasks *tasks) {
-    if (tasks->queue.scheduler.ready[WORK_SHORT].count > 0) return 0;
+    if (tasks->queue.scheduler.ready[WORK_SHORT].count > 0 || tasks_have_arrivals(tasks)) return 0;
     return deadline_earliest_us(&tasks->deadlines);
 }

@@ -31,6 +31,7 @@ struct tasks {
      * if no task has a quota. */
     struct cpu_quota *(*quota_of)(struct tasks *tasks, const struct waiter *waiter);
     struct wait_queue queue;
+    struct scheduler arrivals; /* The new work that waits for admission (TASK-4). */
 };
 
 struct task {
@@ -63,6 +64,8 @@ bool tasks_waiter_is_parked(const struct tasks *tasks, const struct waiter *wait
 /* Starts a task on a fiber from the pool. It first runs in the next call of tasks_run. The waiter
  * must have no other task. */
 void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_entry *entry);
+/* Marks a task that has just been started as new work, for which nothing else waits (TASK-4). */
+void task_await_admission(struct tasks *tasks, struct waiter *waiter);
 /* Discards the waiter's unfinished task, if it has one, without calling `finished`. */
 void task_abandon(struct tasks *tasks, struct waiter *waiter);
 /* Runs each short task that is ready once, for at most a turn. Returns false if none was ready. */

@@ -2,7 +2,7 @@
 server_tests = {
     'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers', 'slow_steps'],
     'process': ['layout', 'setting'],
-    'front': ['front', 'zone'],
+    'front': ['front', 'task', 'zone'],
 }
 
 # server/ is tested without the state machines that it runs. The tool is one of the daemons' peers.
