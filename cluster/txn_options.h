@@ -27,8 +27,6 @@ struct txn_options {
     enum txn_kind kind;
     enum txn_access access;
     bool is_of_client; /* It is a session's transaction, and not one that a statement opens. */
-    /* Its requests are long work, whatever service its fiber has received (WAIT-9). */
-    bool is_background;
     /* txn_commit returns only when the commit is durable, also with `replicated` durability. A
      * schema change needs that for the rows that it will publish, and a loader for those on which
      * its next transaction builds (D5). */

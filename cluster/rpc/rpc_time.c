@@ -82,7 +82,7 @@ static uint64_t reply_service_us(const struct message *reply) {
     if (reply->header.kind == MESSAGE_ROWS)
         return reply->rows.examined / READ_ROWS_PER_US + reply->rows.rows.size / READ_BYTES_PER_US;
     if (reply->header.kind != MESSAGE_WRITTEN) return 0;
-    if (reply->written.more && reply->written.changed > SMALL_REQUEST_OPS) return UINT32_MAX;
+    if (reply->written.more && reply->written.changed >= SMALL_REQUEST_OPS) return UINT32_MAX;
     return reply->written.examined / READ_ROWS_PER_US + (uint64_t)reply->written.changed * WRITE_US;
 }
 

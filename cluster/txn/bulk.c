@@ -7,7 +7,7 @@
  *   (CLUSTER-BULK-1) All requests follow the bucket map with which the load has begun (BULK-2).
  *   (CLUSTER-BULK-2) No stream ends before every row is applied. A bucket move therefore copies
  *       either all rows of a fragment or none.
- *   (CLUSTER-BULK-3) A small commit follows the load's unanswered requests in the log. While clients
+ *   (CLUSTER-BULK-3) A small commit follows the unanswered requests in the log. While clients
  *       are active, the requests and the window are therefore small (WRITE-16).
  */
 #include "cluster/bulk.h"

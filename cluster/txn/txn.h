@@ -329,7 +329,7 @@ static inline void txn_note_examined(struct txn *txn, uint64_t row_count) {
     if (txn->options.work != NULL) txn->options.work->examined_count += row_count;
 }
 
-/* A shard serves a short request in one step, so larger reads and writes are long from the start. */
+/* A shard serves a short request in one step, so larger reads and writes begin as long. */
 enum { SHORT_READ_KEYS_MAX = 1000, SHORT_WRITE_ROWS_MAX = 256, SHORT_WRITE_BYTES_MAX = 256 * KIB };
 /* Classifies a statement that is about to use `count` keys or rows of a table (WAIT-9, WAIT-10). */
 static inline void txn_classify(const struct txn *txn, uint32_t count, uint32_t short_count_max) {

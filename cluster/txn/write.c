@@ -130,7 +130,7 @@ static enum status group_await(struct write_batch *batch, struct write_group *gr
 }
 
 /* Sends the groups in parallel (WRITE-16). It goes on after the error of a row, because a later
- * group may have an earlier row (WRITE-2). After other refusals, unsent groups keep the status OK. */
+ * group may have an earlier row (WRITE-2). After other refusals, the unsent groups stay OK. */
 static enum status batch_send_at_once(struct write_batch *batch) {
     const size_t bytes_max = batch->has_small_groups ? SMALL_WINDOW_BYTES : SIZE_MAX;
     size_t bytes = 0;
