@@ -117,6 +117,9 @@ struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice
  * that of `default_database`, or NULL. It is valid until the next cluster_step. */
 struct cpu_quota *database_quota_of_cpu(const struct cluster *cluster, const struct waiter *waiter,
                                         struct slice default_database);
+/* Makes a database the first one that the fiber has used, provided that it has a CPU quota. */
+void database_quota_set_payer(struct cluster *cluster, const struct waiter *waiter,
+                              struct slice name);
 /* Forgets the share, the refusal and the exemption of a fiber that has ended. */
 void database_quota_forget(struct cluster *cluster, const struct waiter *waiter);
 

@@ -200,6 +200,16 @@ struct limited_database *database_quotas_enter(struct cluster *cluster, const st
     return database;
 }
 
+void database_quota_set_payer(struct cluster *cluster, const struct waiter *waiter,
+                              struct slice name) {
+    struct limited_database *database = slice_map_find(&cluster->quotas.by_name, name);
+    if (database == NULL || database->cpu.percent == 0) return;
+    struct quota_fiber *fiber = quota_fiber_of(cluster, waiter);
+    database->ref_count++;
+    limited_database_release(cluster, fiber->payer);
+    fiber->payer = database;
+}
+
 bool database_quota_divides_cpu(const struct cluster *cluster) {
     return cluster->quotas.cpu_count > 0;
 }

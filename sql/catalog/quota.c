@@ -47,18 +47,22 @@ static struct slice limited_of_pattern(const struct cluster *cluster, struct sli
     return database_quota_cpu_name(cluster, slice_of(name, size));
 }
 
-/* Returns whether all grants of the account are in databases with a CPU quota. If it has any, it
- * sets *name_io to one of those. */
+/* Returns whether all grants of the account outside `shared` are in databases with a CPU quota.
+ * If it has any, it sets *name_io to one of those. */
 static bool has_only_limited(const struct cluster *cluster, const struct account *account,
-                             struct slice *name_io) {
+                             struct slice shared, struct slice *name_io) {
     bool is_limited = (account->global & privilege_of_level(PRIVILEGE_DATABASE)) == 0;
     for (uint32_t i = 0; i < account->database_count && is_limited; i++) {
-        if (has_only_monitoring(account->databases[i].pattern)) continue;
+        if (has_only_monitoring(account->databases[i].pattern) ||
+            slice_equal(account->databases[i].pattern, shared))
+            continue;
         *name_io = limited_of_pattern(cluster, account->databases[i].pattern);
         is_limited = name_io->size > 0;
     }
     for (uint32_t i = 0; i < account->table_count && is_limited; i++) {
-        if (has_only_monitoring(account->tables[i].database)) continue;
+        if (has_only_monitoring(account->tables[i].database) ||
+            slice_equal(account->tables[i].database, shared))
+            continue;
         *name_io = database_quota_cpu_name(cluster, account->tables[i].database);
         is_limited = name_io->size > 0;
     }
@@ -66,20 +70,24 @@ static bool has_only_limited(const struct cluster *cluster, const struct account
 }
 
 struct slice quota_cpu_database(const struct session *session) {
+    const struct slice database = session_database(session);
+    if (database.size > 0 && !has_only_monitoring(database)) return database;
+    return quota_confining_database(session, SLICE_EMPTY);
+}
+
+struct slice quota_confining_database(const struct session *session, struct slice shared) {
     const struct cluster *cluster = session->server->options.cluster;
     const struct account_name *own = &session->client.account;
-    const struct slice database = session_database(session);
-    if ((database.size > 0 && !has_only_monitoring(database)) ||
-        session->client.kind != PRINCIPAL_CLIENT || session->quota.is_administrator)
-        return database;
+    if (session->client.kind != PRINCIPAL_CLIENT || session->quota.is_administrator)
+        return SLICE_EMPTY;
     const struct account *account =
         account_list_find(session->server->accounts, own->user, own->host);
     struct slice name = SLICE_EMPTY;
-    bool is_limited = account != NULL && has_only_limited(cluster, account, &name);
+    bool is_limited = account != NULL && has_only_limited(cluster, account, shared, &name);
     /* Inactive roles count too, because SET ROLE would otherwise evade the quota. */
     for (uint32_t i = 0; is_limited && i < account->role_count; i++)
         if (account->roles[i].account != NULL)
-            is_limited = has_only_limited(cluster, account->roles[i].account, &name);
+            is_limited = has_only_limited(cluster, account->roles[i].account, shared, &name);
     return is_limited ? name : SLICE_EMPTY;
 }
 

@@ -18,6 +18,9 @@ bool quota_is_administrator(const struct holders *holders);
  * if that is an ordinary one. Otherwise it is one of the account's databases if they all have such
  * a quota. */
 struct slice quota_cpu_database(const struct session *session);
+/* Returns one of the account's databases if they all have a CPU quota, or else an empty slice.
+ * Grants in the database `shared` do not count. The name is valid until the fiber suspends. */
+struct slice quota_confining_database(const struct session *session, struct slice shared);
 
 /* Admits one more prepared XA branch of the session's account, or puts an error into the
  * diagnostics. May suspend the fiber. After OK the caller prepares the branch and then calls

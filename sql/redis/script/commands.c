@@ -1,5 +1,8 @@
 /* commands.c: EVAL, EVALSHA, their read-only forms, and SCRIPT. */
 #include "base/codec/hex.h"
+#include "cluster/database_quota.h"
+#include "sql/catalog/privilege.h"
+#include "sql/catalog/quota.h"
 #include "sql/redis/script/script.h"
 
 /* EVAL script count key.. argument.. */
@@ -154,6 +157,19 @@ static int compile_and_run(lua_State *lua) {
     return 0;
 }
 
+/* A tenant pays for its scripts, whichever keys they use. The scripts of other accounts are charged
+ * to the keyspace's database only if the account has access to it. */
+static void choose_cpu_quota(struct session *session) {
+    struct cluster *cluster = session_cluster(session);
+    if (!database_quota_divides_cpu(cluster)) return;
+    struct slice payer = quota_confining_database(session, SLICE_LITERAL(REDIS_DATABASE));
+    database_quota_set_payer(cluster, session->waiter, payer);
+    if (payer.size == 0 && redis_may(session, PRIVILEGE(SELECT), REDIS_KEYSPACE_TABLE))
+        payer = SLICE_LITERAL(REDIS_DATABASE);
+    /* The default database holds the next command back, even if that needs only one step. */
+    session_set_database(session, payer);
+}
+
 /* `call` is NULL for SCRIPT LOAD. A SELECT in the script lasts only until its end. */
 static void run_script(struct redis_group *group, const struct redis_call *call,
                        const struct script_name *name, struct slice text) {
@@ -165,10 +181,7 @@ static void run_script(struct redis_group *group, const struct redis_call *call,
         redis_reply_error(group, error);
         return;
     }
-    /* Work that uses no table is charged to the CPU quota of the default database. The database
-     * stays selected, because a turn is charged after it has ended. */
-    if (session_database(group->session).size == 0)
-        session_set_database(group->session, SLICE_LITERAL(REDIS_DATABASE));
+    choose_cpu_quota(group->session);
     struct script_run *run = script_open(group);
     run->name = *name;
     run->text = text;

@@ -356,6 +356,29 @@ def test_a_script_without_keys_uses_the_share_of_the_redis_database(cluster):
     run(root, "ALTER DATABASE redis MAX_CPU_PERCENT = 0")
 
 
+@pytest.mark.parametrize("percent, keys", [(50, ()), (50, ("key",)), (0, ())], ids=["limited", "with_keys", "unlimited"])
+def test_the_script_of_a_tenant_uses_only_its_own_share(cluster, percent, keys):
+    tenant = Tenant(cluster, f"MAX_STORED_BYTES = 1G MAX_CPU_PERCENT = {percent}")
+    with resp.Client(REDIS_PORT) as redis:
+        assert redis("SET", "key", "") == "OK"
+        run(tenant.root, "ALTER DATABASE redis MAX_CPU_PERCENT = 50")
+        run(tenant.root, f"ALTER USER {tenant.name} IDENTIFIED BY 'secret'")
+        if keys:
+            run(tenant.root, f"GRANT ALL ON redis.* TO {tenant.name}")
+        assert redis("AUTH", tenant.name, "secret") == "OK"
+
+        def used_us():
+            use = dict(run(tenant.root, "SELECT database_name, sql_cpu_us FROM tessera.database_quotas"))
+            return use[tenant.name] or 0, use["redis"]
+
+        before = used_us()
+        script = "if KEYS[1] then redis.call('SET', KEYS[1], 1) end for i = 1, 4e7 do end return 1"
+        assert redis("EVAL", script, len(keys), *keys) == 1
+        own_us, shared_us = (now - then for now, then in zip(used_us(), before))
+    run(tenant.root, "ALTER DATABASE redis MAX_CPU_PERCENT = 0")
+    assert (own_us > 50000, shared_us > 50000) == (percent > 0, False)
+
+
 def test_one_account_cannot_fill_the_table_of_digests(cluster):
     greedy, modest = Tenant(cluster, ""), Tenant(cluster, "")
     run(greedy.root, "SET GLOBAL tessera_account_max_digests = 20")
