@@ -56,8 +56,7 @@ void link_take_queued(struct link *link) {
     if (held.size == 0) return;
     memcpy(stream_bytes_room(&link->stream.out, held.size), held.data, held.size);
     link->stream.out.end += held.size;
-    free(queued->data);
-    *queued = (struct stream_bytes){0};
+    stream_bytes_free(queued);
     link_mark_dirty(link);
 }
 

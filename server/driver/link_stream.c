@@ -2,9 +2,11 @@
 #include "server/driver/link_stream.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "base/limits.h"
 #include "io/log.h"
+#include "io/memory.h"
 #include "io/socket.h"
 #include "io/tls.h"
 
@@ -14,6 +16,33 @@
 enum { PIECES_MAX = 8, RECORD_BYTES = 16384, RECORDS_PER_KEY = 1 << 22 };
 enum { SMALL_PACKET_BYTES = 512, CLEAR_ROOM_BYTES = 1024 };
 
+/* A buffer of this size is a mapping of huge pages (IO-MEMORY-4), which grows without a copy. */
+#define MAPPED_BYTES_MIN (4 * MIB)
+
+static void stream_bytes_grow(struct stream_bytes *bytes, size_t capacity) {
+    uint8_t *const old = bytes->data;
+    if (capacity >= MAPPED_BYTES_MIN) capacity += -capacity % MEMORY_ALIGNMENT_BYTES;
+    if (capacity < MAPPED_BYTES_MIN) {
+        bytes->data = realloc(old, capacity);
+    } else if (bytes->capacity >= MAPPED_BYTES_MIN) {
+        bytes->data = mremap(old, bytes->capacity, capacity, MREMAP_MAYMOVE);
+    } else {
+        bytes->data = memory_reserve(capacity);
+        if (bytes->end > 0) memcpy(bytes->data, old, bytes->end);
+        free(old);
+    }
+    if (bytes->data == NULL || bytes->data == MAP_FAILED) die_no_memory("a peer's bytes");
+    bytes->capacity = capacity;
+}
+
+void stream_bytes_free(struct stream_bytes *bytes) {
+    if (bytes->capacity >= MAPPED_BYTES_MIN)
+        memory_release(bytes->data, bytes->capacity);
+    else
+        free(bytes->data);
+    *bytes = (struct stream_bytes){0};
+}
+
 uint8_t *stream_bytes_room(struct stream_bytes *bytes, size_t more) {
     if (bytes->start == bytes->end) bytes->start = bytes->end = 0;
     if (bytes->capacity - bytes->end >= more) return bytes->data + bytes->end;
@@ -21,24 +50,19 @@ uint8_t *stream_bytes_room(struct stream_bytes *bytes, size_t more) {
     if (bytes->start > 0) memmove(bytes->data, bytes->data + bytes->start, size);
     bytes->start = 0;
     bytes->end = size;
-    if (bytes->capacity - size < more) {
-        bytes->capacity = MAX(2 * bytes->capacity, size + more);
-        bytes->data = realloc(bytes->data, bytes->capacity);
-        if (bytes->data == NULL) die_no_memory("a peer's bytes");
-    }
+    if (bytes->capacity - size < more)
+        stream_bytes_grow(bytes, MAX(2 * bytes->capacity, size + more));
     return bytes->data + bytes->end;
 }
 
 void stream_bytes_shrink(struct stream_bytes *bytes) {
-    if (bytes->start != bytes->end || bytes->capacity <= KEPT_BYTES_MAX) return;
-    free(bytes->data);
-    *bytes = (struct stream_bytes){0};
+    if (bytes->start == bytes->end && bytes->capacity > KEPT_BYTES_MAX) stream_bytes_free(bytes);
 }
 
 void link_stream_close(struct link_stream *stream) {
     if (stream->tls != NULL) tls_close(stream->tls);
-    free(stream->in.data);
-    free(stream->out.data);
+    stream_bytes_free(&stream->in);
+    stream_bytes_free(&stream->out);
 }
 
 enum status link_stream_take(struct link_stream *stream, size_t size) {

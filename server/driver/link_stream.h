@@ -27,6 +27,8 @@ uint8_t *stream_bytes_room(struct stream_bytes *bytes, size_t more);
 static inline struct slice stream_bytes_held(const struct stream_bytes *bytes) {
     return slice_of(bytes_after(bytes->data, bytes->start), bytes->end - bytes->start);
 }
+/* Frees the buffer's memory, which may not come from malloc, and leaves the buffer empty. */
+void stream_bytes_free(struct stream_bytes *bytes);
 /* Frees the buffer's memory if it is large and empty. */
 void stream_bytes_shrink(struct stream_bytes *bytes);
 

@@ -158,7 +158,7 @@ void peers_close(struct peers *peers) {
     LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
     LIST_EACH(place, &peers->neighbours) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
-        free(peer->queued.data);
+        stream_bytes_free(&peer->queued);
         free(peer);
     }
     peer_keys_close(peers->keys);
@@ -292,8 +292,7 @@ static void peer_queue(struct peers *peers, struct neighbour *peer, const struct
 }
 
 static void peer_drop_queued(struct peers *peers, struct neighbour *peer) {
-    free(peer->queued.data);
-    peer->queued = (struct stream_bytes){0};
+    stream_bytes_free(&peer->queued);
     peers->options.changed(peers->options.context, peer->node, 0, PEER_CLOSED);
 }
 

@@ -39,6 +39,8 @@
 /* How long a closing connection may take to send its last bytes. */
 #define LINGER_US       1000000
 #define TLS_PIECE_BYTES ((size_t)128 * 1024)
+/* A socket may take megabytes at once. After this much, the rest waits for the loop's next turn. */
+#define SEND_BYTES_MAX (256 * KIB)
 /* The first byte of a ClientHello (RFC 8446, 5.1). No request of RESP or HTTP begins with it. */
 #define TLS_HANDSHAKE_RECORD 22
 
@@ -92,8 +94,9 @@ static struct slice connection_unsent(struct connection *connection) {
 static enum status connection_send(struct connection *connection) {
     enum status status = STATUS_OK;
     struct slice unsent = connection_unsent(connection);
-    while (unsent.size > 0 && status == STATUS_OK) {
-        size_t sent;
+    for (size_t left = SEND_BYTES_MAX, sent; unsent.size > 0 && status == STATUS_OK; left -= sent) {
+        if (left == 0) return STATUS_BUSY;
+        unsent.size = MIN(unsent.size, left);
         status = socket_send(connection->watch.fd, unsent, &sent);
         connection->front->counters->bytes_sent += sent;
         if (connection->tls == NULL)
