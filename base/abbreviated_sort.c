@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#include "base/work_budget.h"
+
 struct sorted_run {
     const struct abbreviated_item *at, *end;
 };
@@ -40,7 +42,7 @@ static void merge_by_full_keys(struct sorted_run left, struct sorted_run right,
 
 /* Sorts by the full keys, or by the abbreviated keys if `order` is NULL. */
 static void merge_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
-                       const struct full_key_order *order) {
+                       const struct full_key_order *order, struct waiter *waiter) {
     struct abbreviated_item *from = items, *to = spare;
     for (size_t run = 1; run < count; run *= 2) {
         for (size_t start = 0; start < count; start += 2 * run) {
@@ -54,6 +56,7 @@ static void merge_sort(struct abbreviated_item *items, struct abbreviated_item *
         struct abbreviated_item *merged = to;
         to = from;
         from = merged;
+        waiter_count(waiter, order == NULL ? count : count * WORK_PER_ITEM);
     }
     if (from != items) memcpy(items, from, count * sizeof *items);
 }
@@ -66,9 +69,15 @@ static bool abbreviations_ascend(const struct abbreviated_item *items, size_t co
 
 void abbreviated_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
                       const struct full_key_order *order) {
-    if (!abbreviations_ascend(items, count)) merge_sort(items, spare, count, NULL);
+    abbreviated_sort_yielding(items, spare, count, order, NULL);
+}
+
+void abbreviated_sort_yielding(struct abbreviated_item *items, struct abbreviated_item *spare,
+                               size_t count, const struct full_key_order *order,
+                               struct waiter *waiter) {
+    if (!abbreviations_ascend(items, count)) merge_sort(items, spare, count, NULL, waiter);
     for (size_t start = 0, end; start < count; start = end) {
         for (end = start + 1; end < count && items[end].head == items[start].head;) end++;
-        if (end - start > 1) merge_sort(items + start, spare, end - start, order);
+        if (end - start > 1) merge_sort(items + start, spare, end - start, order, waiter);
     }
 }

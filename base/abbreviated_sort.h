@@ -9,6 +9,8 @@
 
 #include "base/check.h"
 
+struct waiter;
+
 struct abbreviated_item {
     uint64_t head;
     void *item;
@@ -24,5 +26,9 @@ struct full_key_order {
  */
 void abbreviated_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
                       const struct full_key_order *order);
+/* Works like abbreviated_sort, but may yield after each pass over the items (WAIT-7). */
+void abbreviated_sort_yielding(struct abbreviated_item *items, struct abbreviated_item *spare,
+                               size_t count, const struct full_key_order *order,
+                               struct waiter *waiter);
 
 #endif

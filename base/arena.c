@@ -101,6 +101,14 @@ void arena_reset(struct arena *arena) {
     arena_share_chunk(arena, kept);
 }
 
+void arena_shed_chunk(struct arena *arena) {
+    struct arena_chunk *chunk = arena->chunks;
+    arena->chunks = chunk->next;
+    arena->used_bytes -= chunk->size;
+    arena_use_no_chunk(arena);
+    arena_give_chunk(arena, chunk);
+}
+
 void arena_release_slow(struct arena *arena, const struct arena_mark *mark) {
     while (arena->chunks != mark->chunks) {
         struct arena_chunk *chunk = arena->chunks;

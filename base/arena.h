@@ -52,6 +52,8 @@ void arena_close(struct arena *arena);
 /* Frees all allocations but keeps one shared chunk, so that reusing the arena does not call the
  * source. */
 void arena_reset(struct arena *arena);
+/* Frees the newest chunk of an arena that has one, as a step towards a reset. */
+void arena_shed_chunk(struct arena *arena);
 
 /* A saved position of an arena. arena_release frees the allocations made after the mark, and keeps
  * the earlier ones. Marks must be released newest first, and a reset invalidates all of them. */

@@ -72,8 +72,9 @@ static int records_compare(const void *a, const void *b, void *waiter) {
 static void items_sort(struct external_sort *sort) {
     struct abbreviated_item *spare =
         arena_alloc(sort->options.arena, sort->item_count * sizeof *spare);
-    abbreviated_sort(sort->items, spare, sort->item_count,
-                     &(struct full_key_order){records_compare, sort->options.waiter});
+    abbreviated_sort_yielding(sort->items, spare, sort->item_count,
+                              &(struct full_key_order){records_compare, sort->options.waiter},
+                              sort->options.waiter);
 }
 
 static void memory_clear(struct external_sort *sort) {

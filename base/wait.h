@@ -17,7 +17,7 @@
  *   (WAIT-6) Long work that cannot be abandoned halfway calls waiter_yield. It must not use
  *       waiter_wait, which stops suspending once the waiter is cancelled, and would then starve the
  *       other fibers. During a shutdown, waiter_yield does not suspend either.
- *   (WAIT-7) The waiter counts the work on strings since the fiber last waited
+ *   (WAIT-7) The waiter counts all work, from rows to bytes, since the fiber last waited
  *       (base/work_budget.h). Many medium-sized values therefore cause a yield, just as one long
  *       value does.
  *   (WAIT-8) The time from a suspension to the wake-up is charged to the reason of the wait, and a

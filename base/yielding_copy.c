@@ -8,6 +8,7 @@
 
 /* A grown buffer gets 1/64 extra, so that short appends after a long one do not move it again. */
 #define SPARE_DIVISOR 64
+#define FREE_WORK     256 /* The cost of freeing a chunk of an arena (WAIT-7). */
 
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from) {
     for (size_t at = 0; at < from.size; at += YIELDING_COPY_CHUNK_BYTES) {
@@ -20,6 +21,21 @@ struct slice yielding_arena_copy(struct waiter *waiter, struct arena *arena, str
     uint8_t *copy = arena_alloc(arena, bytes.size);
     yielding_copy(waiter, copy, bytes);
     return slice_of(copy, bytes.size);
+}
+
+void *yielding_arena_grow(struct waiter *waiter, struct arena *arena, struct slice bytes,
+                          size_t size) {
+    uint8_t *larger = arena_alloc(arena, size);
+    yielding_copy(waiter, larger, bytes);
+    return larger;
+}
+
+void yielding_arena_reset(struct waiter *waiter, struct arena *arena) {
+    while (arena->used_bytes > YIELDING_COPY_CHUNK_BYTES) {
+        arena_shed_chunk(arena);
+        waiter_count(waiter, FREE_WORK);
+    }
+    arena_reset(arena);
 }
 
 void yielding_reserve(struct waiter *waiter, struct buffer *buffer, size_t more) {

@@ -16,6 +16,11 @@ struct waiter;
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from);
 /* Works like arena_copy, but yields. */
 struct slice yielding_arena_copy(struct waiter *waiter, struct arena *arena, struct slice bytes);
+/* Returns `size` new bytes that begin with a copy of `bytes`. The rest is not initialized. */
+void *yielding_arena_grow(struct waiter *waiter, struct arena *arena, struct slice bytes,
+                          size_t size);
+/* Works like arena_reset, but yields. */
+void yielding_arena_reset(struct waiter *waiter, struct arena *arena);
 /* These work like buffer_reserve and buffer_append. They also yield while they move the existing
  * contents to a larger allocation. */
 void yielding_reserve(struct waiter *waiter, struct buffer *buffer, size_t more);

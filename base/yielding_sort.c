@@ -5,20 +5,12 @@
  */
 #include "base/yielding_sort.h"
 
-#define YIELD_ITEMS 4096
+#define COMPARISON_WORK 16 /* WAIT-7 */
 
 struct merger {
     struct yielding_sort *sort;
     const void **to;
-    uint32_t since_yield;
 };
-
-static enum status yield_sometimes(struct merger *merger) {
-    struct waiter *waiter = merger->sort->waiter;
-    if (++merger->since_yield < YIELD_ITEMS || waiter == NULL) return STATUS_OK;
-    merger->since_yield = 0;
-    return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
-}
 
 /* Merges the runs [start, middle) and [middle, end) into the same positions of merger->to. */
 static enum status merge(struct merger *merger, uint32_t start, uint32_t middle, uint32_t end) {
@@ -29,8 +21,8 @@ static enum status merge(struct merger *merger, uint32_t start, uint32_t middle,
         if (left < middle && right < end)
             is_left = sort->compare(sort->items[left], sort->items[right], sort->of) <= 0;
         merger->to[at] = sort->items[is_left ? left++ : right++];
-        enum status status = yield_sometimes(merger);
-        if (status != STATUS_OK) return status;
+        waiter_count(sort->waiter, COMPARISON_WORK);
+        if (waiter_must_stop(sort->waiter)) return STATUS_CANCELLED;
     }
     return STATUS_OK;
 }
@@ -38,7 +30,7 @@ static enum status merge(struct merger *merger, uint32_t start, uint32_t middle,
 enum status yielding_sort(struct yielding_sort *sort) {
     if (sort->count < 2) return STATUS_OK;
     struct merger merger = {.sort = sort};
-    merger.to = arena_array(sort->arena, const void *, sort->count);
+    merger.to = arena_alloc(sort->arena, sort->count * sizeof *merger.to);
     for (uint64_t run = 1; run < sort->count; run *= 2) {
         for (uint64_t start = 0; start < sort->count; start += 2 * run) {
             uint64_t middle = MIN(start + run, (uint64_t)sort->count);

@@ -3,7 +3,7 @@
 
 #include "base/wait.h"
 
-enum { LINE_BYTES = 57, LINE_DIGITS = 76, YIELD_BYTES = 4096 * LINE_BYTES };
+enum { LINE_BYTES = 57, LINE_DIGITS = 76 };
 
 static const uint8_t alphabet[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -36,7 +36,7 @@ uint64_t base64_lines_size(uint64_t byte_count) {
 void base64_lines_append(struct slice bytes, struct waiter *waiter, struct buffer *out) {
     buffer_reserve(out, base64_lines_size(bytes.size));
     for (size_t i = 0; i < bytes.size; i += LINE_BYTES) {
-        if (i > 0 && i % YIELD_BYTES == 0) waiter_yield(waiter);
+        waiter_count(waiter, LINE_BYTES);
         if (i > 0) buffer_append_byte(out, '\n');
         base64_append(slice_part(bytes, i, LINE_BYTES), out);
     }
@@ -47,7 +47,7 @@ bool base64_lines_decode(struct slice text, struct waiter *waiter, struct buffer
     buffer_reserve(out, text.size / 4 * 3);
     for (size_t i = 0; i < text.size; i++) {
         const uint8_t digit = text.data[i];
-        if (i > 0 && i % YIELD_BYTES == 0) waiter_yield(waiter);
+        waiter_count(waiter, 1);
         if (digit == ' ' || (digit >= '\t' && digit <= '\r')) continue;
         const bool is_pad = digit == '=' && digit_count >= 2;
         const int value = is_pad ? 0 : base64_value(digit);

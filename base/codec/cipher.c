@@ -15,7 +15,7 @@
 static_assert(AES_BLOCK_BYTES == AES_BLOCK_SIZE, "the size must match libcrypto's");
 
 /* The bytes between two yields. It must be a multiple of the block size. */
-#define PIECE_BYTES ((size_t)131072)
+#define PIECE_BYTES ((size_t)16384)
 
 struct stream {
     AES_KEY schedule;

@@ -188,7 +188,7 @@ enum status compressor_unpack(struct compressor *compressor, const struct compre
 
 /* ---- incremental zlib ---- */
 
-#define STEP_BYTES ((size_t)262144)
+#define STEP_BYTES ((size_t)16384)
 
 static z_stream *stream_of(struct compressor *compressor, enum compress_direction direction) {
     return direction == COMPRESS_PACK ? &compressor->deflate : &compressor->inflate;

@@ -13,7 +13,7 @@
 
 #include "base/wait.h"
 
-#define PIECE_BYTES ((size_t)262144)
+#define PIECE_BYTES ((size_t)WAIT_TURN_BYTES)
 
 /* Defines the plain and the yielding function of one algorithm. */
 #define DIGEST_DEFINE(function, CONTEXT, INIT, UPDATE, FINAL)                                      \

@@ -14,7 +14,7 @@
 
 /* The ids of temporary tables start above those of all dictionary tables. */
 #define TEMP_ID_FIRST  ((uint64_t)1 << 40)
-#define ROWS_A_TURN    1024
+#define ROW_WORK       128 /* The cost of undoing or committing a row (WAIT-7). */
 #define TEMP_BYTES_MAX (256 * MIB)
 
 /* ---- tables ---- */
@@ -289,14 +289,7 @@ enum status temp_write(struct txn *txn, const struct write_spec *spec) {
     return status;
 }
 
-/* Lets other fibers run after every ROWS_A_TURN rows. It ignores KILL, because an undo or a commit
- * must finish. */
-static void maybe_yield(struct waiter *waiter, uint32_t *count) {
-    if (++*count % ROWS_A_TURN == 0) waiter_yield(waiter);
-}
-
 void temp_undo_from(struct temp_tables *temp_tables, uint32_t statement, struct waiter *waiter) {
-    uint32_t count = 0;
     LIST_EACH(link, &temp_tables->changed) {
         struct temp_table *table = CONTAINER_OF(link, struct temp_table, link);
         while (table->undo != NULL && table->undo->statement >= statement) {
@@ -306,14 +299,13 @@ void temp_undo_from(struct temp_tables *temp_tables, uint32_t statement, struct 
             row_free(table, undo->put);
             table->undo = undo->older;
             temp_heap_give(&table->heap, undo, sizeof *undo);
-            maybe_yield(waiter, &count);
+            waiter_count(waiter, ROW_WORK);
         }
         if (table->undo == NULL) list_remove(link);
     }
 }
 
 void temp_commit(struct temp_tables *temp_tables, struct waiter *waiter) {
-    uint32_t count = 0;
     LIST_EACH(link, &temp_tables->changed) {
         struct temp_table *table = CONTAINER_OF(link, struct temp_table, link);
         while (table->undo != NULL) {
@@ -321,7 +313,7 @@ void temp_commit(struct temp_tables *temp_tables, struct waiter *waiter) {
             row_free(table, undo->taken);
             table->undo = undo->older;
             temp_heap_give(&table->heap, undo, sizeof *undo);
-            maybe_yield(waiter, &count);
+            waiter_count(waiter, ROW_WORK);
         }
         list_remove(link);
     }

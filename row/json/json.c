@@ -15,7 +15,7 @@
 #include "base/utf8.h"
 #include "base/yielding_sort.h"
 
-#define PIECE_BYTES ((size_t)65536) /* the input that is parsed between two yields */
+#define PIECE_BYTES ((size_t)16384) /* the input that is parsed between two yields */
 
 struct json_parser {
     const uint8_t *start, *at, *end;

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "row/json/json.h"
 
-#define YIELD_BYTES ((size_t)65536)
+#define YIELD_BYTES ((size_t)16384)
 
 static const char *escape_of(uint8_t byte) {
     switch (byte) {

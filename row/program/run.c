@@ -274,7 +274,7 @@ static struct value text_part(struct program_run *run, const struct program_code
     return value_of_string(part_by(code->op, charset, text, b, count), collation);
 }
 
-#define CASE_PIECE_BYTES 65536
+#define CASE_PIECE_BYTES 16384
 
 /* Converts a string to upper or lower case. A long string is converted in pieces, so that a fiber
  * can yield between them. */

@@ -226,7 +226,7 @@ static bool char_encode(const struct encoder *encoder, uint32_t code_point, stru
     return byte != 0;
 }
 
-#define READ_BYTES 262144u /* the input that is converted between two yields */
+#define READ_BYTES 16384u /* the input that is converted between two yields */
 
 /* Decodes the first code unit of a ucs2, utf16 or utf32 string whose length is not a multiple of
  * the unit size, padding it on the left with zeros. Returns the number of bytes consumed. */
@@ -350,7 +350,7 @@ struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t
 
 size_t charset_check_yielding(uint8_t charset, struct slice text, struct waiter *waiter) {
     for (size_t at = 0;; waiter_yield(waiter)) {
-        const struct slice piece = charset_piece(charset, text, at, YIELDING_COPY_CHUNK_BYTES);
+        const struct slice piece = charset_piece(charset, text, at, WAIT_TURN_BYTES);
         size_t valid = charset_check(charset, piece);
         at += valid;
         if (valid < piece.size || at == text.size) return at;

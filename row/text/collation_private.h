@@ -127,7 +127,7 @@ uint32_t code_weights(const struct collation *collation, uint32_t internal, uint
 
 /* The characters that one call of a substring or LIKE search examines before it returns, so that
  * the caller can yield. That takes a millisecond or two. */
-#define SEARCH_CHARS_A_STEP 262144u
+#define SEARCH_CHARS_A_STEP 16384u
 
 void rolling_hash_open(struct rolling_hash *sums);
 /* Adds the weights of the character at `at` to a rolling hash, and returns the character's size in

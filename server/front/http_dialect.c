@@ -17,7 +17,7 @@
 
 #define REQUEST_TIMEOUT_US 30000000
 /* The work that one request counts as, so that a pipeline of cheap requests yields (WAIT-7). */
-#define REQUEST_WORK (WAIT_TURN_BYTES / 64)
+#define REQUEST_WORK 2048
 /* RFC 7617 requires the first parameter. */
 #define BASIC_CHALLENGE "WWW-Authenticate: Basic realm=\"Tessera\", charset=\"UTF-8\"\r\n"
 

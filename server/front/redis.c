@@ -16,7 +16,7 @@
 #include "server/front/login.h"
 
 /* The work that opening a session counts as, so that a pipeline of logins yields (WAIT-7). */
-#define LOGIN_WORK           (WAIT_TURN_BYTES / 16)
+#define LOGIN_WORK           16384
 #define LOGGED_OUT_BYTES_MAX (2 * MIB)
 
 enum stage {

@@ -19,7 +19,7 @@
 #include "sql/expr/node.h"
 #include "sql/parse/parse.h"
 
-#define BIND_NODE_WORK (WAIT_TURN_BYTES / 2048) /* work charged for binding one node */
+#define BIND_NODE_WORK 64 /* work charged for binding one node */
 
 /* The alias of the derived table that the binder makes of a set operation (BIND-QUERY-4). */
 #define SET_RESULT_ALIAS SLICE_LITERAL("<union result>")

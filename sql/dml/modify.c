@@ -326,9 +326,11 @@ static void join_open(struct modification *modification) {
     uint32_t count = modification->plan->bound->target_count;
     slot_image_open(&modification->source, execution->arena, modification->plan->source);
     modification->seen = arena_array(execution->arena, struct value_table, count);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         value_table_open(&modification->seen[i], exec_arena_open(execution), &of_bytes, 1,
                          sizeof(struct seen_row));
+        value_table_set_waiter(&modification->seen[i], execution->context->waiter);
+    }
 }
 
 static enum status targets_open(struct modification *modification) {

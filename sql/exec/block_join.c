@@ -24,6 +24,7 @@
  */
 #include "sql/exec/block_join.h"
 
+#include "base/yielding_copy.h"
 #include "sql/exec/join_spill.h"
 
 /* The length of the outer input is unknown, so this many blocks are joined before the first split.
@@ -233,7 +234,7 @@ static enum status block_fill(struct block_join *join, struct execution *executi
 /* Frees the last block, and then fills a new one, splits the partition, or goes to the next. */
 static enum status block_next(struct block_join *join, struct execution *execution,
                               struct stage *outer) {
-    arena_reset(join->block_arena);
+    yielding_arena_reset(execution->context->waiter, join->block_arena);
     exec_join_table_open(&join->outer, join->block_arena, join->node, sizeof(bool));
     value_table_set_waiter(&join->outer, execution->context->waiter);
     if (join->is_outer_over) {

@@ -10,6 +10,7 @@
  *       relies on that order, their new rows are sorted by their numbers. All rows that were
  *       already returned came before them (HASH-SPILL-3).
  */
+#include "base/yielding_copy.h"
 #include "sql/exec/sorter.h"
 
 struct distinct_stage {
@@ -58,7 +59,7 @@ static bool has_room(const struct distinct_stage *self, const struct execution *
 }
 
 static void forget_seen(struct distinct_stage *self) {
-    arena_reset(self->arena);
+    yielding_arena_reset(self->waiter, self->arena);
     value_table_open(&self->seen, self->arena, self->collations, self->stage.node->project.count,
                      0);
     value_table_set_waiter(&self->seen, self->waiter);

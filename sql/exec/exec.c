@@ -7,6 +7,7 @@
  * execution. Stages are opened top down through the table `makers`. The invariants SQL-EXEC-1 to
  * SQL-EXEC-3 are in exec.h.
  */
+#include "base/yielding_copy.h"
 #include "sql/exec/spill.h"
 #include "sql/sql.h"
 
@@ -17,7 +18,8 @@
 #include "sql/exec/measure.h"
 #include "sql/function/function.h"
 
-#define TURN_OPERATORS_MAX (1u << 18) /* most expression nodes evaluated between two yields */
+#define TURN_OPERATORS_MAX (1u << 15) /* most expression nodes evaluated between two yields */
+#define ROW_WORK           128 /* the cost of a row in one operator, without expressions (WAIT-7) */
 /* most bytes of result rows that are withheld from the client while the statement may restart */
 #define HELD_BYTES_MAX (1u << 20)
 
@@ -154,13 +156,9 @@ enum status exec_yield_slow(struct execution *execution) {
     struct waiter *waiter = execution->context->waiter;
     execution->since_yield = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return report_over_budget(execution);
-    if (waiter->cancel != CANCEL_NOT) return exec_report_failure(execution, STATUS_CANCELLED);
-    /* Yield without asking whether the time slice is over. The waiter's clock advances only when
-     * the fiber is resumed, so the caller counts rows instead. */
-    if (waiter_wait(waiter, WAIT_YIELD) == WAIT_CANCELLED) {
-        return exec_report_failure(execution, STATUS_CANCELLED);
-    }
-    return STATUS_OK;
+    waiter_count(waiter, EXEC_YIELD_ROWS *
+                             (ROW_WORK + 2 * execution->context->plan->bound->operator_count));
+    return waiter_must_stop(waiter) ? exec_report_failure(execution, STATUS_CANCELLED) : STATUS_OK;
 }
 
 enum status exec_conditions(struct execution *execution, struct expr **conditions, uint32_t count,
@@ -460,6 +458,9 @@ enum status execution_open(struct execution *execution, struct exec_context *con
 void execution_close(struct execution *execution) {
     stages_close(execution);
     execution->eval->arena = execution->eval_arena;
+    for (struct exec_arena *own = execution->context->arenas; own != NULL; own = own->next)
+        if (own->arena.used_bytes > YIELDING_COPY_CHUNK_BYTES)
+            yielding_arena_reset(execution->context->waiter, &own->arena);
     exec_abandon(execution->context);
 }
 

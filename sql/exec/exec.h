@@ -3,7 +3,7 @@
  *   (SQL-EXEC-1) An operator's `next` returns STATUS_OK with a row in the slots, STATUS_END, or an
  *       error that it has reported in the diagnostics.
  *   (SQL-EXEC-2) Every loop over rows calls exec_yield. After at most EXEC_YIELD_ROWS rows, that
- *       checks the memory budget and KILL, and lets other fibers run.
+ *       checks the memory budget and KILL, and counts the rows as work (WAIT-7).
  *   (SQL-EXEC-3) However an execution ends, execution_close closes every scan.
  */
 #ifndef SQL_EXEC_EXEC_H

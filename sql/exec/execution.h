@@ -35,7 +35,7 @@ struct execution {
     /* what `holds` points to, except while a subquery or lateral table uses its own arena */
     struct holds own_holds;
     uintptr_t stack_floor;
-    uint32_t since_yield; /* rows since the last yield */
+    uint32_t since_yield; /* rows since the last exec_yield_slow */
     uint64_t found_rows;  /* the result of SQL_CALC_FOUND_ROWS; UINT64_MAX if not counted */
     /* The position of the arena of temporary values after its last reset. Most rows allocate
      * nothing, and exec_free_temporaries then returns at once. */
@@ -138,12 +138,15 @@ struct stage *exec_limit_open(struct execution *execution, const struct plan_nod
 struct stage *exec_set_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_window_open(struct execution *execution, const struct plan_node *node);
 
-/* Operators call exec_yield once per row of work. Every EXEC_YIELD_ROWS calls it checks the memory
- * budget and KILL, and lets other fibers run (SQL-EXEC-2). */
+/* Operators call exec_yield once per row of work. Every EXEC_YIELD_ROWS calls, or earlier if other
+ * work has used up the step, it counts the rows as work, and checks the memory budget and KILL
+ * (SQL-EXEC-2). */
 #define EXEC_YIELD_ROWS 64
 MUST_USE enum status exec_yield_slow(struct execution *execution);
 MUST_USE static inline enum status exec_yield(struct execution *execution) {
-    if (++execution->since_yield < EXEC_YIELD_ROWS) return STATUS_OK;
+    if (++execution->since_yield < EXEC_YIELD_ROWS &&
+        execution->context->waiter->work < WAIT_TURN_BYTES)
+        return STATUS_OK;
     return exec_yield_slow(execution);
 }
 /* Reports a failure status, such as one from cluster/, as an error in the diagnostics. Returns the

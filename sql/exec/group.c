@@ -14,6 +14,7 @@
  */
 #include "sql/exec/group.h"
 
+#include "base/yielding_copy.h"
 #include "base/yielding_sort.h"
 #include "row/text/collation.h"
 #include "sql/exec/distinct_spill.h"
@@ -193,7 +194,7 @@ static enum status group_read(struct group_stage *self, struct execution *execut
 
 static void groups_forget(struct group_stage *self) {
     const struct plan_group *plan = self->stage.node->group;
-    arena_reset(self->arena);
+    yielding_arena_reset(self->waiter, self->arena);
     value_table_open(&self->groups, self->arena, self->collations,
                      plan->key_count + (plan->has_rollup ? 1 : 0),
                      plan->aggregate_count * sizeof(struct aggregate_state));

@@ -12,6 +12,7 @@
  *       sql/exec/block_join.c performs the join.
  *   (EXEC-JOIN-4) The inner rows of an automatic index are read once for all runs of its subquery.
  */
+#include "base/yielding_copy.h"
 #include "row/program/bloom_filter.h"
 #include "row/text/collation.h"
 #include "sql/exec/block_join.h"
@@ -77,7 +78,7 @@ static void inner_load(const struct kept_join_stage *self, struct execution *exe
 }
 
 static void inner_forget(struct kept_join_stage *self, struct execution *execution) {
-    arena_reset(self->arena);
+    yielding_arena_reset(execution->context->waiter, self->arena);
     exec_join_table_open(&self->rows, self->arena, self->stage.node, 0);
     value_table_set_waiter(&self->rows, execution->context->waiter);
 }

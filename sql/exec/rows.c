@@ -1,4 +1,5 @@
 /* exec/rows.c: in-memory storage for the rows that operators keep or must restore later. */
+#include "base/yielding_copy.h"
 #include "sql/exec/execution.h"
 
 #define ROWS_FIRST 16
@@ -9,18 +10,17 @@ void row_store_open(struct row_store *store, struct arena *arena, const uint32_t
 }
 
 /* Doubles the store's capacity. One extra row at the end is scratch space for row_store_add. */
-static void row_store_grow(struct row_store *store) {
+static void row_store_grow(struct row_store *store, struct waiter *waiter) {
     uint64_t capacity = MAX((uint64_t)ROWS_FIRST, store->capacity * 2);
-    struct value *values =
-        arena_array(store->arena, struct value, (capacity + 1) * MAX(store->slot_count, 1u));
-    size_t used = (size_t)store->count * store->slot_count * sizeof *values;
-    if (used > 0) memcpy(values, store->values, used);
-    store->values = values;
+    const size_t row_bytes = store->slot_count * sizeof(struct value);
+    store->values =
+        yielding_arena_grow(waiter, store->arena, slice_of(store->values, store->count * row_bytes),
+                            (capacity + 1) * row_bytes);
     store->capacity = capacity;
 }
 
 void row_store_add(struct row_store *store, const struct value *slots, struct waiter *waiter) {
-    if (store->count == store->capacity) row_store_grow(store);
+    if (store->count == store->capacity) row_store_grow(store, waiter);
     struct value *taken = store->values + store->capacity * store->slot_count;
     for (uint32_t i = 0; i < store->slot_count; i++) taken[i] = slots[store->slots[i]];
     values_copy_yielding(taken, store->slot_count,

@@ -10,7 +10,7 @@
  *                 \ too many: merged into one file run
  *
  *   (SORTER-1) The sort is stable. Each row's tag is its number in the input, and breaks ties.
- *   (SORTER-2) The sorter never blocks other fibers for longer than it takes to sort one piece.
+ *   (SORTER-2) The sorter never blocks other fibers for longer than one pass over one piece.
  *       Comparisons of strings count towards the work budget, and merging can yield at each row.
  *   (SORTER-3) Strings are compared directly and not through collation sort keys. A sort key is
  *       as long as its string, and the first character that differs nearly always decides.
@@ -28,6 +28,7 @@
 #include "base/abbreviated_sort.h"
 #include "base/grow.h"
 #include "base/work_budget.h"
+#include "base/yielding_copy.h"
 #include "row/text/collation.h"
 
 #define PIECE_ROWS         4096
@@ -109,7 +110,7 @@ static void file_runs_close(struct sorter *sorter) {
 
 void sorter_reset(struct sorter *sorter, uint64_t keep) {
     file_runs_close(sorter);
-    arena_reset(sorter->arena);
+    yielding_arena_reset(sorter->execution->context->waiter, sorter->arena);
     if (sorter->other != NULL) arena_reset(sorter->other);
     if (sorter->read_arena != NULL) arena_reset(sorter->read_arena);
     seen_forget(sorter);
@@ -243,8 +244,9 @@ static struct run *run_add(struct sorter *sorter, struct run_list *list) {
 static void rest_sort(struct sorter *sorter) {
     struct abbreviated_item *rest = sorter->rows + sorter->piece_start;
     uint64_t count = sorter->count - sorter->piece_start;
-    abbreviated_sort(rest, sorter->spare, count,
-                     &(struct full_key_order){packed_rows_compare, sorter});
+    abbreviated_sort_yielding(rest, sorter->spare, count,
+                              &(struct full_key_order){packed_rows_compare, sorter},
+                              sorter->execution->context->waiter);
     if (sorter->spec.repeats == SORTER_FIRST)
         sorter->count = sorter->piece_start + repeats_drop(sorter, rest, count);
 }
@@ -377,7 +379,7 @@ static enum status memory_write(struct sorter *sorter) {
     run_add(sorter, &sorter->file_runs)->spill = spill;
     sorter->memory_runs.count = 0;
     sorter->count = sorter->piece_start = 0;
-    arena_reset(sorter->arena);
+    yielding_arena_reset(sorter->execution->context->waiter, sorter->arena);
     seen_forget(sorter);
     return sorter->file_runs.count < FILE_RUNS_MAX ? STATUS_OK : files_merge(sorter);
 }
@@ -395,7 +397,7 @@ static void keep_top_rows(struct sorter *sorter) {
         sorter->rows[i].item =
             row_pack_copy(sorter->execution, sorter->other, sorter->rows[i].item);
     }
-    arena_reset(sorter->arena);
+    yielding_arena_reset(sorter->execution->context->waiter, sorter->arena);
     struct arena *emptied = sorter->arena;
     sorter->arena = sorter->other;
     sorter->other = emptied;
@@ -419,7 +421,8 @@ static void rows_grow(struct sorter *sorter) {
     struct abbreviated_item *rows = arena_alloc(sorter->execution->arena, capacity * sizeof *rows);
     if (spare_count > sorter->capacity)
         sorter->spare = arena_alloc(sorter->execution->arena, spare_count * sizeof *rows);
-    if (sorter->count > 0) memcpy(rows, sorter->rows, sorter->count * sizeof *rows);
+    yielding_copy(sorter->execution->context->waiter, (uint8_t *)rows,
+                  slice_of(sorter->rows, sorter->count * sizeof *rows));
     sorter->rows = rows;
     sorter->capacity = capacity;
 }

@@ -105,6 +105,7 @@ struct packed_row *row_pack_copy(struct execution *execution, struct arena *aren
                                  const struct packed_row *row) {
     struct packed_row *copy = arena_alloc(arena, row->size);
     yielding_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
+    waiter_count(execution->context->waiter, row->size / 4);
     row_fix_pointers(copy);
     return copy;
 }
@@ -146,12 +147,12 @@ static enum status file_append(struct execution *execution, struct spill *spill,
                                struct slice bytes) {
     struct spill_files *files = execution->context->spill_files;
     while (bytes.size > 0) {
-        size_t piece = MIN(bytes.size, SPILL_PIECE_BYTES_MAX);
+        size_t piece = MIN(bytes.size, BLOCK_BYTES);
         enum status status = files->append(files, spill->file, slice_part(bytes, 0, piece));
         if (status != STATUS_OK) return spill_failed(execution, status);
         spill->size += piece;
         bytes = slice_part(bytes, piece, bytes.size);
-        if (bytes.size > 0) waiter_yield(execution->context->waiter);
+        waiter_count(execution->context->waiter, piece / 4);
     }
     return STATUS_OK;
 }
@@ -211,15 +212,14 @@ static enum status reader_fill(struct execution *execution, struct spill_reader 
     struct spill_files *files = execution->context->spill_files;
     while (reader->to < need || (reader->at < reader->end && reader->to < BLOCK_BYTES)) {
         size_t room = reader->capacity - reader->to;
-        size_t piece =
-            (size_t)MIN((uint64_t)MIN(room, SPILL_PIECE_BYTES_MAX), reader->end - reader->at);
+        size_t piece = (size_t)MIN((uint64_t)MIN(room, BLOCK_BYTES), reader->end - reader->at);
         CHECK(piece > 0);
         enum status status =
             files->read(files, reader->spill->file, reader->at, block + reader->to, piece);
         if (status != STATUS_OK) return spill_failed(execution, status);
         reader->at += piece;
         reader->to += piece;
-        if (reader->to < need) waiter_yield(execution->context->waiter);
+        waiter_count(execution->context->waiter, piece / 4);
     }
     return STATUS_OK;
 }

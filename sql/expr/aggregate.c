@@ -19,11 +19,13 @@
 #include <math.h>
 
 #include "base/meter.h"
+#include "base/work_budget.h"
 #include "base/yielding_copy.h"
 #include "row/type/temporal.h"
 #include "sql/expr/aggregate_private.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
+#include "sql/expr/function_read.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -501,9 +503,6 @@ static enum status concat_cut(const struct bound_aggregate *aggregate, struct bu
     return expr_warn_or_fail(context, ER_CUT_VALUE_GROUP_CONCAT, (unsigned)row, "GROUP_CONCAT(");
 }
 
-#define CONCAT_BYTES_PER_YIELD (1 * MIB)
-#define CONCAT_ROWS_PER_YIELD  16384
-
 static enum status concat_result(const struct bound_aggregate *aggregate,
                                  struct aggregate_state *state, struct eval_context *context,
                                  struct value *out) {
@@ -516,21 +515,18 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
     if (status != STATUS_OK) return status;
     struct buffer text = buffer_of(state->arena);
     uint32_t row = 0;
-    size_t paused_at = 0;
     while (row < state->entries->count && text.size <= concat_bytes_max(context)) {
         const struct value *entry = sort.items[row];
-        if (row++ > 0) buffer_append(&text, aggregate->separator);
+        const size_t before = text.size;
+        if (row++ > 0) yielding_append(context->waiter, &text, aggregate->separator);
         for (uint32_t i = 0; i < aggregate->arg_count; i++) {
             if (text.size > concat_bytes_max(context)) break;
-            buffer_append(&text, value_slice(&entry[i]));
+            yielding_append(context->waiter, &text, value_slice(&entry[i]));
             if (meter_is_exhausted(state->arena->source))
                 return diagnostics_over_budget(context->diagnostics);
         }
-        bool is_due =
-            text.size - paused_at > CONCAT_BYTES_PER_YIELD || row % CONCAT_ROWS_PER_YIELD == 0;
-        if (is_due) status = expr_yield(context);
+        status = function_count(context, WORK_PER_ITEM + work_of_copy(text.size - before));
         if (status != STATUS_OK) return status;
-        if (is_due) paused_at = text.size;
     }
     const enum status cut = concat_cut(aggregate, &text, row, context);
     *out = value_of_string(buffer_slice(&text), aggregate->type.collation);

@@ -6,6 +6,7 @@
  * normalized order when the result is read.
  */
 #include "sql/expr/aggregate_private.h"
+#include "sql/expr/function_read.h"
 
 #include "base/wait.h"
 #include "base/yielding_copy.h"
@@ -90,7 +91,7 @@ static int member_order(const void *a, const void *b, void *of) {
     return json_key_compare(value_slice(a), value_slice(b));
 }
 
-#define MEMBERS_PER_YIELD 16384
+#define MEMBER_WORK 64 /* WAIT-7 */
 
 static enum status member_print(const struct value *member, struct eval_context *context,
                                 struct json_assembly *object) {
@@ -115,7 +116,7 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
     enum status status = aggregate_entries(state, &sort, context);
     struct json_assembly object = assembly_of(context->arena);
     for (uint32_t i = 0; i < state->entries->count && status == STATUS_OK; i++) {
-        if (i % MEMBERS_PER_YIELD == MEMBERS_PER_YIELD - 1) status = expr_yield(context);
+        status = function_count(context, MEMBER_WORK);
         if (status != STATUS_OK) return status;
         buffer_append(&object.text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
         status = member_print(sort.items[i], context, &object);

@@ -85,6 +85,7 @@ static enum status fit_length(const struct expr *expr, struct eval_context *cont
     const struct slice text = *text_io;
     uint8_t charset = collation_charset(expr->type.collation)->id;
     if (mode_of(expr) != CAST_EXPLICIT || expr->ordinal == CAST_NO_LENGTH) return STATUS_OK;
+    if (waiter_must_stop(context->waiter)) return expr_yield(context);
     size_t kept = function_offset(context, charset, text, expr->ordinal);
     if (kept < text.size) {
         const char *what =
@@ -97,10 +98,11 @@ static enum status fit_length(const struct expr *expr, struct eval_context *cont
         return expr_report_truncated(context, what, &whole);
     }
     if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return STATUS_OK;
-    uint8_t *padded = arena_alloc_zeroed(context->arena, expr->ordinal);
-    if (text.size > 0) memcpy(padded, text.data, text.size);
+    uint8_t *padded = arena_alloc(context->arena, expr->ordinal);
+    yielding_copy(context->waiter, padded, text);
     *text_io = slice_of(padded, expr->ordinal);
-    return STATUS_OK;
+    return function_fill(context, padded + text.size, expr->ordinal - text.size,
+                         SLICE_LITERAL("\0"));
 }
 
 /* Returns false if padding to BINARY(n) would exceed max_allowed_packet. */

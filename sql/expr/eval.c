@@ -52,12 +52,13 @@ static int truth_flip(const struct expr *expr, int truth) {
 }
 
 /* Charges the reading of a long string to the fiber's time slice, assuming that the caller scans
- * all of it (WAIT-7). It also checks the memory budget, because an expression may have thousands of
- * functions that each copy the string. */
+ * all of it (WAIT-7). It also checks KILL and the memory budget, because an expression may have
+ * thousands of functions that each copy the string. */
 static enum status note_long_read(struct eval_context *context, size_t size) {
     waiter_count(context->waiter, size);
     bool is_over = arena_over_budget(context->arena) || meter_is_exhausted(context->arena->source);
-    return is_over ? diagnostics_over_budget(context->diagnostics) : STATUS_OK;
+    if (is_over) return diagnostics_over_budget(context->diagnostics);
+    return waiter_must_stop(context->waiter) ? expr_yield(context) : STATUS_OK;
 }
 
 static inline enum status give(struct eval_context *context, const struct value *value,

@@ -6,6 +6,8 @@
  */
 #include "sql/expr/function_read.h"
 
+#include "base/yielding_copy.h"
+
 static enum status arg_convert(const struct expr *source, struct eval_context *context, char shape,
                                struct function_arg *arg) {
     switch (shape) {
@@ -76,12 +78,32 @@ bool function_fits_packet(const struct expr *expr, struct eval_context *context,
     return false;
 }
 
-#define PIECE_BYTES ((size_t)262144)
+enum status function_count(struct eval_context *context, uint64_t work) {
+    waiter_count(context->waiter, work);
+    const bool must_stop = waiter_must_stop(context->waiter) || arena_over_budget(context->arena);
+    return must_stop ? expr_yield(context) : STATUS_OK;
+}
+
+enum status function_fill(struct eval_context *context, uint8_t *memory, size_t size,
+                          struct slice text) {
+    size_t done = MIN(text.size, size);
+    yielding_copy(context->waiter, memory, slice_part(text, 0, done));
+    /* The filled part is copied onto the rest, from the place at which the pattern continues. */
+    for (size_t more; done < size; done += more) {
+        const size_t from = done % text.size;
+        more = MIN(MIN(done - from, size - done), YIELDING_COPY_CHUNK_BYTES);
+        memcpy(memory + done, memory + from, more);
+        enum status status =
+            function_count(context, more / (YIELDING_COPY_CHUNK_BYTES / WAIT_TURN_BYTES));
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
 
 struct slice function_piece(struct eval_context *context, uint8_t charset, struct slice text,
                             size_t *at) {
     if (*at > 0 && *at < text.size) expr_yield_now(context);
-    struct slice piece = charset_piece(charset, text, *at, PIECE_BYTES);
+    struct slice piece = charset_piece(charset, text, *at, WAIT_TURN_BYTES);
     *at += piece.size;
     return piece;
 }
@@ -98,7 +120,7 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
                        uint64_t chars) {
     size_t at = 0;
     for (;;) {
-        size_t some = (size_t)MIN(chars, (uint64_t)CHARS_PER_YIELD);
+        size_t some = (size_t)MIN(chars, (uint64_t)WAIT_TURN_BYTES);
         at += charset_offset(charset, slice_part(text, at, text.size), some);
         chars -= some;
         if (chars == 0 || at == text.size) return at;
@@ -108,9 +130,12 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
 
 size_t function_find_bytes(struct eval_context *context, struct slice text, struct slice what) {
     if (text.size < what.size) return SIZE_MAX;
-    if (what.size <= SEARCH_BYTES_SHORT) {
-        const uint8_t *found = memmem(text.data, text.size, what.data, what.size);
-        return found == NULL ? SIZE_MAX : (size_t)(found - text.data);
+    for (size_t at = 0; what.size <= SEARCH_BYTES_SHORT; at += WAIT_TURN_BYTES) {
+        const struct slice piece = slice_part(text, at, WAIT_TURN_BYTES + what.size);
+        const uint8_t *found = memmem(piece.data, piece.size, what.data, what.size);
+        if (found != NULL) return (size_t)(found - text.data);
+        if (at + piece.size == text.size) return SIZE_MAX;
+        expr_yield_now(context);
     }
     struct collation_search search;
     enum status status;

@@ -10,13 +10,15 @@
 #ifndef SQL_EXPR_FUNCTION_READ_H
 #define SQL_EXPR_FUNCTION_READ_H
 
+#include "base/wait.h"
 #include "row/text/collation.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
 #define FUNCTION_READ_MAX 6
-#define CHARS_PER_YIELD   196608 /* characters that a loop handles between yields */
+#define CHAR_WORK         4 /* The cost of handling one character of a string (WAIT-7). */
+#define CHARS_PER_YIELD   (WAIT_TURN_BYTES / CHAR_WORK)
 
 struct function_arg {
     struct value value; /* the evaluated argument */
@@ -56,14 +58,12 @@ struct slice function_piece(struct eval_context *context, uint8_t charset, struc
 size_t function_length(struct eval_context *context, uint8_t charset, struct slice text);
 size_t function_offset(struct eval_context *context, uint8_t charset, struct slice text,
                        uint64_t chars);
-/* Adds `more` to the count of processed characters in *count_io. When the count reaches
- * CHARS_PER_YIELD, resets it and yields the fiber. */
-static inline void function_count(struct eval_context *context, size_t *count_io, size_t more) {
-    *count_io += more;
-    if (*count_io < CHARS_PER_YIELD) return;
-    *count_io = 0;
-    expr_yield_now(context);
-}
+/* Counts work, and yields if that is due (WAIT-7). Fails if the statement was killed or has
+ * exceeded its memory budget. */
+MUST_USE enum status function_count(struct eval_context *context, uint64_t work);
+/* Fills `size` bytes with repetitions of `text`. Yields and fails like function_count. */
+MUST_USE enum status function_fill(struct eval_context *context, uint8_t *memory, size_t size,
+                                   struct slice text);
 /* Returns the character set in which the function works. */
 uint8_t function_charset(const struct expr *expr);
 /* Returns the byte offset of the first occurrence of `what` in `text`, or SIZE_MAX. */

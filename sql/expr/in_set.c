@@ -6,9 +6,10 @@
  */
 #include "sql/expr/in_set.h"
 
+#include "sql/expr/function_read.h"
 #include "sql/expr/value_table.h"
 
-#define ROWS_PER_YIELD 4096
+#define VALUE_WORK 32 /* WAIT-7 */
 
 struct in_set {
     struct value_table whole, with_null;
@@ -70,7 +71,7 @@ static enum status set_make(const struct expr *expr, struct eval_context *contex
         uint64_t hash = value_table_hash(table, set->values);
         if (value_table_find(table, hash, set->values) == ROW_NONE)
             value_table_add(table, hash, set->values, count);
-        if (row % ROWS_PER_YIELD == 0) status = expr_yield(context);
+        status = function_count(context, VALUE_WORK * (uint64_t)count);
         if (status != STATUS_OK) return status;
     }
     set->is_made = true;

@@ -13,8 +13,11 @@
 #include "sql/expr/value_table.h"
 
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 
-#define ROWS_FIRST 16
+#define ROWS_FIRST          16
+#define LINK_WORK           4 /* The cost of linking a row, which may miss the cache (WAIT-7). */
+#define CLEARED_BUCKETS_MAX 4096u
 
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
                       uint32_t key_count, size_t note_bytes) {
@@ -74,9 +77,17 @@ static void row_link(struct value_table *table, uint32_t row) {
 }
 
 static void *moved(struct value_table *table, const void *from, uint32_t capacity, size_t each) {
-    void *to = arena_array_bytes(table->arena, capacity, each);
-    if (table->count > 0) memcpy(to, from, table->count * each);
-    return to;
+    return yielding_arena_grow(table->waiter, table->arena, slice_of(from, table->count * each),
+                               capacity * each);
+}
+
+/* Sets every bucket to ROW_NONE. */
+static void buckets_clear(struct value_table *table) {
+    const uint32_t count = MIN(table->capacity, CLEARED_BUCKETS_MAX);
+    for (uint32_t at = 0; at < table->capacity; at += count) {
+        memset(table->newest + at, 0xff, count * sizeof *table->newest);
+        waiter_count(table->waiter, count);
+    }
 }
 
 /* Doubles the capacity and rebuilds the chains (VALUE-TABLE-1). */
@@ -84,19 +95,24 @@ static void table_grow(struct value_table *table) {
     uint32_t capacity = MAX((uint32_t)ROWS_FIRST, table->capacity * 2);
     table->rows = moved(table, table->rows, capacity, sizeof *table->rows);
     table->hashes = moved(table, table->hashes, capacity, sizeof *table->hashes);
-    table->older = arena_array(table->arena, uint32_t, capacity);
-    table->newest = arena_array(table->arena, uint32_t, capacity);
-    /* Every bucket starts as ROW_NONE. */
-    memset(table->newest, 0xff, capacity * sizeof *table->newest);
+    table->older = arena_alloc(table->arena, capacity * sizeof(uint32_t));
+    table->newest = arena_alloc(table->arena, capacity * sizeof(uint32_t));
     table->capacity = capacity;
+    buckets_clear(table);
     /* Linking in insertion order keeps the newest row first (VALUE-TABLE-2). */
-    for (uint32_t row = 0; row < table->count; row++) row_link(table, row);
+    for (uint32_t row = 0; row < table->count; row++) {
+        row_link(table, row);
+        waiter_count(table->waiter, LINK_WORK);
+    }
 }
 
 void value_table_reverse(struct value_table *table) {
     if (table->count == 0) return;
-    memset(table->newest, 0xff, table->capacity * sizeof *table->newest);
-    for (uint32_t row = table->count; row-- > 0;) row_link(table, row);
+    buckets_clear(table);
+    for (uint32_t row = table->count; row-- > 0;) {
+        row_link(table, row);
+        waiter_count(table->waiter, LINK_WORK);
+    }
 }
 
 uint32_t value_table_add_placed(struct value_table *table, uint64_t hash, struct value *values) {

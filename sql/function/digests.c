@@ -127,7 +127,7 @@ static enum status eval_crc32(const struct expr *expr, struct eval_context *cont
     if (status != STATUS_OK || in.is_null) return status;
     uint32_t sum = UINT32_MAX;
     for (size_t i = 0; i < in.args[0].text.size; i++) {
-        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
+        waiter_count(context->waiter, CHAR_WORK);
         sum ^= in.args[0].text.data[i];
         sum = sum >> 4 ^ steps[sum & 15];
         sum = sum >> 4 ^ steps[sum & 15];
@@ -159,7 +159,7 @@ static enum status resolve_aes_decrypt(struct function_call *call) {
 static void fold_key(struct eval_context *context, struct slice key, uint8_t *folded, size_t size) {
     memset(folded, 0, size);
     for (size_t i = 0; i < key.size; i++) {
-        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
+        waiter_count(context->waiter, CHAR_WORK);
         folded[i % size] ^= key.data[i];
     }
 }

@@ -477,7 +477,7 @@ static enum status eval_soundex(const struct expr *expr, struct eval_context *co
     char last = '0';
     for (size_t i = 0; i < text.size; i++) {
         uint8_t letter = text.data[i];
-        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
+        waiter_count(context->waiter, CHAR_WORK);
         bool is_letter = letter < 0x80 ? isalpha(letter) != 0 : true;
         if (!is_letter) continue;
         char sound = letter < 0x80 ? sound_of(letter) : '0';

@@ -159,15 +159,16 @@ bool function_format_temporal(const struct expr *expr, struct eval_context *cont
     struct format_fields fields = fields_of(moment);
     fields.expr = expr;
     fields.context = context;
-    size_t count = 0, size = out->size;
+    size_t size = out->size;
     if (fields.is_negative) buffer_append_byte(out, '-');
     for (size_t i = 0; i < format.size; i++) {
         if (format.data[i] != '%' || i + 1 == format.size)
             buffer_append_byte(out, format.data[i]);
         else if (!format_letter(&fields, format.data[++i], out))
             return false;
-        function_count(context, &count, FORMAT_LETTER_CHARS_MAX);
-        if (count == 0 && !function_fits_packet(expr, context, out->size - size)) return false;
+        waiter_count(context->waiter, FORMAT_LETTER_CHARS_MAX);
+        if (out->size - size > KIB && !function_fits_packet(expr, context, out->size - size))
+            return false;
     }
     return function_fits_packet(expr, context, out->size - size);
 }

@@ -8,6 +8,7 @@
  *       GET_LOCK, through context->wait_call. This file only evaluates their arguments.
  */
 #include "sql/expr/coerce.h"
+#include "sql/expr/function_read.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -158,10 +159,9 @@ static enum status eval_waiting(const struct expr *expr, struct eval_context *co
     return context->wait_call(context->session, &call, out);
 }
 
-/* BENCHMARK(n, expression) evaluates the expression n times and returns 0. It yields to other
- * fibers after this many evaluations, or after one that allocated more than this many bytes. */
-#define BENCHMARK_RUNS_PER_YIELD  64
-#define BENCHMARK_BYTES_PER_YIELD (64 * KIB)
+#define BENCHMARK_RUN_WORK 256 /* WAIT-7 */
+
+/* BENCHMARK(n, expression) evaluates the expression n times and returns 0. */
 static enum status eval_benchmark(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct value count, ignored;
@@ -178,10 +178,8 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     for (int64_t i = 0; i < times && status == STATUS_OK; i++) {
         if (arena_over_budget(context->arena)) break;
         status = expr_eval(expr->args[1], context, &ignored);
-        bool is_long = context->arena->used_bytes - mark.used_bytes > BENCHMARK_BYTES_PER_YIELD;
         if (may_forget) arena_release(context->arena, &mark);
-        bool is_due = is_long || i % BENCHMARK_RUNS_PER_YIELD == 0;
-        if (status == STATUS_OK && is_due) status = expr_yield(context);
+        if (status == STATUS_OK) status = function_count(context, BENCHMARK_RUN_WORK);
     }
     return status;
 }

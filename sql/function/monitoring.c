@@ -82,10 +82,9 @@ static enum status resolve_utf8_text(struct function_call *call) {
 /* Appends the text, with `replacement` in the place of each byte `found`. */
 static void append_replaced(struct buffer *out, struct slice text, uint8_t found,
                             struct slice replacement, struct eval_context *context) {
-    size_t work = 0;
     for (size_t i = 0; i < text.size; i++) {
         buffer_append(out, text.data[i] == found ? replacement : slice_part(text, i, 1));
-        function_count(context, &work, 1);
+        waiter_count(context->waiter, 1);
     }
 }
 

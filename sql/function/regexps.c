@@ -139,7 +139,7 @@ static enum status to_wide(const struct search *search, struct slice text, struc
     return STATUS_OK;
 }
 
-#define UNITS_PER_YIELD 262144
+#define UNITS_PER_YIELD WAIT_TURN_BYTES
 
 /* Returns how many code units to process before the next yield. It never splits a surrogate pair.
  */
@@ -179,7 +179,7 @@ static bool to_units(const struct search *search, int64_t place, int64_t *units_
     if (place < 1) return false;
     for (int64_t i = 1; i < place; i++) {
         if (at >= text->size) return false;
-        if (i % CHARS_PER_YIELD == 0) expr_yield_now(search->context);
+        waiter_count(search->context->waiter, CHAR_WORK);
         U16_FWD_1(text->units, at, text->size);
     }
     *units_out = at;
@@ -577,7 +577,6 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
                                 int64_t *needed_out) {
     UErrorCode code = U_ZERO_ERROR;
     int32_t more = 0, copied = 0;
-    size_t count = 0;
     *needed_out = 0;
     uregex_reset(search->regex, 0, &code);
     uregex_setRegion(search->regex, (int32_t)search->place, search->text.size, &code);
@@ -586,7 +585,7 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
     uregex_useTransparentBounds(search->regex, 1, &code);
     for (int64_t number = 1; has_found(search, uregex_findNext(search->regex, &code), &code);
          number++) {
-        function_count(search->context, &count, MATCH_CHARS + (size_t)more);
+        waiter_count(search->context->waiter, MATCH_CHARS + (size_t)more);
         /* ICU would copy only the text after the previous match, so the text up to the end of a
          * match that is not replaced has to be copied here. */
         int32_t from = copied;

@@ -176,13 +176,13 @@ static enum status resolve_substring_index(struct function_call *call) {
  * fewer. *count_io is decremented for each occurrence found. */
 static size_t nth_place(struct eval_context *context, struct slice text, struct slice mark,
                         int64_t *count_io) {
-    size_t at = 0, count = 0;
+    size_t at = 0;
     for (;;) {
         size_t found = function_find_bytes(context, slice_part(text, at, text.size), mark);
         if (found == SIZE_MAX) return SIZE_MAX;
         if (--*count_io == 0) return at + found;
         at += found + mark.size;
-        function_count(context, &count, ITEM_CHARS + found);
+        waiter_count(context->waiter, ITEM_CHARS + found);
     }
 }
 

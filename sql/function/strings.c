@@ -160,22 +160,13 @@ static enum status resolve_export_set(struct function_call *call) {
 
 /* ---- joining ---- */
 
-/* The fiber yields after producing this many bytes of a result. */
-#define FILL_BYTES_PER_YIELD (2 * MIB)
-
 /* Appends `part`, yielding periodically. Returns false if the result would exceed
  * max_allowed_packet or the statement's memory budget. */
 static bool append_fits(const struct expr *expr, struct eval_context *context, struct buffer *text,
                         struct slice part) {
     if (!function_fits_packet(expr, context, (uint64_t)text->size + part.size)) return false;
-    yielding_reserve(context->waiter, text, part.size);
-    for (;;) {
-        size_t room = FILL_BYTES_PER_YIELD - text->size % FILL_BYTES_PER_YIELD;
-        buffer_append(text, slice_part(part, 0, room));
-        if (part.size < room) return true;
-        part = slice_part(part, room, part.size);
-        expr_yield_now(context);
-    }
+    yielding_append(context->waiter, text, part);
+    return true;
 }
 
 static enum status eval_concat(const struct expr *expr, struct eval_context *context,
@@ -383,15 +374,14 @@ static bool ends_with(struct slice text, struct slice what) {
  * because one character's encoding never starts in the middle of another's. */
 static struct slice trimmed(struct eval_context *context, struct slice text, struct slice what,
                             uint32_t sides) {
-    size_t count = 0;
     if (what.size == 0) return text;
     while ((sides & TRIM_LEFT) != 0 && starts_with(text, what)) {
         text = slice_part(text, what.size, text.size);
-        function_count(context, &count, what.size);
+        waiter_count(context->waiter, what.size);
     }
     while ((sides & TRIM_RIGHT) != 0 && ends_with(text, what)) {
         text.size -= what.size;
-        function_count(context, &count, what.size);
+        waiter_count(context->waiter, what.size);
     }
     return text;
 }
@@ -422,30 +412,12 @@ static enum status eval_rtrim(const struct expr *expr, struct eval_context *cont
 
 /* ---- padding and repeating ---- */
 
-/* Fills `size` bytes with repetitions of `text`, by copying the already filled part onto the rest.
- */
-static enum status fill_with(struct eval_context *context, uint8_t *memory, size_t size,
-                             struct slice text) {
-    size_t done = MIN(text.size, size);
-    if (done > 0) memcpy(memory, text.data, done);
-    for (size_t more; done < size; done += more) {
-        /* Copy only whole repetitions, so that the next piece continues the pattern. */
-        size_t most =
-            done <= FILL_BYTES_PER_YIELD ? done : FILL_BYTES_PER_YIELD / text.size * text.size;
-        more = MIN(MAX(most, text.size), size - done);
-        memcpy(memory + done, memory, more);
-        enum status status = more >= FILL_BYTES_PER_YIELD / 2 ? expr_yield(context) : STATUS_OK;
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
-}
-
 static enum status append_padding(struct eval_context *context, uint8_t charset,
                                   struct buffer *text, struct slice pad, size_t chars) {
     size_t each = function_length(context, charset, pad);
     size_t size = chars / each * pad.size + function_offset(context, charset, pad, chars % each);
-    buffer_reserve(text, size);
-    enum status status = fill_with(context, text->data + text->size, size, pad);
+    yielding_reserve(context->waiter, text, size);
+    enum status status = function_fill(context, text->data + text->size, size, pad);
     text->size += size;
     return status;
 }
@@ -471,9 +443,9 @@ static enum status pad(const struct expr *expr, struct eval_context *context, en
     uint64_t bytes = wanted > UINT32_MAX ? UINT64_MAX : wanted * bytes_per_char;
     if (!function_fits_packet(expr, context, bytes)) return STATUS_OK;
     struct buffer made = buffer_of(context->arena);
-    if (side == TRIM_RIGHT) buffer_append(&made, text);
+    if (side == TRIM_RIGHT) yielding_append(context->waiter, &made, text);
     status = append_padding(context, charset, &made, filling, (size_t)(wanted - chars));
-    if (side == TRIM_LEFT) buffer_append(&made, text);
+    if (side == TRIM_LEFT && status == STATUS_OK) yielding_append(context->waiter, &made, text);
     *out = function_text_result(expr, buffer_slice(&made));
     return status;
 }
@@ -500,7 +472,7 @@ static enum status repeated(const struct expr *expr, struct eval_context *contex
     size_t size = (size_t)times * text.size;
     uint8_t *memory = arena_alloc(context->arena, size);
     *out = function_text_result(expr, slice_of(memory, size));
-    return fill_with(context, memory, size, text);
+    return function_fill(context, memory, size, text);
 }
 
 static enum status eval_repeat(const struct expr *expr, struct eval_context *context,
@@ -560,13 +532,12 @@ static enum status eval_reverse(const struct expr *expr, struct eval_context *co
     if (status != STATUS_OK || in.is_null) return status;
     struct slice text = in.args[0].text;
     uint8_t *memory = arena_alloc(context->arena, text.size), *at = memory + text.size;
-    size_t chars = 0;
     while (text.size > 0) {
         size_t size = function_char_size(function_charset(expr), text);
         at -= size;
         memcpy(at, text.data, size);
         text = slice_part(text, size, text.size);
-        if (++chars % CHARS_PER_YIELD == 0) expr_yield_now(context);
+        waiter_count(context->waiter, CHAR_WORK);
     }
     *out = function_text_result(expr, slice_of(memory, in.args[0].text.size));
     return STATUS_OK;
@@ -580,9 +551,9 @@ static enum status eval_replace(const struct expr *expr, struct eval_context *co
     if (status != STATUS_OK || in.is_null) return status;
     struct slice text = in.args[0].text, what = in.args[1].text;
     struct buffer made = buffer_of(context->arena);
-    size_t found, count = 0;
+    size_t found;
     while (what.size > 0 && (found = function_find_bytes(context, text, what)) != SIZE_MAX) {
-        function_count(context, &count, found + what.size + in.args[2].text.size);
+        waiter_count(context->waiter, found + what.size + in.args[2].text.size);
         if (!append_fits(expr, context, &made, slice_part(text, 0, found))) return STATUS_OK;
         if (!append_fits(expr, context, &made, in.args[2].text)) return STATUS_OK;
         text = slice_part(text, found + what.size, text.size);
@@ -610,7 +581,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     buffer_append_byte(&made, '\'');
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
-        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
+        waiter_count(context->waiter, CHAR_WORK);
         bool is_special = byte == '\'' || byte == '\\' || byte == '\0' || byte == 0x1a;
         if (is_special) buffer_append_byte(&made, '\\');
         if (byte == '\0') byte = '0';

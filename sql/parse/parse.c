@@ -106,7 +106,7 @@ static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
 
 /* ---- Tokens for the grammar ---- */
 
-#define TOKENS_PER_YIELD 4096
+#define TOKENS_PER_YIELD 1024
 
 /* Yields to other fibers (PARSE-1). Fails the parse if the statement was killed or has exceeded its
  * memory budget. */

@@ -20,7 +20,7 @@
 #include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"
 
-#define POINTS_A_TURN 4096
+#define POINTS_A_TURN 512
 /* How date and time bounds are converted, regardless of sql_mode. Invalid dates are allowed,
  * because rows may hold them. Fractions are truncated, because rounding up could pass the largest
  * date. */

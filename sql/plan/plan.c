@@ -18,7 +18,7 @@
 #include "sql/common/stack.h"
 
 #define PLAN_DEPTH_MAX  4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
-#define NODE_WORK       (WAIT_TURN_BYTES / 256)
+#define NODE_WORK       512
 #define MANY_CONDITIONS 256
 
 enum status plan_yield(struct planner *planner) {

@@ -121,6 +121,8 @@ static bool sample_open(struct sample *sample, struct planner *planner,
     if (sample->row_count < SAMPLE_ROWS_FEW) return false;
     sample->eval = *planner->input->eval;
     sample->eval.arena = planner->sets;
+    /* An estimate is not worth long values, such as those of a padding CAST. They become NULL. */
+    sample->eval.packet_bytes_max = MIN(sample->eval.packet_bytes_max, ARENA_CHUNK_BYTES);
     sample->eval.diagnostics = &sample->discarded;
     diagnostics_open(&sample->discarded, planner->sets, 0);
     sample->eval.slots =

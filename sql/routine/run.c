@@ -7,8 +7,7 @@
  *   (ROUTINE-RUN-1) A loop does not accumulate memory, because the frame's arena is reset after
  *       each step. Only variables and cursors last, and a variable reuses its memory.
  *   (ROUTINE-RUN-2) A program yields to other fibers between steps, and stops there if its session
- *       was killed. No handler can catch that. Steps are counted per session and not per program,
- *       because a statement may make very many calls that have only a few steps each.
+ *       was killed. No handler can catch that.
  *   (ROUTINE-RUN-3) A procedure moves to the newest dictionary version before each statement, so a
  *       procedure that runs for hours does not block schema changes.
  */
@@ -23,7 +22,7 @@
 #include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 
-#define STEPS_PER_YIELD 256
+#define STEP_WORK 256 /* WAIT-7 */
 
 /* ---- variables ---- */
 
@@ -319,15 +318,11 @@ static enum status run_step(struct routine_run *run) {
     UNREACHABLE();
 }
 
-/* Yields every STEPS_PER_YIELD steps, and fails if the session was killed (ROUTINE-RUN-2). */
+/* Counts a step as work, and fails if the session was killed (ROUTINE-RUN-2). */
 static enum status maybe_yield(struct routine_run *run) {
-    struct session *session = run->session;
-    struct waiter *waiter = session->waiter;
-    bool is_due = ++session->run_steps >= STEPS_PER_YIELD;
-    if (is_due) session->run_steps = 0;
-    if (waiter->cancel == CANCEL_NOT &&
-        (!is_due || waiter_wait(waiter, WAIT_YIELD) != WAIT_CANCELLED))
-        return STATUS_OK;
+    struct waiter *waiter = run->session->waiter;
+    waiter_count(waiter, STEP_WORK);
+    if (!waiter_must_stop(waiter)) return STATUS_OK;
     return diagnostics_status(&run->diagnostics, STATUS_CANCELLED);
 }
 

@@ -1,6 +1,7 @@
 /* memory.c: enforces the limits on a connection's memory. memory.h states the rules. */
 #include "sql/session/memory.h"
 
+#include "base/work_budget.h"
 #include "sql/session/session.h"
 
 /* No memory limit applies to a connection up to this size (MEMORY-4). An idle one is charged about
@@ -94,6 +95,11 @@ static void on_change(struct meter_owner *owner, enum meter_change change) {
     struct session *session = CONTAINER_OF(owner, struct session, memory.owner);
     struct meter *meter = session->memory.meter;
     session->record->memory_bytes = MAX(session->record->memory_bytes, meter->reported_bytes);
+    /* New memory is about to be filled, so it counts as work (WAIT-7). An allocation is no safe
+     * place for a yield, which is therefore left to the next waiter_count or exec_yield. */
+    if (change == METER_GREW && session->waiter != NULL)
+        session->waiter->work +=
+            work_of_copy(meter->reported_bytes - session->quota.held[QUOTA_MEMORY_BYTES]);
     /* The meter is charged to the account's quota (MEMORY-1). */
     set_charge(&session->quota, QUOTA_MEMORY_BYTES, meter->reported_bytes);
     /* Memory is short when the account could not double its use. Operators spill earlier then. */

@@ -156,8 +156,6 @@ struct session {
     struct consumer *consumer;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */
     struct routine_run *run;
-    /* The steps (instructions) that stored programs have run since the session last yielded. */
-    uint32_t run_steps;
     /* The session applies a replication channel. It holds all privileges, and read_only does not
      * apply to it (sql/statement/replica/run.c). */
     bool is_applier;

@@ -102,13 +102,9 @@ enum status load_reader_drain(struct load_reader *reader) {
     return reader->status;
 }
 
-#define BYTES_A_TURN 262144
-
 static void pass_byte(struct load_reader *reader) {
     reader->at++;
-    if (++reader->since_yield < BYTES_A_TURN) return;
-    reader->since_yield = 0;
-    waiter_yield(reader->waiter);
+    waiter_count(reader->waiter, 1);
 }
 
 /* ---- lines ---- */

@@ -25,8 +25,7 @@ struct load_reader {
      * yields. */
     struct waiter *waiter;
     uint64_t field_bytes_max; /* It is 64 MiB at first, and the caller may change it. */
-    uint32_t since_yield;
-    uint8_t is_at_end; /* The last piece has arrived. */
+    uint8_t is_at_end;        /* The last piece has arrived. */
     uint8_t line_is_over;
     enum status status; /* The result of reading the last piece. */
 };

@@ -246,7 +246,7 @@ static enum status refuse_more(struct session *session, struct slice text, size_
         arena_text(session->frame->arena, rest), (int)line_of(text, offset));
 }
 
-#define STATEMENT_WORK (WAIT_TURN_BYTES / 64)
+#define STATEMENT_WORK 2048
 
 /* Parses and runs the statement that starts at *offset, and advances *offset past it. */
 static enum status run_parsed(struct session *session, struct slice text, size_t *offset) {

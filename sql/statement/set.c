@@ -214,7 +214,7 @@ static enum status take_effect(struct session *session, const struct ast_setting
     UNREACHABLE();
 }
 
-#define SETTING_WORK (WAIT_TURN_BYTES / 256)
+#define SETTING_WORK 512
 
 static enum status assign_all(struct session *session, const struct ast_set *set,
                               struct setting_value *values) {

@@ -8,8 +8,7 @@
 
 /* Processing one point or edge (a step) is charged to the fiber's time slice like this many bytes
  * of string work (WAIT-7), because it may call trigonometric functions or format two numbers. */
-#define STEP_BYTES      64
-#define STEPS_PER_YIELD (WAIT_TURN_BYTES / STEP_BYTES)
+#define STEP_BYTES 64
 
 uint8_t geometry_type_of_parts(uint8_t type) {
     static const uint8_t parts[] = {[GEOMETRY_POLYGON] = GEOMETRY_LINESTRING,
@@ -37,12 +36,9 @@ const char *geometry_type_name(uint8_t type) {
 bool geometry_step(struct geometry_work *work) {
     if (work->status != STATUS_OK) return false;
     if (arena_over_budget(work->arena)) work->status = STATUS_FULL;
-    /* waiter_count yields once enough work has added up, but it does not notice KILL or a time
-     * limit. Only waiter_wait does, so call that every STEPS_PER_YIELD steps. */
-    if (++work->steps % STEPS_PER_YIELD != 0 || work->waiter == NULL)
-        waiter_count(work->waiter, STEP_BYTES);
-    else if (waiter_wait(work->waiter, WAIT_YIELD) != WAIT_WOKEN)
-        work->status = STATUS_CANCELLED;
+    work->steps++;
+    waiter_count(work->waiter, STEP_BYTES);
+    if (waiter_must_stop(work->waiter)) work->status = STATUS_CANCELLED;
     return work->status == STATUS_OK;
 }
 

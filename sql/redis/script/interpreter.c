@@ -33,12 +33,12 @@
 
 #define PERIOD_MAX       128       /* The most steps between two checks. */
 #define PERIOD_BYTES     (2 * MIB) /* The product of the period and the size of the heap. */
-#define STEP_WORK        8
-#define TURN_US          500
+#define STEP_WORK        2
+#define TURN_US          100
 #define LONG_RUN_US      5000000 /* INTERPRETER-6. Redis calls a script busy after this time. */
 #define DEFAULT_LIMIT_MS 30000   /* INTERPRETER-7 */
 /* Creating a state and compiling a short script take as long as this much work (WAIT-7). */
-#define START_WORK (32 * KIB)
+#define START_WORK (8 * KIB)
 /* One step of the compiler reads this many bytes. */
 #define PIECE_BYTES 64
 
@@ -81,12 +81,9 @@ static void take_turns(struct script_run *run) {
     struct waiter *waiter = run->group->waiter;
     uint64_t (*const clock_us)(void) = waiter->queue->clock_us;
     run->steps_left = run->period;
-    waiter->work += STEP_WORK * (uint64_t)run->period;
-    if (waiter->work >= WAIT_TURN_BYTES ||
-        (clock_us != NULL && clock_us() > MAX(run->turn_began_us, waiter->now_us) + TURN_US)) {
-        waiter_yield(waiter);
-        if (clock_us != NULL) run->turn_began_us = clock_us();
-    }
+    waiter_count(waiter, STEP_WORK * (uint64_t)run->period);
+    /* Lua does not report what a step has cost, and one comparison may read megabytes. */
+    if (clock_us != NULL && clock_us() > waiter->now_us + TURN_US) waiter_yield(waiter);
     if (waiter->now_us >= run->until_us)
         fail(run, "ERR the script has run for longer than max_execution_time, or 30 s if that is "
                   "0, and had no effect");

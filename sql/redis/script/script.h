@@ -33,7 +33,7 @@ struct script_run {
     struct slice suspect; /* The last block, if it has the size of a hash part above the limit. */
     int period, steps_left;
     bool has_stack_overflow; /* The memory error that is being raised stands for one. */
-    uint64_t began_us, turn_began_us, until_us;
+    uint64_t began_us, until_us;
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */
     bool is_in_json;
     struct slice json_input;

@@ -63,6 +63,15 @@ Test(yielding, a_growing_buffer_is_copied_in_chunks_too) {
     cr_assert_eq(turns_of(append_twice), 10);
 }
 
+static void fill_and_reset(struct mover *mover, struct slice bytes) {
+    while (mover->arena.used_bytes < 16 * MIB) arena_copy(&mover->arena, slice_part(bytes, 0, KIB));
+    yielding_arena_reset(&mover->waiter, &mover->arena);
+    CHECK(mover->arena.used_bytes <= ARENA_CHUNK_BYTES);
+    memset(arena_alloc(&mover->arena, KIB), 0, KIB);
+}
+
+Test(yielding, a_large_arena_is_freed_in_pieces) { cr_assert_geq(turns_of(fill_and_reset), 15); }
+
 static void compare(struct mover *mover, struct slice bytes) {
     uint8_t *other = memcpy(arena_alloc(&mover->arena, SIZE), bytes.data, SIZE);
     CHECK(yielding_equal(NULL, bytes, slice_of(other, SIZE)));

@@ -262,3 +262,33 @@ Test(kill, interrupts_statements_that_read_whole_tables) {
     expect_no_lock_left("CHECK TABLE t", NULL);
     expect_no_lock_left("OPTIMIZE TABLE t", NULL);
 }
+
+/* Checks that a statement has at least so many steps, and that KILL ends it within a few. */
+static void expect_steps(const char *text, const char *expected, uint32_t count_min) {
+    struct sql_pool *pool = session_world_pool(world);
+    expect(VICTIM, text, expected);
+    cr_expect_geq(sql_pool_wait_count(pool), count_min, "%s has %u steps", text,
+                  sql_pool_wait_count(pool));
+    sql_pool_cancel_at(pool, count_min / 4);
+    expect(VICTIM, text, "error 1317");
+    cr_expect_lt(sql_pool_wait_count(pool), count_min / 2, "%s ignores KILL", text);
+    sql_pool_cancel_at(pool, 0);
+}
+
+Test(kill, a_long_value_is_made_in_steps_of_128_kib) {
+    static const char *const values[] = {"CAST(a AS BINARY(4000000))", "REPEAT(b, 4000000)",
+                                         "LPAD(b, 4000000, 'xyz')", "SPACE(4000000 + a)",
+                                         "CAST(CONCAT(RPAD(b, 2000000, b), b) AS CHAR(3000000))"};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        char text[128];
+        snprintf(text, sizeof text, "DO (SELECT COUNT(*) FROM t WHERE %s = 'z')", values[i]);
+        expect_steps(text, "ok 0", 120);
+    }
+}
+
+Test(kill, rows_and_the_steps_of_programs_count_as_work) {
+    expect_steps("DO (SELECT COUNT(RAND()) FROM t a, t b, t c, t d, t e, t f, t g, t h)", "ok 0",
+                 250);
+    expect(VICTIM, "CREATE PROCEDURE p(n INT) WHILE n > 0 DO SET n = n - 1; END WHILE", "ok 0");
+    expect_steps("CALL p(10000)", "ok 0", 150);
+}
