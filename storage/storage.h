@@ -101,8 +101,8 @@ void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset
 /* Returns the scheduler of the store's long work. The deadline of a step does not cover that work.
  * The driver passes EVENT_QUANTUM while a quantum of this scheduler lasts (base/scheduler.h). */
 struct scheduler *store_scheduler(struct store *store);
-/* Tells the store how long its last step took, for the size of quanta and for CPU quotas. The driver
- * calls it after each step before which store_wants_step_time has returned true. */
+/* Tells the store how long its last step took, for the size of quanta and for CPU quotas. The
+ * driver calls it after each step before which store_wants_step_time has returned true. */
 bool store_wants_step_time(const struct store *store, const struct event *event);
 void store_set_step_time(struct store *store, uint64_t step_ns);
 /* Makes the store pass its primary roles to backups and leave the in-sync sets, in the following

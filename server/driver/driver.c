@@ -16,8 +16,8 @@
  *   (DRIVER-2) Deadlines fire when no message is left, and at the latest when the turn's time is
  *       over. So a machine that wants to do something last in a turn, such as flushing its redo
  *       log, sets a deadline of now.
- *   (DRIVER-3) Short work is cut off after the time of a quantum, or after TURN_US if local messages
- *       are left, so that sockets and disks are not starved.
+ *   (DRIVER-3) Short work is cut off after the time of a quantum, or after TURN_US if local
+ *       messages are left, so that sockets and disks are not starved.
  *   (DRIVER-4) A step replaces its machine's deadline. Effects that are added outside of a step can
  *       only make it earlier.
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.

@@ -81,8 +81,8 @@ void driven_carry_out(struct driven *driven);
  * driver. */
 struct driver_guest {
     void *context;
-    /* Does the short work that is ready. Returns true if there was any, and the driver then calls it
-     * again. */
+    /* Does the short work that is ready. Returns true if there was any, and the driver then
+     * calls it again. */
     bool (*run)(void *context, uint64_t now_us);
     /* Called at the end of each event loop iteration, to send buffered output. */
     void (*flush)(void *context);

@@ -12,8 +12,8 @@
  *   (BLOCK-CACHE-3) A running task owns the contents of its blocks. It reads no field that the
  *       cache changes meanwhile.
  *   (BLOCK-CACHE-4) A read becomes short when short work needs one of its blocks. An attempt gets a
- *       short ticket only if short reads bring all blocks that it has missed. A refused attempt thus
- *       waits for all reads, whatever its class, and cannot starve the attempts before it.
+ *       short ticket only if short reads bring all blocks that it has missed. A refused attempt
+ *       thus waits for all reads, whatever its class, and cannot starve the attempts before it.
  */
 #include "storage/lsm/block_cache.h"
 

@@ -73,7 +73,7 @@ void quantum_step(struct store *store, struct effects *out) {
     struct scheduler_entry *job = scheduler_next(&store->common.scheduler);
     if (job == NULL) return;
     jobs->running = job;
-    jobs->step = (struct job_step){
+    jobs->step = (struct measured_step){
         .is_open = true, .work_class = job->work_class, .flow = job->flow, .kind = job->kind};
     jobs->step.has_spent_budget = job_run(store, job, out);
     jobs->running = NULL;

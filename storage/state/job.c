@@ -6,7 +6,8 @@
 
 /* A step has a fixed cost too, so fewer rows would only slow the job down. */
 #define ROWS_MIN 16u
-/* All lower costs give a usual step, and the estimate would need many such steps to rise from them. */
+/* All lower costs give a usual step, and the estimate would need many such steps to rise from
+ * them. */
 #define ROW_NS_MIN (SCHEDULER_QUANTUM_US * 1000 / STEP_ROWS_MAX)
 /* The first guess for a row that is not only read. A usual step of those lasts ten quanta. */
 #define FIRST_ROW_NS 2000u
@@ -27,7 +28,7 @@ static uint32_t job_rows(struct store_common *store, struct scheduler_entry *job
         return jobs->step.rows = job_quantum_rows(store, job->kind, usual_rows);
     if (!scheduler_is_contended(&store->scheduler)) return usual_rows;
     if (jobs->has_blocks && job->queue == NULL) return MIN(usual_rows, ROWS_MIN);
-    if (jobs->running == NULL) scheduler_push(&store->scheduler, job); /* JOB-4 */
+    if (jobs->running == NULL) scheduler_push(&store->scheduler, job); /* STATE-JOB-4 */
     return 0;
 }
 

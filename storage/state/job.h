@@ -5,14 +5,14 @@
  *     const uint32_t rows = job_budget(shard, JOB_PURGE, usual_rows);
  *     if (rows == 0) return;    // The scheduler calls this function again in a quantum.
  *
- *   (JOB-1) While the store is contended (SCHEDULER-2), a job runs only in its own quanta.
+ *   (STATE-JOB-1) While the store is contended (SCHEDULER-2), a job runs only in its own quanta.
  *       Otherwise it gets its usual budget at once.
- *   (JOB-2) The store reads no clock. It converts a quantum into rows by the time that the driver
- *       has measured for the earlier steps of the same kind.
- *   (JOB-3) A job also gets a few rows in the step in which its blocks arrive, because the block
- *       cache keeps them only for that step (LSM-CURSOR-2).
- *   (JOB-4) During a quantum, only job_continue queues a job. Two jobs that wait for the disk could
- *       otherwise queue each other without end.
+ *   (STATE-JOB-2) The store reads no clock. It converts a quantum into rows by the time that the
+ *       driver has measured for the earlier steps of the same kind.
+ *   (STATE-JOB-3) A job also gets a few rows in the step in which its blocks arrive, because the
+ *       block cache keeps them only for that step (LSM-CURSOR-2).
+ *   (STATE-JOB-4) During a quantum, only job_continue queues a job. Two jobs that wait for the disk
+ *       could otherwise queue each other without end.
  */
 #ifndef STORAGE_STATE_JOB_H
 #define STORAGE_STATE_JOB_H
@@ -47,7 +47,7 @@ enum { SHARD_JOB_COUNT = JOB_DEFRAGMENT };
 enum { JOB_SMALL_ROWS = 64 }; /* Work of up to this size is done at once. */
 
 /* A step of a quantum. It is open until the driver has reported its time. */
-struct job_step {
+struct measured_step {
     bool is_open, has_spent_budget;
     uint8_t work_class, flow, kind;
     uint32_t rows; /* Its budget, or 0 if it took none. */
@@ -55,9 +55,9 @@ struct job_step {
 
 struct jobs {
     const struct scheduler_entry *running; /* The job whose quantum this step is, or NULL. */
-    bool has_blocks;                       /* This step retries work that has waited (JOB-3). */
-    struct job_step step;
-    uint32_t row_ns[JOB_KIND_COUNT]; /* The cost of a row, or 0 if it is unknown (JOB-2). */
+    bool has_blocks; /* This step retries work that has waited (STATE-JOB-3). */
+    struct measured_step step;
+    uint32_t row_ns[JOB_KIND_COUNT]; /* The cost of a row, or 0 if it is unknown (STATE-JOB-2). */
 };
 
 /* Returns the rows that the job may process now, which are at most `usual_rows`. Returns 0 if the
@@ -72,7 +72,7 @@ void job_set_class(struct shard *shard, enum job_kind kind, enum work_class work
 /* Returns the rows of this kind that fit into a quantum, which are at most `usual_rows`. */
 uint32_t job_quantum_rows(const struct store_common *store, enum job_kind kind,
                           uint32_t usual_rows);
-/* Charges the step of a quantum, and learns the cost of its rows (JOB-2). */
+/* Charges the step of a quantum, and learns the cost of its rows (STATE-JOB-2). */
 void job_charge_step(struct store_common *store, uint64_t step_ns);
 
 #endif

@@ -14,8 +14,8 @@
  *   (LONG-READ-3) A read replies after the work of LONG_READ_STEPS_MAX steps, so a read whose
  *       statement was killed soon ends. It replies earlier if the long reads of the store would
  *       exceed their share of its memory.
- *   (LONG-READ-4) A read that has yielded is long work, and continues in quanta. A read whose step a
- *       quantum has shortened yields too, so the load does not change where its reply ends.
+ *   (LONG-READ-4) A read that has yielded is long work, and continues in quanta. A read whose
+ *       step a quantum has shortened yields too, so the load does not change where its reply ends.
  */
 #ifndef STORAGE_TXN_LONG_READ_H
 #define STORAGE_TXN_LONG_READ_H

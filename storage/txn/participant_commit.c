@@ -83,7 +83,8 @@ static struct part_ops part_ops_open(const struct shard *shard, struct arena *ar
     return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max, CHAIN_PART_OPS};
 }
 
-/* Limits a further part of a long transaction to a quantum. Returns false if it must wait for one. */
+/* Limits a further part of a long transaction to a quantum. Returns false if it must wait for
+ * one. */
 static bool part_take_budget(struct shard *shard, struct part_ops *part) {
     if (!scheduler_is_contended(&shard->store->scheduler)) return true;
     part->bytes_max = MIN(part->bytes_max, CONTENDED_PART_BYTES);
@@ -338,7 +339,8 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
 }
 
 /* Returns whether a long transaction must wait until the backups have applied earlier ones
- * (PARTICIPANT-COMMIT-6). It checks at intervals of bytes, so at most two intervals are unapplied. */
+ * (PARTICIPANT-COMMIT-6). It checks at intervals of bytes, so at most two intervals are
+ *       unapplied. */
 static bool txn_outruns_backups(struct shard *shard, const struct shard_txn *txn) {
     struct chains *chains = shard->chains;
     if (txn->chain_first == 0 || chains->unchecked_bytes < shard->store->tail_bytes / 4)

@@ -3,11 +3,12 @@
  * A request is long if its header says so, or if it has yielded once. It waits as it would for a
  * lock, so a rollback, an abort and a hand-over find it in the usual place.
  *
- *   (INHERIT-1) While a short request waits for a lock or for the outcome of a transaction, the
- *       requests, the commit and the cleanup of that transaction go before other long work. They
- *       still run in quanta. This is priority inheritance, but it is not transitive. The class is
- *       derived from the waits before each step, so nothing has to end it.
- *   (INHERIT-2) The replies say so, and the transaction's fiber then inherits the class too.
+ *   (PARTICIPANT-JOB-1) While a short request waits for a lock or for the outcome of a
+ *       transaction, the requests, the commit and the cleanup of that transaction go before other
+ *       long work. They still run in quanta. This is priority inheritance, but it is not
+ *       transitive. The class is derived from the waits before each step, so nothing has to end it.
+ *   (PARTICIPANT-JOB-2) The replies say so, and the transaction's fiber then inherits the class
+ *       too.
  */
 #include "storage/lsm/cursor.h"
 #include "storage/txn/run.h"
@@ -17,7 +18,7 @@
 
 /* ---- inheritance ---- */
 
-/* Returns the class of a transaction's long work (INHERIT-1). `txn` may be NULL. */
+/* Returns the class of a transaction's long work (PARTICIPANT-JOB-1). `txn` may be NULL. */
 static enum work_class txn_work_class(const struct shard *shard, const struct shard_txn *txn) {
     if (txn == NULL || txn->slot == WRITER_NONE) return WORK_LONG;
     LIST_EACH(link, &txn->waiters) {
@@ -78,7 +79,7 @@ static uint8_t flow_of(const struct message_header *header) {
 }
 
 /* Blocks nearly always stay cached until the request's quantum. A request that has made no progress
- * for this long may be losing them, so it runs in the step in which they arrive (JOB-3). */
+ * for this long may be losing them, so it runs in the step in which they arrive (STATE-JOB-3). */
 #define BLOCKS_PATIENCE_US 20000
 
 static bool request_must_use_blocks(const struct store_common *store,

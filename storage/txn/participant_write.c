@@ -27,10 +27,10 @@
  *   (PARTICIPANT-WRITE-8) A WRITE that carries a COMMIT or PREPARE runs it only if all earlier
  *       requests have succeeded, because the SQL daemon has not seen their results (X24). They can
  *       fail in many places, so the shard counts the successes.
- *   (PARTICIPANT-WRITE-9) A CHANGE of ranges whose step a quantum has shortened continues in further
- *       quanta, so that contention causes no more round trips. It keeps the reply that it could
- *       have sent. If a later step would wait or fail, it undoes only that step and sends that
- *       reply. The next request then meets the obstacle, as it would have without quanta.
+ *   (PARTICIPANT-WRITE-9) A CHANGE of ranges whose step a quantum has shortened continues in
+ *       further quanta, so that contention causes no more round trips. It keeps the reply that it
+ *       could have sent. If a later step would wait or fail, it undoes only that step and sends
+ *       that reply. The next request then meets the obstacle, as it would have without quanta.
  */
 #include "row/format/entry_row.h"
 #include "row/format/stub.h"

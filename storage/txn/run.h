@@ -98,11 +98,13 @@ static inline bool run_must_yield(struct run *run) {
 }
 /* Queues a request whose handler has returned RUN_YIELD. */
 void run_enqueue(const struct run *run, struct request *request);
-/* Lets the holders of the lock for which the request now waits inherit its class (INHERIT-1). */
+/* Lets the holders of the lock for which the request now waits inherit its class
+ * (PARTICIPANT-JOB-1). */
 void run_promote_holders(const struct run *run);
-/* Tells the SQL daemon in a reply to long work that short work waits for it (INHERIT-2). */
+/* Tells the SQL daemon in a reply to long work that short work waits for it (PARTICIPANT-JOB-2). */
 void run_report_awaited(const struct run *run, struct message *answer);
-/* Gives JOB_LOG or JOB_STAMP the class and the flow of a transaction that needs it (INHERIT-1). */
+/* Gives JOB_LOG or JOB_STAMP the class and the flow of a transaction that needs it
+ * (PARTICIPANT-JOB-1). */
 void txn_classify_job(struct shard *shard, const struct shard_txn *txn, enum job_kind kind);
 
 struct run_end participant_read(struct run *run);
