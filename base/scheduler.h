@@ -127,6 +127,10 @@ static inline bool scheduler_is_contended(const struct scheduler *scheduler) {
 static inline bool scheduler_has_ready(const struct scheduler *scheduler) {
     return scheduler->ready[WORK_SHORT].count + scheduler->ready[WORK_LONG].count > 0;
 }
+/* Lets long work wait until then, as far as its share allows (SCHEDULER-4). */
+static inline void scheduler_pause(struct scheduler *scheduler, uint64_t until_us) {
+    scheduler->pause_until_us = MAX(scheduler->pause_until_us, until_us);
+}
 /* Returns when the next quantum may begin, or UINT64_MAX if no entry is queued. */
 uint64_t scheduler_quantum_at_us(const struct scheduler *scheduler);
 /* Begins a quantum that is due, and returns its end. Until then, the driver lets the owner run the

@@ -31,9 +31,10 @@
 #include "io/file.h"
 #include "io/spin.h"
 
-#define WARM_US 2000  /* How long the loop keeps polling an idle ring (LOOP-3). */
-#define LOOK_US 30    /* The interval for polling descriptors while rings have work (LOOP-5). */
-#define BUSY_US 10000 /* The period over which busy_percent is measured. */
+#define WARM_US    2000  /* How long the loop keeps polling an idle ring (LOOP-3). */
+#define LOOK_US    30    /* The interval for polling descriptors while rings have work (LOOP-5). */
+#define BUSY_US    10000 /* The period over which busy_percent is measured. */
+#define YIELDED_US 30    /* A yield that takes this long has let another thread run. */
 
 enum loop_phase { PHASE_WORKING, PHASE_LOOKING, PHASE_SLEEPING };
 
@@ -282,10 +283,12 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
 
 void loop_want_precision(struct loop *loop) { loop->wants_precision = true; }
 
-void loop_yield(struct loop *loop, uint64_t work_us) {
+bool loop_yield(struct loop *loop, uint64_t work_us) {
     const uint64_t since_us = clock_monotonic_us();
     sched_yield();
-    loop->idle_us += work_us + clock_monotonic_us() - since_us;
+    const uint64_t away_us = clock_monotonic_us() - since_us;
+    loop->idle_us += work_us + away_us;
+    return away_us >= YIELDED_US;
 }
 
 void loop_request_time_slice(uint64_t slice_us) {

@@ -52,8 +52,9 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us);
 /* Makes the next loop_turn end its wait within microseconds of `until_us`, at the cost of a system
  * call. Other waits may last a few milliseconds longer. */
 void loop_want_precision(struct loop *loop);
-/* Lets the other threads of this processor run, after `work_us` of work that could have waited. */
-void loop_yield(struct loop *loop, uint64_t work_us);
+/* Lets the other threads of this processor run, after `work_us` of work that could have waited.
+ * Returns whether one did. */
+bool loop_yield(struct loop *loop, uint64_t work_us);
 /* Asks the kernel for short time slices for this thread and its future threads. They then get a
  * processor sooner after a wakeup, and loop_yield also reaches other sessions and cgroups. Their
  * share of the CPU stays the same. Kernels before 6.12 ignore it. */

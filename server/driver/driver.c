@@ -45,6 +45,9 @@
 #include "server/driver/slow_steps.h"
 
 #define TURN_US 2000
+/* Long work pauses for this long if another thread has wanted the processor. The kernel lets a loop
+ * that sleeps run soon after a request, but lets one that is always ready wait for its turn. */
+#define SHARED_CORE_PAUSE_US 150
 
 enum { MACHINES_MAX = 8 };
 
@@ -604,7 +607,12 @@ static void driver_run_quanta(struct driver *driver) {
     for (uint32_t i = 0; i < driver->machine_count; i++)
         is_contended |= driver_run_quantum(driver, &driver->machines[i]);
     driver_flush(driver);
-    if (is_contended) loop_yield(driver->options.loop, driver->now_us - begin_us);
+    if (!is_contended || !loop_yield(driver->options.loop, driver->now_us - begin_us)) return;
+    const uint64_t until_us = clock_monotonic_us() + SHARED_CORE_PAUSE_US;
+    if (driver->guest.scheduler != NULL) scheduler_pause(driver->guest.scheduler, until_us);
+    for (uint32_t i = 0; i < driver->machine_count; i++)
+        if (driver->machines[i].scheduler != NULL)
+            scheduler_pause(driver->machines[i].scheduler, until_us);
 }
 
 void driver_turn(struct driver *driver, uint64_t until_us) {
