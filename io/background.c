@@ -16,7 +16,7 @@
 #define LEAD_US_MIN (-20000)
 #define REST_US     (SCHEDULER_QUANTUM_US * 3 / 2)
 
-enum { PIECE_BYTES = 1 << 20, PACED_PIECE_BYTES = 128 << 10 };
+enum { PIECE_BYTES = 1 << 20, SMALL_PIECE_BYTES = 128 << 10 };
 
 static _Thread_local struct {
     enum background_pace pace;
@@ -71,7 +71,7 @@ void background_yield(enum background_pace pace) {
 }
 
 size_t background_piece_bytes(void) {
-    return own.pace == BACKGROUND_UNPACED ? PIECE_BYTES : PACED_PIECE_BYTES;
+    return own.pace == BACKGROUND_UNPACED ? PIECE_BYTES : SMALL_PIECE_BYTES;
 }
 
 bool background_write_back(int fd, uint64_t offset) {

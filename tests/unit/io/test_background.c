@@ -59,7 +59,7 @@ static uint64_t work(enum background_pace pace) {
     return 100 * WORK_US / (wall_us - begin_us);
 }
 
-Test(background, only_a_paced_thread_sleeps_after_each_quantum) {
+Test(background, only_a_yielding_thread_sleeps_after_each_quantum) {
     cr_assert_eq(work(BACKGROUND_RESTING), 40);
     wall_us += WORK_US;
     cr_assert_eq(work(BACKGROUND_YIELDING), 99);
@@ -81,7 +81,7 @@ Test(background, urgent_work_gets_its_policy_back) {
     cr_assert_eq(sched_getscheduler(0), policy);
 }
 
-Test(background, a_paced_thread_writes_a_sorted_file_back_in_small_pieces) {
+Test(background, a_yielding_thread_writes_a_sorted_file_back_in_small_pieces) {
     static uint8_t bytes[300001];
     char directory[] = "/tmp/tessera-background-XXXXXX";
     cr_assert_not_null(mkdtemp(directory));
