@@ -10,7 +10,6 @@
 /* The controller moves a primary back every three seconds, so it is done after a longer calm. */
 #define CALM_US              3500000
 #define SETTLE_US            60000000
-#define LAST_BACKUP_US_MAX   250000
 #define ETCD_ELECTION_US_MAX 400000
 
 static uint32_t some_store(struct sim_cluster *sim_cluster, struct random *random) {
@@ -63,14 +62,6 @@ static const struct failure {
     {"a stalled disk", FEATURE_REPLICAS, 1500000, stall_disk},
 };
 
-static uint64_t bound_of(const struct sim_cluster *sim_cluster, const struct failure *failure) {
-    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
-    const bool switches_mode =
-        options->durability == DURABILITY_REPLICATED && options->replica_count == 2;
-    return failure->inject == kill_store && switches_mode ? LAST_BACKUP_US_MAX
-                                                          : failure->wait_us_max;
-}
-
 /* Ends the failure. A daemon that hangs is restarted, because its late replies would earn it a
  * longer timeout in the next failure (MEMBERSHIP-2). */
 static void repair(struct sim_cluster *sim_cluster) {
@@ -105,7 +96,7 @@ static void time_failure(struct sim_cluster *sim_cluster, const struct failure *
     history->probes.longest_us = 0;
     sim_cluster_time_clients(sim_cluster);
     sim_run_for(sim, random_range(random, LOAD_US, 2 * LOAD_US));
-    const unsigned long failed_us = sim_now(sim), bound_us = bound_of(sim_cluster, failure);
+    const unsigned long failed_us = sim_now(sim), bound_us = failure->wait_us_max;
     if (failure->inject != NULL) failure->inject(sim_cluster, random);
     sim_run_for(sim, bound_us + LOAD_US);
     sim_cluster_quiet(sim_cluster);

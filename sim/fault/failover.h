@@ -6,8 +6,6 @@
  *
  *   (FAILOVER-1) Without a failure, no action takes 25 ms, as some would with a commit timer (D2).
  *   (FAILOVER-2) If the kernel reports the death of a storage daemon, clients wait at most 50 ms.
- *       In `replicated` mode, the loss of the last backup may take 250 ms. The primary first syncs
- *       its log (R7), and then proposes the switch only after REPLICA_PROPOSE_US.
  *   (FAILOVER-3) If a storage daemon hangs or a host loses power, they wait at most a second. With
  *       standbys, that host has the leading controller, and etcd pauses for its own election.
  *   (FAILOVER-4) If a SQL daemon is killed, they wait at most a second for its locks.

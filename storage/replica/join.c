@@ -105,32 +105,29 @@ static void replica_send_proposal(struct shard *shard, const struct replica_peer
     message->propose = (struct propose){(uint8_t)kind, peer->node, peer->incarnation};
 }
 
-/* Returns whether the peer's removal may be proposed. Before the last backup is removed, the
- * primary must sync its log and have the controller switch the shard to sync durability (R7). This
- * function starts those steps. */
-static bool replica_is_ready_alone(struct shard *shard, const struct replica_peer *leaving,
-                                   struct effects *out) {
-    CHECK(leaving->machine.state == REPLICA_LEAVING);
-    struct replication *replication = shard->replication;
+/* Before the last backup is removed, the primary must sync its log and have the controller switch
+ * the shard to sync durability (R7). */
+static enum proposal_kind replica_next_proposal(const struct shard *shard,
+                                                const struct replica_peer *peer) {
+    if (peer->machine.state == REPLICA_REQUIRED) return PROPOSAL_ADD_IN_SYNC;
     if (shard->configured.durability == DURABILITY_SYNC || shard->configured.replica_count > 2)
-        return true;
-    if (replication->sync_position == 0) {
-        struct record record = {.kind = RECORD_DURABILITY, .durability = {DURABILITY_SYNC}};
-        replication->sync_position = replica_append(shard, &record, out);
-        redo_set_durability(shard->store->redo, shard->id, DURABILITY_SYNC);
-        redo_want_sync(shard->store->redo);
-    }
-    if (shard->log.synced >= replication->sync_position)
-        replica_send_proposal(shard, leaving, PROPOSAL_SYNC, out);
-    /* Not yet. The removal may be proposed once a new configuration shows sync durability. */
-    return false;
+        return PROPOSAL_REMOVE_IN_SYNC;
+    return PROPOSAL_SYNC;
+}
+
+static void replica_begin_sync(struct shard *shard, struct effects *out) {
+    struct record record = {.kind = RECORD_DURABILITY, .durability = {DURABILITY_SYNC}};
+    shard->replication->sync_position = replica_append(shard, &record, out);
+    redo_set_durability(shard->store->redo, shard->id, DURABILITY_SYNC);
+    redo_want_sync(shard->store->redo);
 }
 
 /* A peer may be proposed to the controller for the in-sync set only when commits already wait for
  * it and it has every acknowledged commit, because any in-sync replica can become the primary
- * (REPLICA-5). A removal may always be proposed. */
+ * (REPLICA-5). A removal waits only for a sync that replica_begin_sync has begun (R7). */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer) {
-    if (peer->machine.state == REPLICA_LEAVING) return true;
+    if (peer->machine.state == REPLICA_LEAVING)
+        return shard->log.synced >= shard->replication->sync_position;
     /* The peer must have synced all that may have been reported as durable, which includes every
      * record of earlier terms (DURABLE-2). */
     uint64_t durable = MAX(shard->replication->durable, shard->term_position);
@@ -140,13 +137,15 @@ bool replica_may_propose(const struct shard *shard, const struct replica_peer *p
 
 void replica_propose(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     uint64_t now_us = shard->store->now_us;
-    bool is_required = peer->machine.state == REPLICA_REQUIRED;
     if (!replica_may_propose(shard, peer)) return;
     if (peer->proposed_us != 0 && now_us < peer->proposed_us + REPLICA_PROPOSE_US) return;
+    const enum proposal_kind kind = replica_next_proposal(shard, peer);
+    if (kind == PROPOSAL_SYNC && shard->replication->sync_position == 0) {
+        replica_begin_sync(shard, out); /* The proposal is due as soon as that has ended. */
+        return;
+    }
     peer->proposed_us = MAX(now_us, (uint64_t)1);
-    if (!is_required && !replica_is_ready_alone(shard, peer, out)) return;
-    replica_send_proposal(shard, peer, is_required ? PROPOSAL_ADD_IN_SYNC : PROPOSAL_REMOVE_IN_SYNC,
-                          out);
+    replica_send_proposal(shard, peer, kind, out);
 }
 
 /* Returns whether commits may begin to wait for the peer, and counts its passes. On a long link, a
