@@ -174,8 +174,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.node }} on {{ $labels.instance }} is much slower than those of the other replicas."
-          description: "Check that disk. `tessera repair` shows when its replicas move."
+          summary: "{{ $labels.node }} on {{ $labels.instance }} confirms commits much more slowly than the other replicas."
+          description: "Check its disk and its CPU. `tessera repair` shows when its replicas move."
 
       - alert: TesseraRedoSyncSlow
         expr: histogram_quantile(0.99, rate(tessera_redo_sync_duration_seconds_bucket[5m])) > 0.25

@@ -10,19 +10,19 @@
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
-#define SECOND_US    UINT64_C(1000000)
-#define SLOW_SYNC_US 100000
-#define SLOW_FACTOR  5
-#define SLOW_FOR_US  (10 * SECOND_US)
-/* One sync is evidence for at most this long, so a single stall proves little. */
-#define SAMPLE_US_MAX   SECOND_US
-#define RECENT_US       (3 * SECOND_US) /* Older syncs of another member are not compared. */
-#define TICK_US         500000
-#define STALLED_SYNC_US UINT32_MAX /* A heartbeat reports a stalled disk as this duration. */
+#define SECOND_US     UINT64_C(1000000)
+#define SLOW_DELAY_US 100000
+#define SLOW_FACTOR   5
+#define SLOW_FOR_US   (10 * SECOND_US)
+/* One report is evidence for at most this long, so a single stall proves little. */
+#define SAMPLE_US_MAX    SECOND_US
+#define RECENT_US        (3 * SECOND_US) /* Older reports of another member are not compared. */
+#define TICK_US          500000
+#define STALLED_DELAY_US UINT32_MAX /* A heartbeat reports a stalled disk as this duration. */
 /* A slow node has this long to hand its primaries over and to be sidelined (REPAIR-9). */
 #define SIDELINING_US (10 * SECOND_US)
 
-/* A sync that confirms a node's present speed cancels this many that contradict it. */
+/* A report that confirms a node's present speed cancels this many that contradict it. */
 enum { CONFIRMING_WEIGHT = 4, DOUBLINGS_MAX = 8 };
 
 static bool node_works(const struct meta_node *node) {
@@ -45,9 +45,9 @@ static bool node_is_copying(const struct placement *placement, const struct meta
     return false;
 }
 
-/* Returns the average sync time of the fastest other member of the node's group, or 0 if there is
+/* Returns the average commit delay of the fastest other member of the node's group, or 0 if there is
  * none to compare with. */
-static uint64_t peer_sync_us(struct controller *controller, const struct meta_node *node) {
+static uint64_t peer_delay_us(struct controller *controller, const struct meta_node *node) {
     const struct placement *placement = &controller->state.placement;
     uint64_t least_us = 0;
     for (uint32_t i = 0; i < placement->node_count && node->group != 0; i++) {
@@ -63,19 +63,19 @@ static uint64_t peer_sync_us(struct controller *controller, const struct meta_no
     return least_us;
 }
 
-/* Returns whether a sync of this duration contradicts the node's speed (REPAIR-1, REPAIR-2). */
-static bool sync_contradicts(struct controller *controller, const struct meta_node *node,
-                             uint64_t sync_us) {
+/* Returns whether this commit delay contradicts the node's speed (REPAIR-1, REPAIR-2). */
+static bool delay_contradicts(struct controller *controller, const struct meta_node *node,
+                              uint64_t delay_us) {
     if (node->speed != SPEED_NORMAL)
-        return 2 * sync_us < SLOW_SYNC_US ||
-               2 * sync_us < SLOW_FACTOR * peer_sync_us(controller, node);
-    if (sync_us < SLOW_SYNC_US) return false;
-    if (sync_us == STALLED_SYNC_US) /* REPAIR-8 */
+        return 2 * delay_us < SLOW_DELAY_US ||
+               2 * delay_us < SLOW_FACTOR * peer_delay_us(controller, node);
+    if (delay_us < SLOW_DELAY_US) return false;
+    if (delay_us == STALLED_DELAY_US) /* REPAIR-8 */
         return (node_is_copying(&controller->state.placement, node) &&
                 !PLANTED(IGNORE_STALLED_DISK)) ||
                PLANTED(SKIP_COMPARISON);
-    const uint64_t peer_us = peer_sync_us(controller, node);
-    return (peer_us != 0 && sync_us >= SLOW_FACTOR * peer_us) || PLANTED(SKIP_COMPARISON);
+    const uint64_t peer_us = peer_delay_us(controller, node);
+    return (peer_us != 0 && delay_us >= SLOW_FACTOR * peer_us) || PLANTED(SKIP_COMPARISON);
 }
 
 static bool speed_must_change(const struct member_repair *known, const struct meta_node *node) {
@@ -85,8 +85,8 @@ static bool speed_must_change(const struct member_repair *known, const struct me
 }
 
 void repair_on_beat(struct controller *controller, const struct message *message) {
-    const uint64_t sync_us = message->beat.sync_us;
-    if (sync_us == 0) return;
+    const uint64_t delay_us = message->beat.sync_us;
+    if (delay_us == 0) return;
     const struct meta_node *node =
         placement_node(&controller->state.placement, message->header.from_node);
     struct member *member = member_of(controller, message->header.from_node);
@@ -100,11 +100,11 @@ void repair_on_beat(struct controller *controller, const struct message *message
     }
     const uint64_t span_us = MIN(controller->now_us - known->sampled_us, SAMPLE_US_MAX);
     known->sampled_us = controller->now_us;
-    if (sync_us == STALLED_SYNC_US)
+    if (delay_us == STALLED_DELAY_US)
         known->sync_us = 0;
     else
-        known->sync_us = known->sync_us == 0 ? sync_us : (3 * known->sync_us + sync_us) / 4;
-    if (sync_contradicts(controller, node, sync_us))
+        known->sync_us = known->sync_us == 0 ? delay_us : (3 * known->sync_us + delay_us) / 4;
+    if (delay_contradicts(controller, node, delay_us))
         known->evidence_us += span_us;
     else
         known->evidence_us -= MIN(known->evidence_us, CONFIRMING_WEIGHT * span_us);
@@ -179,8 +179,8 @@ static uint64_t delay_left_us(const struct controller *controller,
                               const struct placement *placement, const struct meta_node *node) {
     const struct member *member = map_find(&controller->member_by_node, node->node);
     uint64_t delay_us = placement->repair_delay_s * SECOND_US;
-    /* A disk that is fast again keeps its mark for a while (REPAIR-2), but delays no commit. */
-    if (member != NULL && member->repair.sync_us >= SLOW_SYNC_US &&
+    /* A node that is fast again keeps its mark for a while (REPAIR-2), but delays no commit. */
+    if (member != NULL && member->repair.sync_us >= SLOW_DELAY_US &&
         node_is_awaited(placement, node))
         delay_us = MIN(delay_us, SIDELINING_US);
     if (member == NULL || member->repair.failed_us == 0) return delay_us;

@@ -175,8 +175,8 @@ void replica_moves_log(struct controller *controller, const struct meta_node *be
                                          [DEPARTURE_REMOVED] = "is removed from the cluster"};
     static const char *const speeds[] = {
         [SPEED_NORMAL] = "is no longer slow",
-        [SPEED_SLOW] = "is slow, so it should lead no shard. Check its disk.",
-        [SPEED_SIDELINED] = "is slow, so it leaves the in-sync sets. Check its disk."};
+        [SPEED_SLOW] = "is slow, so it should lead no shard. Check its disk and CPU.",
+        [SPEED_SIDELINED] = "is slow, so it leaves the in-sync sets. Check its disk and CPU."};
     struct arena *arena = controller->out->arena;
     const char *text = NULL;
     if (before == NULL || placement_group_count(&controller->state.placement) == 0) return;

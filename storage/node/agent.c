@@ -305,7 +305,7 @@ static void agent_beat(struct store *store, struct effects *out) {
     struct beat report = unasked;
     report.log_floors = directory_log_floors(store, out->arena);
     report.led_shards = store_led_shards(store, out->arena);
-    report.sync_us = disk_watch_take_sync_us(store);
+    report.sync_us = disk_watch_take_delay_us(store);
     report.is_sealed = drain_is_sealed(store);
     agent_message(store, MESSAGE_BEAT, store->common.leader.node, out)->beat = report;
     for (uint32_t i = 0; i < agent->peer_count; i++) {

@@ -18,8 +18,15 @@
  *   (DISK-WATCH-5) A read, flush or compaction counts as such an operation once it has exceeded an
  *       allowance that grows with its input. Probes do not show that those tasks work, so a store
  *       gives up no peer while one of its own has used half of its allowance.
- *   (DISK-WATCH-6) The controller finds the disks that are only slow (R14). A store that it has
+ *   (DISK-WATCH-6) The controller finds the stores that are only slow (R14). A store that it has
  *       marked keeps probing, because it may have no other writes that could show its recovery.
+ *   (DISK-WATCH-7) A store also confirms slowly if it seldom runs. While its log is in use, it sets
+ *       a timer, and measures the time from then to its next step of any kind. A record that had
+ *       arrived at that moment would have waited as long. Neither the network, nor a slow peer, nor
+ *       a queue of the store's own work adds to this time.
+ *   (DISK-WATCH-8) A wait cannot raise the average while the store has long work, because the store
+ *       then yields its processor after each quantum. On equally busy hosts, a primary that scans
+ *       would otherwise seem five times as slow as its backup.
  */
 #include "storage/node/disk_watch.h"
 
@@ -44,6 +51,13 @@
  * excess has a limit, so that the verdict ends soon after the backlog. */
 #define LASTING_BEATS    (300 * 1000000 / AGENT_BEAT_US)
 #define EXCESS_BEATS_MAX (LASTING_BEATS + LASTING_BEATS / 10)
+/* The interval of the samples (DISK-WATCH-7). Linux enforces CPU limits in periods of 100 ms, and
+ * the golden ratio spreads the samples evenly over such a period. */
+#define CPU_SAMPLE_US   61803
+#define CPU_SAMPLES     16     /* the moving average covers about this many */
+#define CPU_WAIT_US_MAX 250000 /* a single pause counts for no more */
+/* A transaction needs a replica's event loop several times, and its disk only once. */
+#define CPU_WAITS_PER_COMMIT 5
 
 /* The values of disk_report.is_damaged. */
 enum { FILES_UNCHECKED, FILES_DAMAGED, FILES_VERIFIED };
@@ -61,6 +75,7 @@ void disk_watch_open(struct store *store) {
     bool has_host = options->node_host.size > 0;
     own->node = options->node;
     store->common.disks.spare_bytes = UINT64_MAX;
+    store->disk_watch.cpu_sample_at_us = UINT64_MAX;
     snprintf(own->description, sizeof own->description, "%.*s (%.*s%s%.*s)",
              (int)options->node_name.size, (const char *)options->node_name.data,
              (int)options->node_host.size, has_host ? (const char *)options->node_host.data : "",
@@ -190,14 +205,36 @@ static bool own_on_beat(struct store *store, struct effects *out) {
     return has_synced;
 }
 
-uint32_t disk_watch_take_sync_us(struct store *store) {
+static uint64_t next_cpu_sample_us(const struct store *store) {
+    const uint64_t now_us = store->common.now_us;
+    if (now_us >= store->disk_watch.synced_at_us + 2 * (uint64_t)IDLE_US) return UINT64_MAX;
+    return (now_us / CPU_SAMPLE_US + 1) * CPU_SAMPLE_US;
+}
+
+void disk_watch_sample_cpu(struct store *store) {
+    struct disk_watch *watch = &store->disk_watch;
+    const bool has_long_work = store->common.scheduler.ready[WORK_LONG].count > 0;
+    const uint64_t wait_us_max =
+        has_long_work ? watch->cpu_wait_us : CPU_WAIT_US_MAX; /* DISK-WATCH-8 */
+    const uint64_t wait_us = MIN(store->common.now_us - watch->cpu_sample_at_us, wait_us_max);
+    watch->cpu_wait_us = ((CPU_SAMPLES - 1) * watch->cpu_wait_us + wait_us) / CPU_SAMPLES;
+    watch->cpu_sample_at_us = next_cpu_sample_us(store);
+}
+
+uint32_t disk_watch_take_delay_us(struct store *store) {
+    struct disk_watch *watch = &store->disk_watch;
     if (!store->common.is_recovered) return 0;
     /* No sync may ever end, so the controller would otherwise not learn of a stall (R14). */
-    if (store->disk_watch.recovery_probes > 0) return UINT32_MAX;
+    if (watch->recovery_probes > 0) return UINT32_MAX;
     const struct redo_progress progress = redo_progress(store->common.redo);
-    if (progress.synced_at_us == store->disk_watch.synced_at_us) return 0;
-    store->disk_watch.synced_at_us = progress.synced_at_us;
-    return (uint32_t)MIN(progress.sync_us + 1, (uint64_t)UINT32_MAX);
+    if (progress.synced_at_us == watch->synced_at_us) return 0;
+    watch->synced_at_us = progress.synced_at_us;
+    watch->sync_us = progress.sync_us;
+    watch->cpu_sample_at_us = next_cpu_sample_us(store);
+    const uint64_t waits_us =
+        PLANTED(IGNORE_CPU_WAIT) ? 0 : CPU_WAITS_PER_COMMIT * watch->cpu_wait_us;
+    const uint64_t delay_us = MAX(watch->sync_us, waits_us);
+    return (uint32_t)MIN(delay_us + 1, (uint64_t)UINT32_MAX);
 }
 
 static bool own_is_slow(const struct store *store) {
@@ -310,6 +347,8 @@ void disk_watch_describe(const struct store *store, struct json_builder *json) {
     json_add_text(json, "disk", store->common.disks.own.description);
     json_add_bool(json, "disk_stalled", store->disk_watch.recovery_probes > 0);
     json_add_bool(json, "disk_slow", own_is_slow(store));
+    json_add_number(json, "last_sync_us", store->disk_watch.sync_us);
+    json_add_number(json, "cpu_wait_us", store->disk_watch.cpu_wait_us);
     json_add_number(json, "throttled_us", store->disk_watch.throttled_beats * AGENT_BEAT_US);
     json_add_bool(json, "has_lasting_backlog", store->disk_watch.excess_beats >= LASTING_BEATS);
 }

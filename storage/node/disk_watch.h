@@ -19,6 +19,9 @@ struct disk_watch {
     bool is_task_slow;     /* a task has used half of its allowance (DISK-WATCH-5) */
     uint64_t sync_count;   /* the syncs of the redo log at the previous heartbeat */
     uint64_t synced_at_us; /* the end of the last sync that was reported to the controller */
+    uint64_t sync_us;      /* the duration of that sync */
+    /* The average wait for a processor, and when it is sampled next, or UINT64_MAX (DISK-WATCH-7). */
+    uint64_t cpu_wait_us, cpu_sample_at_us;
     /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;
     uint64_t throttled_beats; /* the heartbeats at which a backlog has slowed writers (L9) */
@@ -31,8 +34,11 @@ void disk_watch_open(struct store *store);
 void disk_watch_on_beat(struct store *store, struct effects *out);
 /* Only sends that report. */
 void disk_watch_report(struct store *store, struct effects *out);
-/* Returns the duration of the log's last sync, or 0 if an earlier call has returned that one. */
-uint32_t disk_watch_take_sync_us(struct store *store);
+/* Call it at the beginning of the first step that is not before cpu_sample_at_us. */
+void disk_watch_sample_cpu(struct store *store);
+/* Returns for how long this store delays a commit, by its disk or by its waits for a processor
+ * (R14). Returns 0 if the log has not been synced since the previous call. */
+uint32_t disk_watch_take_delay_us(struct store *store);
 void disk_watch_on_report(struct store *store, const struct message *message, struct effects *out);
 /* Records how full this store's disk is, and tells the other nodes at once about a change. */
 void disk_watch_set_level(struct store *store, enum disk_level level, struct effects *out);

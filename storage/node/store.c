@@ -754,6 +754,7 @@ static void store_end_step(struct store *store, struct effects *out) {
     store->pressure = MAX(store->pressure, pressure);
     lsm_end_step(store->common.lsm, store->common.now_us, out);
     effects_deadline(out, agent_deadline(store));
+    effects_deadline(out, store->disk_watch.cpu_sample_at_us);
     effects_deadline(out, redo_deadline_us(store->common.redo));
     effects_deadline(out, floors_deadline(store->common.floors));
     effects_deadline(out, defragment_deadline(store));
@@ -764,6 +765,7 @@ static void store_end_step(struct store *store, struct effects *out) {
 static void store_step_recovered(struct store *store, const struct event *event,
                                  struct effects *out) {
     CHECK(store->recovery == NULL);
+    if (event->now_us >= store->disk_watch.cpu_sample_at_us) disk_watch_sample_cpu(store);
     switch (event->kind) {
     case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
     case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;

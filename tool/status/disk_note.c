@@ -23,6 +23,18 @@ static const char *difference_note(const struct json *store, struct arena *arena
     return NULL;
 }
 
+static const char *slow_note(const struct json *store, struct arena *arena) {
+    const char *note = "has confirmed commits much more slowly than the other replicas.";
+    /* Release 0.9 reports neither figure. */
+    if (json_get(store, "cpu_wait_us") == NULL)
+        return arena_printf(arena, "%s Check its disk.", note);
+    return arena_printf(arena,
+                        "%s It waits %lu ms for a processor on average, and its last sync took %lu "
+                        "ms. See docs/operating/disks.md.",
+                        note, (unsigned long)json_get_number(store, "cpu_wait_us") / 1000,
+                        (unsigned long)json_get_number(store, "last_sync_us") / 1000);
+}
+
 bool disk_note_is_full(const struct json *store) {
     const struct json *space = json_get(store, "disk_space");
     return space != NULL && !json_is_text(space, "ample");
@@ -45,9 +57,7 @@ const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_full(store))
         return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
                "delete rows or drop tables.";
-    if (json_get_flag(store, "disk_slow"))
-        return "has a slow disk, whose syncs take many times as long as those of the other "
-               "replicas. Check that disk.";
+    if (json_get_flag(store, "disk_slow")) return slow_note(store, arena);
     const char *difference = difference_note(store, arena);
     if (difference != NULL || !json_get_flag(store, "has_lasting_backlog")) return difference;
     return "has slowed writers for minutes, because its disk does not keep up with them. See "

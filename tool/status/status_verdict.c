@@ -32,7 +32,7 @@ enum problem {
     PROBLEM_CUT_OFF,
     PROBLEM_STOPPING,
     PROBLEM_NOT_READY,
-    PROBLEM_DISK_SLOW,
+    PROBLEM_SLOW,
     PROBLEM_MEMORY_FULL,
     PROBLEM_CONNECTIONS_FULL,
     PROBLEM_UNSUPERVISED,
@@ -63,7 +63,7 @@ static const struct {
                          "check the network path between the controller and"},
     [PROBLEM_STOPPING] = {"is stopping", "are stopping", NULL, "end the open transactions of"},
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
-    [PROBLEM_DISK_SLOW] = {"has a slow disk", "have a slow disk", NULL, "check the disk of"},
+    [PROBLEM_SLOW] = {"is slow", "are slow", NULL, "check the disk and the CPU of"},
     [PROBLEM_MEMORY_FULL] =
         {"has no memory left for pinned tables", "have no memory left for pinned tables", NULL,
          "delete rows of tables with STORAGE MEMORY, or raise --memory and restart"},
@@ -134,7 +134,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node->reply == NULL && node->serves && !node->is_out_of_reach) return PROBLEM_SILENT;
     if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
     if (strcmp(node->state, "stopping") == 0) return PROBLEM_STOPPING;
-    if (json_get_flag(store, "disk_slow")) return PROBLEM_DISK_SLOW;
+    if (json_get_flag(store, "disk_slow")) return PROBLEM_SLOW;
     if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
     /* A refused statement is undone, so the pinned rows stay a little below their limit. */
     if (node_cache_number(node, "pinned_bytes") >

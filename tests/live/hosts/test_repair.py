@@ -76,7 +76,7 @@ def test_a_slow_third_replica_leaves_the_in_sync_sets_and_returns(check, slow_sw
             slow = hosts[shards_of(hosts[1])[0][0]]
             for host in set(hosts) - {slow}:
                 slow_switch(host).unlink()
-            expect(hosts[1], lambda: "has a slow disk" in hosts[1].status()["reason"])
+            expect(hosts[1], lambda: " is slow, " in hosts[1].status()["reason"])
             expect_copies(hosts[1], 2, not_on=[slow.number])
             expect(hosts[1], lambda: commits_outrun_slow_disk(load))
             slow_switch(slow).unlink()
@@ -93,13 +93,13 @@ def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_sw
         with HostLoad(hosts, [3], check) as load:
             slow_switch(hosts[slow]).touch()
             start = time.monotonic()
-            expect(hosts[3], lambda: "a slow disk" in hosts[3].status()["reason"])
+            expect(hosts[3], lambda: " slow, " in hosts[3].status()["reason"])
             print(f"reported after {time.monotonic() - start:.0f} s")
             check("no shard has lost a copy", all(len(shard) >= 2 for shard in shards_of(hosts[3])))
             expect_copies(hosts[3], 2, not_on=[slow])
             print(f"replaced after {time.monotonic() - start:.0f} s")
             expect(hosts[3], lambda: commits_outrun_slow_disk(load))
-            expect(hosts[3], lambda: "a slow disk" in hosts[3].status()["reason"])
+            expect(hosts[3], lambda: " slow, " in hosts[3].status()["reason"])
             slow_switch(hosts[slow]).unlink()
             await_groups(hosts[3], count * storage // 2)
 
