@@ -118,6 +118,7 @@ static struct json shards_of(const struct view *view) {
         name_add(view, &json, "primary", json_get(shard, "primary"));
         json_add(&json, "in_sync", &names.value);
         json_add_number(&json, "copies", shard_copy_count(view->report, shard));
+        json_add_bool(&json, "is_lost", shard_is_lost(view->report, shard));
         json_add(&list, NULL, &json.value);
     }
     return list.value;

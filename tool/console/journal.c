@@ -62,8 +62,10 @@ static void compare_primaries(struct journal *journal, const struct status_repor
 
 void journal_compare(struct journal *journal, const struct console_survey *before,
                      const struct console_survey *now) {
-    static const char *const levels[] = {
-        [HEALTH_HEALTHY] = "info", [HEALTH_DEGRADED] = "warning", [HEALTH_UNAVAILABLE] = "error"};
+    static const char *const levels[] = {[HEALTH_HEALTHY] = "info",
+                                         [HEALTH_DEGRADED] = "warning",
+                                         [HEALTH_UNAVAILABLE] = "error",
+                                         [HEALTH_UNKNOWN] = "warning"};
     const struct verdict *verdict = &now->reduced_verdict;
     for (uint32_t i = 0; before != NULL && i < now->report->count; i++) {
         const struct node_state *node = &now->report->nodes[i];
@@ -72,8 +74,8 @@ void journal_compare(struct journal *journal, const struct console_survey *befor
     }
     if (before != NULL) compare_primaries(journal, before->report, now);
     if (before == NULL || before->verdict.health != verdict->health)
-        journal_add(journal, now, levels[verdict->health], "the cluster is %s: %s",
-                    health_name(verdict->health), verdict->reason);
+        journal_add(journal, now, levels[verdict->health], "the cluster%s: %s",
+                    health_phrase(verdict->health), verdict->reason);
 }
 
 struct json journal_describe(const struct journal *journal, struct arena *arena) {

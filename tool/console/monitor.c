@@ -45,7 +45,7 @@ static void survey_cluster(struct worker_job *job) {
          node++)
         survey->can_log_in |=
             node->node.role == ROLE_SQL && !node->is_remote && strcmp(node->state, "serving") == 0;
-    survey->can_log_in &= survey->verdict.health != HEALTH_UNAVAILABLE;
+    survey->can_log_in &= health_is_available(survey->verdict.health);
 }
 
 /* ---- on the event loop ---- */

@@ -17,6 +17,7 @@
 #include "tool/tool.h"
 
 /* The exit statuses of the command continue those of enum exit_status. */
+enum { EXIT_HEALTH_UNKNOWN = 11 };
 
 /* Returns the number of shards in which the node is in sync. */
 static uint32_t shards_in_sync(const struct status_report *report, uint16_t node) {
@@ -318,6 +319,7 @@ static int status_finish(struct status_report *report, const struct status_optio
     case HEALTH_HEALTHY: return 0;
     case HEALTH_DEGRADED: return EXIT_DEGRADED;
     case HEALTH_UNAVAILABLE: return EXIT_UNAVAILABLE;
+    case HEALTH_UNKNOWN: return EXIT_HEALTH_UNKNOWN;
     }
     UNREACHABLE();
 }
@@ -337,7 +339,8 @@ static const char usage[] =
     "       tessera status --meta ADDRESS --secret-file FILE [--json]\n\n"
     "Says whether the cluster is healthy and what to do next, and shows the state of each daemon.\n"
     "In the column SHARDS, a star marks the shards for which the daemon is the primary. The exit\n"
-    "status is 0 if the cluster is healthy, 5 if it is degraded, and 6 if it is unavailable.";
+    "status is 0 if the cluster is healthy, 5 if it is degraded, 6 if it is unavailable, and\n"
+    "11 if its health is unknown because daemons do not answer in time.";
 
 int tool_status(int argument_count, char **arguments) {
     struct status_options options = {0};

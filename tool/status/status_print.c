@@ -355,7 +355,7 @@ static void encryption_print(const struct status_report *report) {
 
 void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
-    printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
+    printf("The cluster%s: %s.\nNext: %s\n", health_phrase(verdict->health), verdict->reason,
            verdict->next);
     printf("%s", json_get_text(verdict->tolerance, "summary", &report->arena));
     hosts_print(report);

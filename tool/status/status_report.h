@@ -23,9 +23,10 @@ struct node_state {
     int pid;                  /* 0 if it is unknown. */
     bool is_remote; /* The daemon does not belong to the data directory of this command. */
     bool is_running, is_paused;
-    uint64_t cpu_us; /* The CPU time of a daemon on this host, or 0. */
-    bool is_busy;    /* The daemon has sent no reply, but has worked while it was being asked. */
-    bool serves;     /* The daemon has reported that it is ready (DAEMON-1). */
+    uint64_t cpu_us;    /* The CPU time of a daemon on this host, or 0. */
+    bool is_busy;       /* The daemon has sent no reply, but has worked while it was being asked. */
+    bool has_timed_out; /* The daemon has neither answered in time nor refused the connection. */
+    bool serves;        /* The daemon has reported that it is ready (DAEMON-1). */
     /* The daemon listens on a Unix socket of another host, so only the controller knows of it. */
     bool is_out_of_reach;
     const struct json *reply; /* The daemon's status reply, or NULL if it sent none. */
@@ -167,20 +168,29 @@ enum health {
     HEALTH_HEALTHY,
     HEALTH_DEGRADED,    /* All rows can be read and written, but something needs attention. */
     HEALTH_UNAVAILABLE, /* Clients cannot read or write at least some rows. */
+    HEALTH_UNKNOWN,     /* Whether they can depends on daemons that have not answered in time. */
 };
 struct verdict {
     enum health health;
     const char *reason; /* A clause such as "store1 is down". */
     const char *next;   /* The command to type next, or an instruction if no command applies. */
     /* The leading controller's report on the failures that the cluster would survive (E14). It is
-     * NULL if the cluster is unavailable, or if that report is missing or outdated. */
+     * NULL if the cluster may be unavailable, or if that report is missing or outdated. */
     const struct json *tolerance;
 };
 /* `data_option` is appended to a suggested command (tool_data_option). */
 struct verdict status_verdict_of(struct status_report *report, const char *data_option);
 const char *health_name(enum health health);
-/* Returns the number of a shard's working in-sync replicas, or 0 if the shard is unavailable. */
+/* Returns the words that follow "the cluster", such as " is healthy". */
+const char *health_phrase(enum health health);
+/* Returns whether clients are known to reach all rows. */
+static inline bool health_is_available(enum health health) {
+    return health == HEALTH_HEALTHY || health == HEALTH_DEGRADED;
+}
+/* Returns the number of a shard's working in-sync replicas, or 0 unless it is known to serve. */
 uint32_t shard_copy_count(const struct status_report *report, const struct json *shard);
+/* Returns whether the shard is known not to serve (STATUS-VERDICT-4). */
+bool shard_is_lost(const struct status_report *report, const struct json *shard);
 
 /* ---- status_print.c ---- */
 

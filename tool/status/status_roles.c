@@ -7,7 +7,7 @@
  *   (STATUS-ROLES-1) A replica in another role counts as working only if the same survey has also
  *       seen its shard settled. A successor that never begins to serve is thus reported.
  *   (STATUS-ROLES-2) A survey does not wait if any primary is silent or starting, because the
- *       cluster is then unavailable whatever the other shards do.
+ *       cluster is then not known to serve, whatever the other shards do.
  */
 #include "tool/status/status_report.h"
 

@@ -158,6 +158,7 @@ static void report_ask(struct status_report *report, const bool *is_due, struct 
     for (uint32_t i = 0; i < report->count; i++) {
         if (!is_due[i]) continue;
         pthread_join(inquiries[i].thread, NULL);
+        report->nodes[i].has_timed_out = inquiries[i].status == STATUS_TIMEOUT;
         report->nodes[i].mismatch = mismatch_of(&inquiries[i]);
         report_adopt_configuration(report, report->nodes[i].reply);
     }

@@ -9,6 +9,9 @@
  *       needlessly (E14), or if any daemon needs attention.
  *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
  *       with the first problem in enum problem. A daemon that only waits for them is not named.
+ *   (STATUS-VERDICT-4) A request that times out proves nothing, because the daemon may be busy, or
+ *       out of reach only for this command. The cluster is unavailable only if it would be so even
+ *       if all such daemons worked. If the verdict depends on them, the health is unknown.
  */
 #include "io/certificate.h"
 #include "io/file.h"
@@ -80,6 +83,17 @@ const char *health_name(enum health health) {
     case HEALTH_HEALTHY: return "healthy";
     case HEALTH_DEGRADED: return "degraded";
     case HEALTH_UNAVAILABLE: return "unavailable";
+    case HEALTH_UNKNOWN: return "unknown";
+    }
+    UNREACHABLE();
+}
+
+const char *health_phrase(enum health health) {
+    switch (health) {
+    case HEALTH_HEALTHY: return " is healthy";
+    case HEALTH_DEGRADED: return " is degraded";
+    case HEALTH_UNAVAILABLE: return " is unavailable";
+    case HEALTH_UNKNOWN: return "'s health is unknown";
     }
     UNREACHABLE();
 }
@@ -256,6 +270,36 @@ uint32_t shard_copy_count(const struct status_report *report, const struct json 
     return count < json_array_length(in_sync) && !report_has_controller(report) ? 0 : count;
 }
 
+/* Returns whether the daemon may serve although it has not answered (STATUS-VERDICT-4). */
+static bool node_is_in_doubt(const struct status_report *report, const struct node_state *node) {
+    if (node == NULL || !node->has_timed_out || !node->serves) return false;
+    return report->newest == NULL || node->node.role == ROLE_META ||
+           list_has(json_get(report->newest, "live"), node->node.node);
+}
+
+static bool role_is_in_doubt(const struct status_report *report, uint8_t role) {
+    for (uint32_t i = 0; i < report->count; i++)
+        if ((report->nodes[i].node.role == role || report->deployment.is_embedded) &&
+            node_is_in_doubt(report, &report->nodes[i]))
+            return true;
+    return false;
+}
+
+static bool replica_has_failed(const struct status_report *report, const struct json *shard,
+                               uint64_t number) {
+    return !replica_is_working(report, shard, number) &&
+           !node_is_in_doubt(report, report_find(report, number));
+}
+
+bool shard_is_lost(const struct status_report *report, const struct json *shard) {
+    const struct json *in_sync = json_get(shard, "in_sync");
+    if (replica_has_failed(report, shard, json_get_number(shard, "primary"))) return true;
+    if (report_has_controller(report) || role_is_in_doubt(report, ROLE_META)) return false;
+    for (uint32_t i = 0; i < json_array_length(in_sync); i++)
+        if (replica_has_failed(report, shard, json_as_number(&in_sync->items[i]))) return true;
+    return false;
+}
+
 static bool report_has_sql(const struct status_report *report) {
     for (uint32_t i = 0; i < report->count; i++)
         if (report->nodes[i].node.role == ROLE_SQL && node_is_serving(&report->nodes[i]))
@@ -269,23 +313,31 @@ static struct verdict verdict_of_rows(struct status_report *report) {
     uint32_t shard_count = 0, lost_count = 0, copies = UINT32_MAX;
     unsigned long wanted = json_get_number(report->newest, "replicas"), lost_shard = 0;
     for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
-        if (json_get_flag(&report->shards->items[i], "is_empty")) continue;
+        const struct json *shard = &report->shards->items[i];
+        if (json_get_flag(shard, "is_empty")) continue;
         shard_count++;
-        uint32_t count = shard_copy_count(report, &report->shards->items[i]);
+        const uint32_t count = shard_copy_count(report, shard);
         copies = MIN(copies, count);
-        if (count == 0) lost_shard = json_get_number(&report->shards->items[i], "shard");
-        lost_count += count == 0;
+        if (!shard_is_lost(report, shard)) continue;
+        lost_shard = json_get_number(shard, "shard");
+        lost_count++;
     }
     struct verdict verdict = {.health = HEALTH_UNAVAILABLE};
-    if (lost_count == shard_count)
+    if (shard_count == 0 ? !role_is_in_doubt(report, ROLE_STORAGE) : lost_count == shard_count)
         verdict.reason = "no shard serves";
     else if (lost_count == 1)
         verdict.reason = arena_printf(arena, "shard %lu does not serve", lost_shard);
     else if (lost_count > 1)
         verdict.reason =
             arena_printf(arena, "%u of %u shards do not serve", lost_count, shard_count);
-    else if (!report_has_sql(report))
+    else if (!report_has_sql(report) && !role_is_in_doubt(report, ROLE_SQL))
         verdict.reason = "no SQL daemon accepts clients";
+    if (verdict.reason != NULL) return verdict;
+    verdict.health = HEALTH_UNKNOWN;
+    if (shard_count == 0 || copies == 0)
+        verdict.reason = "it is not known whether all shards serve";
+    else if (!report_has_sql(report))
+        verdict.reason = "it is not known whether a SQL daemon accepts clients";
     if (verdict.reason != NULL) return verdict;
     verdict.health = copies < wanted ? HEALTH_DEGRADED : HEALTH_HEALTHY;
     if (copies < wanted)
@@ -346,7 +398,7 @@ static struct verdict verdict_of_daemons(struct status_report *report, const cha
             NULL};
     }
     if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
-        verdict.health != HEALTH_UNAVAILABLE)
+        health_is_available(verdict.health))
         return verdict_of_etcd(report, verdict, data_option);
     if (cause.problem == PROBLEM_NONE && verdict.health == HEALTH_HEALTHY &&
         report_binlog_problem(report) != NULL)
@@ -401,7 +453,7 @@ struct verdict status_verdict_of(struct status_report *report, const char *data_
         verdict.reason = json_get_text(tolerance, "overcrowding", &report->arena);
         verdict.next = json_get_text(tolerance, "remedy", &report->arena);
     }
-    if (verdict.health != HEALTH_UNAVAILABLE && json_get_flag(tolerance, "serves") &&
+    if (health_is_available(verdict.health) && json_get_flag(tolerance, "serves") &&
         !report_has_unnoticed_failure(report))
         verdict.tolerance = tolerance;
     return verdict;

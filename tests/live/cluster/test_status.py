@@ -6,14 +6,16 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 
 import pytest
 
 from commands import attempt, fails, sql, succeeds
+from console import Console
 from hosts import DISK, Hosts, needs_hosts
-from live import DEGRADED, HEALTHY, TOOL, UNAVAILABLE, Cluster, free_port, wait_until
+from live import DEGRADED, HEALTHY, TOOL, UNAVAILABLE, UNKNOWN, Cluster, free_port, wait_until
 
 
 def becomes(options, status, pattern, tool=(TOOL,)):
@@ -68,6 +70,21 @@ def test_the_suggested_command_repairs_an_unavailable_cluster(cluster, killed, v
         cluster.tool("kill", node)
     run_next(becomes(cluster.at, UNAVAILABLE, f"The cluster is unavailable: {verdict}"))
     assert json.loads(becomes((*cluster.at, "--json"), HEALTHY, "{"))["health"] == "healthy"
+
+
+def test_daemons_that_serve_but_do_not_answer_leave_the_health_unknown(cluster):
+    visitor = Console(cluster.console_url())
+    cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); SELECT * FROM d.t")
+    with contextlib.ExitStack() as stack:
+        for node in ("store1", "store2"):  # The other daemons keep their connections.
+            silent, path = stack.enter_context(socket.socket(socket.AF_UNIX)), f"{cluster.data}/{node}/peer.sock"
+            os.unlink(path)
+            silent.bind(path)
+            silent.listen()
+        becomes(cluster.at, UNKNOWN, "The cluster's health is unknown: store1 and store2 do not answer, and it is not known whether")
+        cluster.mysql("INSERT INTO d.t VALUES (1)")
+        assert wait_until(lambda: visitor.request("/api/health").body.get("health") == "unknown")
+        assert [shard["is_lost"] for shard in visitor.health()["shards"]] == [False, False]
 
 
 def test_rows_count_neither_index_entries_nor_the_dictionary(cluster):

@@ -31,8 +31,8 @@ CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.
 # conftest.py hides the public certificate authorities from the tests, but package managers need them.
 DOWNLOAD_ENVIRONMENT = dict(os.environ)
 
-# The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster.
-HEALTHY, DEGRADED, UNAVAILABLE = VERDICTS = (0, 5, 6)
+# The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster, and for unknown health.
+HEALTHY, DEGRADED, UNAVAILABLE, UNKNOWN = VERDICTS = (0, 5, 6, 11)
 
 # The first options of MariaDB's clients. From version 11.4 on, they would warn at each login without a password.
 CLIENT_OPTIONS = ("--no-defaults", "--skip-ssl-verify-server-cert")

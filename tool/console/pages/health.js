@@ -21,6 +21,8 @@ const EVERY_MS = 2000;
 const EVENTS_MAX = 12;
 const VERDICT_TONES = { healthy: 'good', degraded: 'warning', unavailable: 'bad' };
 
+const subjectOf = (health) => (health === 'unknown' ? 'The cluster’s health' : 'The cluster');
+
 export const healthFeed = () => resource('health', EVERY_MS);
 
 /* A verdict that could not be refreshed must not look like good news. */
@@ -33,7 +35,7 @@ export function healthBadge({ data, error }) {
 export function healthBanner({ data, error }) {
     if (!data || error || data.health === 'healthy') return null;
     return banner(VERDICT_TONES[data.health] ?? 'neutral',
-        h('strong', `The cluster is ${data.health}: `), `${data.reason}. `,
+        h('strong', `${subjectOf(data.health)} is ${data.health}: `), `${data.reason}. `,
         h('a', { href: link('health') }, 'See Health'));
 }
 
@@ -42,8 +44,9 @@ function verdict({ health, reason, next, tolerance }, isStale) {
     const sentence = /^[a-z]+\d/.test(reason) ? reason : format.capitalized(reason);
     return h('section.verdict', { class: tone }, icon(tone),
         h('div.grow', h('h1', { tabindex: -1 }, sentence),
-            h('p.muted', isStale ? `The cluster was ${health} when the console last answered.`
-                : `The cluster is ${health}. ${tolerance?.summary ?? ''}`.trim())),
+            h('p.muted', isStale
+                ? `${subjectOf(health)} was ${health} when the console last answered.`
+                : `${subjectOf(health)} is ${health}. ${tolerance?.summary ?? ''}`.trim())),
         health !== 'healthy' &&
             h('div.row', muted('Next:'), next.startsWith('tessera ') ? command(next) : next));
 }
@@ -88,10 +91,11 @@ function diskFigure(nodes) {
     };
 }
 
-function summary({ nodes, shards, backups, followers }) {
+function summary({ health, nodes, shards, backups, followers }) {
     return figures([
         shareFigure('Nodes', nodes, ({ state }) => ['serving', 'spare'].includes(state), 'serving'),
-        shareFigure('Shards', shards, ({ copies }) => copies > 0, 'available'),
+        shareFigure('Shards', shards, ({ copies }) => copies > 0,
+            health === 'unknown' ? 'known to serve' : 'available'),
         diskFigure(nodes),
         backupFigure(backups),
         lagFigure(followers),

@@ -84,11 +84,11 @@ export function hostsCard(feed) {
     }));
 }
 
-function shardTile({ shard, primary, in_sync: inSync, copies }, wanted) {
-    const tone = copies >= wanted ? 'good' : (copies === 0 ? 'bad' : 'warning');
+function shardTile({ shard, primary, in_sync: inSync, copies, is_lost: isLost }, wanted) {
+    const tone = copies >= wanted ? 'good' : (isLost ? 'bad' : 'warning');
     return h('li', { key: shard, class: tone, title: `In sync: ${inSync.join(', ')}` },
         h('strong', `Shard ${shard}`),
-        h('span', copies === 0 ? 'unavailable'
+        h('span', copies === 0 ? (isLost ? 'unavailable' : 'unknown')
             : `${copies} of ${format.plural(wanted, 'replica')}`),
         h('span.note', primary ? `primary ${primary}` : 'no primary'));
 }

@@ -156,8 +156,8 @@ static const char *health_of_directory(const struct top_source *source, struct a
     const struct verdict verdict = status_verdict_of(report, data_option);
     const bool is_healthy = verdict.health == HEALTH_HEALTHY;
     const char *line =
-        arena_printf(arena, "The cluster is %s: %s.%s%s", health_name(verdict.health),
-                     verdict.reason, is_healthy ? "" : " Next: ", is_healthy ? "" : verdict.next);
+        arena_printf(arena, "The cluster%s: %s.%s%s", health_phrase(verdict.health), verdict.reason,
+                     is_healthy ? "" : " Next: ", is_healthy ? "" : verdict.next);
     report_free(report);
     return line;
 }

@@ -84,7 +84,7 @@ Test(roles, a_hand_over_that_begins_during_a_later_look_is_no_outage) {
     cr_assert(copies_of(1) == 2 && copies_of(2) == 2);
 }
 
-Test(roles, a_silent_primary_is_an_outage_at_once_even_if_it_has_just_served) {
+Test(roles, a_silent_primary_is_not_awaited_or_counted_even_if_it_has_just_served) {
     configure(FIRST, SECOND);
     answer(FIRST, "fencing", "backup");
     answer(SECOND, "backup", "primary");
@@ -110,4 +110,44 @@ Test(roles, a_new_shard_without_a_primary_makes_no_rows_unavailable) {
     }
     answer(FIRST, "primary", "idle");
     cr_assert_eq(status_verdict_of(&report, "").health, HEALTH_HEALTHY);
+}
+
+/* Both storage daemons and a SQL daemon have served, but none of them answers in time. */
+static void time_out_all(void) {
+    report.is_remote = true;
+    report.nodes[report.count++].node =
+        (struct deployment_node){.node = NODE_SQL_FIRST, .role = ROLE_SQL};
+    for (struct node_state *node = report.nodes; node < report.nodes + report.count; node++) {
+        node->state = "no-reply";
+        node->name = node->host = "";
+        node->is_running = node->is_remote = node->serves = node->has_timed_out = true;
+    }
+}
+
+static void expect_verdict(enum health health, const char *words) {
+    const struct verdict verdict = status_verdict_of(&report, "");
+    cr_assert(verdict.health == health && strstr(verdict.reason, words) != NULL, "%s: %s",
+              health_name(verdict.health), verdict.reason);
+}
+
+Test(roles, without_any_answer_the_health_is_unknown_unless_daemons_refuse) {
+    time_out_all();
+    expect_verdict(HEALTH_UNKNOWN, "whether all shards serve");
+    report.nodes[2].has_timed_out = false;
+    expect_verdict(HEALTH_UNAVAILABLE, "no SQL daemon accepts");
+    report.nodes[0].has_timed_out = report.nodes[1].has_timed_out = false;
+    expect_verdict(HEALTH_UNAVAILABLE, "no shard serves");
+}
+
+Test(roles, a_silent_daemon_has_failed_only_if_it_was_declared_dead) {
+    time_out_all();
+    configure(FIRST, SECOND);
+    report.newest = parsed(arena_printf(&report.arena, "{\"live\":[%d]}", NODE_SQL_FIRST));
+    expect_verdict(HEALTH_UNAVAILABLE, "no shard serves");
+    report.newest =
+        parsed(arena_printf(&report.arena, "{\"live\":[%d,%d,%d]}", FIRST, SECOND, NODE_SQL_FIRST));
+    expect_verdict(HEALTH_UNKNOWN, "whether all shards serve");
+    answer(FIRST, "primary", "backup");
+    answer(SECOND, "backup", "primary");
+    expect_verdict(HEALTH_UNKNOWN, "whether a SQL daemon accepts");
 }
