@@ -52,7 +52,8 @@ struct loop {
     enum loop_phase phase;
     struct list warm;
     uint64_t woken_us;
-    uint64_t looked_us; /* When the descriptors were last polled. */
+    uint64_t entered_us, last_woken_us; /* When this turn was entered, and woken_us until then. */
+    uint64_t looked_us;                 /* When the descriptors were last polled. */
     bool may_spin;
     struct spin spin;
     /* The start of the current period for busy_percent, and the time spent waiting in it. */
@@ -266,7 +267,9 @@ static void loop_count_busy(struct loop *loop) {
 }
 
 uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
+    loop->last_woken_us = loop->woken_us;
     uint64_t now_us = *loop->published_us = loop->woken_us = clock_monotonic_us();
+    loop->entered_us = now_us;
     bool has_work = rings_have_work(loop);
     if (!has_work && now_us < until_us) {
         loop_wait(loop, now_us, until_us);
@@ -279,6 +282,11 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
     loop_count_busy(loop);
     rings_serve(loop);
     return clock_monotonic_us();
+}
+
+uint64_t loop_input_since_us(const struct loop *loop) {
+    const bool has_waited = loop->woken_us > loop->entered_us + LOOK_US;
+    return has_waited ? loop->woken_us : loop->last_woken_us;
 }
 
 void loop_want_precision(struct loop *loop) { loop->wants_precision = true; }

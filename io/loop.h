@@ -65,6 +65,9 @@ void loop_publish_time(struct loop *loop, uint64_t *now_us_out);
 /* Returns the percentage of the last 10 ms or so in which the loop was neither waiting nor doing
  * the work that loop_yield has named. */
 uint8_t loop_busy_percent(const struct loop *loop);
+/* Returns since when the input of this turn may have waited for the loop. That is the end of the
+ * loop's wait, or the previous poll if the input was there at once. */
+uint64_t loop_input_since_us(const struct loop *loop);
 /* Lets the loop spin before it sleeps (io/spin.h). Call it only if the thread has a processor to
  * itself. */
 void loop_allow_spinning(struct loop *loop);

@@ -38,6 +38,7 @@
 #include "base/scheduler.h"
 #include "io/log.h"
 #include "row/json/json_build.h"
+#include "row/json/json_histogram.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/driver/disk_files.h"
 #include "server/driver/liveness_monitor.h"
@@ -295,6 +296,17 @@ static bool driver_takes_command(struct driver *driver, const struct message *me
     return true;
 }
 
+/* A short request for rows waits in its link, and not in a queue of the scheduler. The time of its
+ * arrival is unknown, so the earliest possible one counts. */
+static void driven_count_delay(struct driven *driven, const struct message_header *header) {
+    const bool is_for_rows = header->kind == MESSAGE_READ || header->kind == MESSAGE_WRITE ||
+                             header->kind == MESSAGE_CHANGE;
+    if (driven->scheduler == NULL || !is_for_rows || request_header_is_long(header)) return;
+    const struct driver *driver = driven->driver;
+    histogram_add(&driven->scheduler->delays[WORK_SHORT],
+                  driver->now_us - loop_input_since_us(driver->options.loop));
+}
+
 static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
     struct driver *driver = context;
     struct driven *driven = driver_find(driver, message->header.to_node);
@@ -303,6 +315,7 @@ static void driver_deliver(void *context, const struct message *message, uint64_
     if (driven == NULL || driver_takes_restart(driver, message)) return;
     if (driver_takes_command(driver, message)) return;
     driver->now_us = now_us;
+    driven_count_delay(driven, &message->header);
     driver_learn(driver, message);
     struct event event = {.kind = EVENT_MESSAGE, .message = message};
     driven_step(driven, &event);
@@ -728,6 +741,30 @@ static void describe_configuration(const struct driver *driver, struct json_buil
     json_add(json, "live", &live.value);
 }
 
+/* Describes the sum of the process's schedulers, if it has any. An embedded server has two. */
+static void describe_schedulers(const struct driver *driver, struct json_builder *json) {
+    const struct scheduler *schedulers[MACHINES_MAX + 1] = {driver->guest.scheduler};
+    uint32_t count = driver->guest.scheduler != NULL;
+    for (uint32_t i = 0; i < driver->machine_count; i++)
+        if (driver->machines[i].scheduler != NULL)
+            schedulers[count++] = driver->machines[i].scheduler;
+    if (count == 0) return;
+    struct json_builder classes = json_build_object(json->arena);
+    for (uint32_t work_class = 0; work_class < WORK_CLASS_COUNT; work_class++) {
+        struct json_builder figures = json_build_object(json->arena);
+        struct histogram delays = {0};
+        uint64_t used_ns = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            histogram_merge(&delays, &schedulers[i]->delays[work_class]);
+            used_ns += schedulers[i]->used_ns[work_class];
+        }
+        json_add_histogram(&figures, "delays", &delays);
+        json_add_number(&figures, "used_us", used_ns / 1000);
+        json_add(&classes, work_class == WORK_SHORT ? "short" : "long", &figures.value);
+    }
+    json_add(json, "scheduler", &classes.value);
+}
+
 void driver_describe(struct driver *driver, struct json_builder *json) {
     struct peers_count peers = peers_connected(driver->peers);
     json_add_number(json, "peers", peers.all);
@@ -735,6 +772,7 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
     json_add_number(json, "published_term_reads", driver->published_count);
     slow_steps_describe(&driver->slow_steps, json);
+    describe_schedulers(driver, json);
     if (driver->options.describe_process != NULL)
         driver->options.describe_process(driver->options.process, json);
     describe_configuration(driver, json);

@@ -13,6 +13,10 @@ static const char *const series_names[HISTORY_SERIES_COUNT] = {
     [HISTORY_ERRORS] = "errors",
     [HISTORY_P50_US] = "p50_us",
     [HISTORY_P99_US] = "p99_us",
+    [HISTORY_SHORT_DELAY_P50_US] = "short_delay_p50_us",
+    [HISTORY_SHORT_DELAY_P99_US] = "short_delay_p99_us",
+    [HISTORY_LONG_DELAY_P50_US] = "long_delay_p50_us",
+    [HISTORY_LONG_DELAY_P99_US] = "long_delay_p99_us",
     [HISTORY_CONNECTIONS] = "connections",
     [HISTORY_MEMORY_USED] = "memory_used",
     [HISTORY_MEMORY_BYTES] = "memory_bytes",
@@ -31,8 +35,27 @@ static double rate_of(uint64_t now, uint64_t before, uint64_t interval_us) {
     return (double)(now - MIN(now, before)) * 1e6 / (double)interval_us;
 }
 
+/* The durations that all daemons have counted in one interval. */
+struct interval_times {
+    struct histogram statements, short_delays, long_delays;
+};
+
+static void times_add(struct histogram *times, const struct histogram *now,
+                      const struct histogram *before) {
+    struct histogram added = *now;
+    histogram_subtract(&added, before);
+    histogram_merge(times, &added);
+}
+
+static void point_set_quantiles(struct history_point *point, const struct histogram *times,
+                                enum history_series p50, enum history_series p99) {
+    if (histogram_count(times) == 0) return;
+    point->values[p50] = (double)histogram_quantile_us(times, 0.5);
+    point->values[p99] = (double)histogram_quantile_us(times, 0.99);
+}
+
 static void point_add_node(struct history_point *point, const struct node_state *node,
-                           struct history_node *last, struct histogram *times) {
+                           struct history_node *last, struct interval_times *times) {
     const struct metrics_sample now = metrics_sample_of(node);
     const bool has_interval = last->taken_us != 0, is_sql = node->node.role == ROLE_SQL;
     const uint64_t interval_us = point->taken_us - last->taken_us;
@@ -56,13 +79,13 @@ static void point_add_node(struct history_point *point, const struct node_state 
         point_add(point, HISTORY_CACHE_MISSES,
                   rate_of(now.miss_count, before.miss_count, interval_us));
     }
+    times_add(&times->short_delays, &now.short_delays, &before.short_delays);
+    times_add(&times->long_delays, &now.long_delays, &before.long_delays);
     if (!is_sql) return;
     point_add(point, HISTORY_STATEMENTS,
               rate_of(now.statement_count, before.statement_count, interval_us));
     point_add(point, HISTORY_ERRORS, rate_of(now.error_count, before.error_count, interval_us));
-    struct histogram added = now.statement_times;
-    histogram_subtract(&added, &before.statement_times);
-    histogram_merge(times, &added);
+    times_add(&times->statements, &now.statement_times, &before.statement_times);
 }
 
 void history_add(struct chart_history *history, const struct status_report *report,
@@ -73,7 +96,7 @@ void history_add(struct chart_history *history, const struct status_report *repo
         taken_us < history->points[(count - 1) % HISTORY_POINTS_MAX].taken_us + step_us)
         return;
     struct history_point *point = &history->points[history->point_count++ % HISTORY_POINTS_MAX];
-    struct histogram times = {0};
+    struct interval_times times = {0};
     point->taken_us = taken_us;
     for (size_t i = 0; i < HISTORY_SERIES_COUNT; i++) point->values[i] = NAN;
     for (const struct node_state *node = report->nodes; node < report->nodes + report->count;
@@ -81,9 +104,11 @@ void history_add(struct chart_history *history, const struct status_report *repo
         if (node->reply != NULL && node->node.node < NODE_NUMBER_END &&
             history->nodes[node->node.node].taken_us != taken_us)
             point_add_node(point, node, &history->nodes[node->node.node], &times);
-    if (histogram_count(&times) == 0) return;
-    point->values[HISTORY_P50_US] = (double)histogram_quantile_us(&times, 0.5);
-    point->values[HISTORY_P99_US] = (double)histogram_quantile_us(&times, 0.99);
+    point_set_quantiles(point, &times.statements, HISTORY_P50_US, HISTORY_P99_US);
+    point_set_quantiles(point, &times.short_delays, HISTORY_SHORT_DELAY_P50_US,
+                        HISTORY_SHORT_DELAY_P99_US);
+    point_set_quantiles(point, &times.long_delays, HISTORY_LONG_DELAY_P50_US,
+                        HISTORY_LONG_DELAY_P99_US);
 }
 
 double history_cpu_percent(const struct chart_history *history, const struct node_state *node) {

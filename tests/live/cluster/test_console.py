@@ -114,7 +114,7 @@ def test_health_and_history_show_the_cluster_and_its_load(cluster, console):
         cluster.mysql("SELECT 1; SELECT missing", "--force", check=False)
         history = console.ok("/api/history")
         assert len({len(series) for series in history.values()}) == 1
-        return all(history[name][-1] for name in ("statements", "errors", "p99_us", "memory_used", "disk_used"))
+        return all(history[name][-1] for name in ("statements", "errors", "p99_us", "short_delay_p99_us", "memory_used", "disk_used"))
 
     assert wait_until(has_load)
     health = console.health()

@@ -69,6 +69,8 @@ def test_a_known_workload_is_counted_exactly(scene):
     # The INSERT may also wait briefly, for the second phase of the commit.
     assert 1 <= growth("statement_lock_wait_seconds_count") - growth("statement_lock_wait_seconds_bucket", le="0.524288") <= 2
     assert 0.9 < growth("statement_wait_seconds_total", wait="row_lock") <= growth("statement_duration_seconds_sum")
+    for role in ("sql", "storage"):
+        assert growth("scheduler_delay_seconds_count", role=role, **{"class": "short"}) >= 37
     assert growth("redo_sync_duration_seconds_count") >= 4
     assert growth("storage_written_bytes_total", file="redo") > 0
     assert after.sum("tessera_connections") == len(scene.connections)
@@ -78,6 +80,16 @@ def test_a_known_workload_is_counted_exactly(scene):
     assert "canary" not in after.text and "scene" not in after.text
     present = set(re.findall(r"^# TYPE tessera_(\w+)", after.text, re.M))
     assert present == {name for name, *_ in DEFINITIONS if not name.startswith(OPTIONAL)}
+
+
+def test_a_long_statement_shows_in_the_figures_of_its_class(scene):
+    def figures(samples):
+        return [samples.sum(f"tessera_scheduler_{name}", node="sql1", **{"class": "long"}) for name in ("delay_seconds_count", "run_seconds_total")]
+
+    target = target_of(scene.cluster)
+    count, seconds = figures(scrape(target))
+    run(scene.connect(0), "DO BENCHMARK(300000, MD5(RAND()))")
+    scrape_after(target, lambda samples: figures(samples)[0] >= count + 5 and figures(samples)[1] > seconds + 0.01)
 
 
 def test_reads_of_evicted_rows_show_as_misses():

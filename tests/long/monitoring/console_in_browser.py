@@ -129,7 +129,7 @@ def logs_in(_, browser):
     browser.press(PASSWORD, ENTER)
     browser.await_text(".verdict", "All rows have 2 copies")
     browser.await_text(".figures", "Nodes 5 of 5", "Shards 4 of 4")
-    expect(wait_until(lambda: len(browser.texts(".plot:has(canvas)")) == 8, 60), "the charts are not drawn")
+    expect(wait_until(lambda: len(browser.texts(".plot:has(canvas)")) == 10, 60), "the charts are not drawn")
     browser.click("[aria-label='Log out']")
     browser.await_text("form", "Log in")
 

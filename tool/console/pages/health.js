@@ -107,12 +107,15 @@ function charts(history) {
         ({ name, tone, values: values.map((value) => (value === null ? null : value * scale)) });
     const chart = (title, valueFormat, ...list) =>
         lineChart({ title, times: history.time_ms, format: valueFormat, series: list });
+    const quantiles = (title, p99Us, p50Us) => chart(title, format.seconds,
+        series('p99', 'warning', p99Us, 1e-6), series('p50', 'accent', p50Us, 1e-6));
     const hitRates = history.cache_hits.map((hits, i) =>
         format.ratio(hits, hits + history.cache_misses[i]));
     return h('div.charts',
         chart('Statements', format.compact, series('per second', 'accent', history.statements)),
-        chart('Latency', format.seconds, series('p99', 'warning', history.p99_us, 1e-6),
-            series('p50', 'accent', history.p50_us, 1e-6)),
+        quantiles('Latency', history.p99_us, history.p50_us),
+        quantiles('Delay of short work', history.short_delay_p99_us, history.short_delay_p50_us),
+        quantiles('Delay of long work', history.long_delay_p99_us, history.long_delay_p50_us),
         chart('Errors', format.compact, series('per second', 'bad', history.errors)),
         chart('Connections', format.compact, series('open', 'teal', history.connections)),
         chart('Row cache', format.bytes, series('in use', 'accent', history.memory_used)),

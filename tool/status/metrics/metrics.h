@@ -24,6 +24,7 @@ struct metrics_sample {
     uint64_t cpu_us;
     uint64_t started_wall_us; /* It differs between two samples if the daemon has restarted. */
     struct histogram statement_times;
+    struct histogram short_delays, long_delays; /* Of the scheduler's two classes. */
 };
 /* All figures are 0 if the daemon has not answered. */
 struct metrics_sample metrics_sample_of(const struct node_state *node);

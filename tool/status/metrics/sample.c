@@ -25,5 +25,8 @@ struct metrics_sample metrics_sample_of(const struct node_state *node) {
     for (uint32_t i = 0; i < member_count(errors); i++)
         sample.error_count += json_as_number(&errors->items[i]);
     sample.statement_count = histogram_count(&sample.statement_times);
+    const struct json *scheduler = json_get(node->reply, "scheduler");
+    json_merge_histogram(json_get(json_get(scheduler, "short"), "delays"), &sample.short_delays);
+    json_merge_histogram(json_get(json_get(scheduler, "long"), "delays"), &sample.long_delays);
     return sample;
 }

@@ -81,6 +81,17 @@ Test(history, the_hits_and_misses_are_those_of_the_last_interval) {
     cr_assert_float_eq(last_of(series_at(20, "cache_misses")), 1, 0.01);
 }
 
+Test(history, the_delays_include_storage_daemons_and_keep_the_classes_apart) {
+    report.nodes[0].node.role = ROLE_STORAGE;
+    histogram_add(&samples[0].short_delays, 900000);
+    (void)series_at(10, "statements");
+    histogram_add(&samples[0].short_delays, 100);
+    histogram_add(&samples[1].long_delays, 10000);
+    cr_assert_float_eq(last_of(series_at(20, "short_delay_p99_us")), 100, 20);
+    cr_assert_float_eq(last_of(series_at(20, "long_delay_p50_us")), 10000, 2000);
+    cr_assert_eq(series_at(30, "long_delay_p50_us")->items[2].kind, JSON_NULL);
+}
+
 Test(history, the_ring_holds_an_hour_however_often_it_is_fed) {
     for (uint64_t second = 1; second < 20000; second++)
         history_add(&history, &report, second * SECOND_US);
