@@ -146,8 +146,8 @@ enum node_action {
  * take as capacity_bytes, which is never 0, and the space that they do take as data_bytes. Those
  * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
  * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1).
- * sync_us is the duration of the log's last sync, or 0 if none has ended since the last BEAT (R14).
- * It is UINT32_MAX while the disk is stalled.
+ * sync_us is the delay that the node adds to a commit (R14), or 0 if no sync of its log has ended
+ * since the last BEAT. It is UINT32_MAX while the disk is stalled.
  * is_sealed tells the controller that the node takes no more records, and has synced all (E16).
  *
  * The remaining fields agree on the cluster time (X21). An offset turns the monotonic clock of the

@@ -48,10 +48,10 @@ struct member_storage {
 
 /* The evidence that a node is slow or lost (meta/placement/repair.h). */
 struct member_repair {
-    uint64_t sync_us;     /* A moving average of the duration of its log syncs, or 0. */
-    uint64_t sampled_us;  /* When it last reported a sync. */
+    uint64_t sync_us;     /* A moving average of the commit delays that it reports, or 0. */
+    uint64_t sampled_us;  /* When it last reported one. */
     bool was_slow;        /* The placement then had it as slow. */
-    uint64_t evidence_us; /* For how long its syncs have contradicted that. */
+    uint64_t evidence_us; /* For how long its delays have contradicted that. */
     uint32_t slow_count;  /* How often it has become slow. */
     uint64_t failed_us;   /* Since when it has been dead or slow, or 0. */
     bool was_given_up;    /* It has been given up since then. */

@@ -6,12 +6,13 @@
  * This file only sets these marks in the placement. placement.c then moves the primaries, the
  * primaries change their in-sync sets, and the planners (E1, E12) move the replicas.
  *
- *   (REPAIR-1) A node is slow if nearly all its log syncs have, for SLOW_FOR_US, taken at least
- *       SLOW_SYNC_US and SLOW_FACTOR times as long as those of another member of its group. Members
- *       write the same records, so a busy machine or a shared disk slows them alike. No node
- *       becomes slow while its group copies rows, because a copy loads the disks unevenly.
+ *   (REPAIR-1) A node reports how long its disk or its waits for a processor delay a commit. It is
+ *       slow if nearly all its delays have, for SLOW_FOR_US, been at least SLOW_DELAY_US and
+ *       SLOW_FACTOR times as long as those of another member of its group. Members write the same
+ *       records, so a busy machine or a shared disk slows them alike. No node becomes slow while
+ *       its group copies rows, because a copy loads the disks unevenly.
  *   (REPAIR-2) A node recovers at half of either bound, and needs twice as long for it. That time
- *       doubles with each relapse, because a disk may be slow only under load.
+ *       doubles with each relapse, because a node may be slow only under load.
  *   (REPAIR-3) A slow node is sidelined only while each of its shards has two live in-sync replicas
  *       of normal speed, which no failure takes together that would spare the slow one.
  *   (REPAIR-4) The planners treat a node that is given up like a leaving one, but it stays in the
@@ -36,7 +37,7 @@
 struct controller;
 struct pending_request;
 
-/* Weighs the duration of the log sync that a storage node's heartbeat reports. */
+/* Weighs the commit delay that a storage node's heartbeat reports. */
 void repair_on_beat(struct controller *controller, const struct message *message);
 /* Updates the marks of all nodes, and moves the vote of a dead host. */
 void repair_decide(struct controller *controller, struct decision *decision);
