@@ -45,7 +45,7 @@ static bool node_is_copying(const struct placement *placement, const struct meta
     return false;
 }
 
-/* Returns the average commit delay of the fastest other member of the node's group, or 0 if there is
+/* Returns the average delay of the fastest other member of the node's group, or 0 if there is
  * none to compare with. */
 static uint64_t peer_delay_us(struct controller *controller, const struct meta_node *node) {
     const struct placement *placement = &controller->state.placement;

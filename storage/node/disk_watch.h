@@ -20,7 +20,7 @@ struct disk_watch {
     uint64_t sync_count;   /* the syncs of the redo log at the previous heartbeat */
     uint64_t synced_at_us; /* the end of the last sync that was reported to the controller */
     uint64_t sync_us;      /* the duration of that sync */
-    /* The average wait for a processor, and when it is sampled next, or UINT64_MAX (DISK-WATCH-7). */
+    /* The average wait for a processor, and when to sample it, or UINT64_MAX (DISK-WATCH-7). */
     uint64_t cpu_wait_us, cpu_sample_at_us;
     /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;
