@@ -55,6 +55,7 @@ struct totals {
     T(reads, "reads")                                                                              \
     T(backup_reads, "backup reads")                                                                \
     T(published_terms, "published terms read")                                                     \
+    T(contended_steps, "steps of contended quanta")                                                \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \

@@ -22,6 +22,7 @@ sim_sources = files(
     'core/feature.c',
     'core/node_memory.c',
     'core/sim.c',
+    'core/sim_loop.c',
     'fault/daemon_pause.c',
     'fault/disaster.c',
     'fault/cluster_stop.c',

@@ -523,6 +523,7 @@ static void lose_power_after_change(struct run *run) {
 static void collect_faults(const struct run *run, struct seed_result *result_out) {
     result_out->lost_tails = sim_cluster_checker(run->sim_cluster)->lost_tails;
     result_out->variants = sim_cluster_variant_history(run->sim_cluster)->applied_count;
+    result_out->contended_steps = sim_counts(run->sim)->contended_steps;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
     result_out->planned = run->planned;

@@ -53,7 +53,7 @@ struct seed_result {
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
-    uint64_t dropped_columns, variants;
+    uint64_t dropped_columns, variants, contended_steps;
     uint64_t disk_refusals, unfit_blocks, stalled_disks, ranges_compared;
     /* Counters of the lock order workload (sim/workload/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;

@@ -102,6 +102,24 @@ static void draw_fault_rates(struct sim_cluster_options *options) {
     faults->slow_disk_rate = 500u * seed_range(seed, "slow disks", 0, 2);
 }
 
+/* Draws the time of work, which is from once to twice that of a real host, and its classes. */
+static void draw_scheduling(struct sim_cluster_options *options) {
+    const uint64_t seed = options->seed;
+    if (options->has[FEATURE_CPU_TIME])
+        options->costs = (struct sim_costs){.step_ns = seed_range(seed, "step time", 2000, 4000),
+                                            .byte_ns = seed_range(seed, "byte time", 1, 2),
+                                            .row_ns = seed_range(seed, "row time", 250, 500),
+                                            .touch_ns = seed_range(seed, "touch time", 300, 600)};
+    options->costs.quantum_ns = 2000;
+    if (options->has[FEATURE_SLOW_QUANTA]) {
+        options->costs.quantum_ns = seed_doubled(seed, "quantum time", 25000, 3);
+        options->costs.late_quantum_rate = 100u * seed_range(seed, "late quanta", 0, 3);
+    }
+    if (options->has[FEATURE_LONG_WORK])
+        options->long_work_rate = seed_doubled(seed, "long work rate", 500, 4);
+    options->spares_clients = seed_chance(seed, "spared clients", 0.7);
+}
+
 /* Draws the numbers of clients, and the limits that the workloads are meant to reach. */
 static void draw_workloads(struct sim_cluster_options *options) {
     const uint64_t seed = options->seed;
@@ -202,6 +220,7 @@ struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins) {
     draw_topology(&options);
     draw_storage(&options);
     draw_fault_rates(&options);
+    draw_scheduling(&options);
     draw_workloads(&options);
     if (options.has[FEATURE_BULK]) draw_bulk(&options);
     if (options.has[FEATURE_CONTROLLERS]) elections_draw(&options);

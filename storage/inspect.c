@@ -288,6 +288,7 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += unneeded_bytes(&store->shards[i]->fragments->garbage);
         store_out->cold_reads += fragments_cache_totals(store->shards[i]->fragments).miss_count;
+        store_out->examined += store->shards[i]->fragments->examined_count;
         store_out->backup_reads += follower_read_count(store->shards[i]);
         store_out->pieces_read += store->shards[i]->replication->gap_count;
         store_out->commits_held += store->shards[i]->replication->hold_count;

@@ -84,8 +84,9 @@ struct inspect_contents {
 };
 /* Counters of a running store, which can be read without visiting any row. */
 struct inspect_store {
-    uint64_t now_us;  /* the time of the last step */
-    uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
+    uint64_t now_us;   /* the time of the last step */
+    uint64_t touched;  /* allocations and frees of row memory so far, as a measure of work */
+    uint64_t examined; /* index entries that the scans of its present replicas have examined */
     uint64_t memory_bytes, used_bytes;
     uint64_t garbage_bytes;  /* bytes in superseded row versions that no snapshot holds */
     uint64_t buffered_bytes; /* in the write buffers */

@@ -83,6 +83,8 @@ enum history_outcome {
     F(QUORUM, "quorum")           /* a planned change took a member that etcd needed */            \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
     F(DELAY, "delay")             /* a request took longer than is promised */                     \
+    F(CLASS, "class")             /* work was scheduled in the wrong class */                      \
+    F(SHARE, "share")             /* work did not get its share of a daemon's time */              \
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
     F(MOVE, "move")               /* both stores of the placement were in use */                   \

@@ -207,6 +207,7 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     CHECK(sim_cluster != NULL);
     sim_cluster->options = *options;
     sim_cluster->sim = sim_open(options->seed, &options->faults);
+    sim_set_costs(sim_cluster->sim, &options->costs);
     sim_cluster->checker.history = &sim_cluster->history;
     sim_cluster->checker.size_max = CHECKER_BATCH_BYTES + options->log_segment_bytes / 2;
     sim_cluster->scratch = sim_cluster_scratch();

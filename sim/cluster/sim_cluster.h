@@ -72,6 +72,11 @@ struct sim_cluster_options {
     enum durability durability;
     uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     struct sim_faults faults;
+    struct sim_costs costs;
+    /* The rate at which the step of a client makes its statement long work. Half of the clients may
+     * be spared at any time, so that they are interactive and the daemons are contended. */
+    uint32_t long_work_rate;
+    bool spares_clients;
     /* The next fields are passed to the storage nodes. See struct store_options. */
     size_t memory_bytes;
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;

@@ -23,6 +23,7 @@ struct sim_cluster_node {
     /* The node group of a storage node, from 1. It is 0 until the node holds a shard. */
     uint32_t group;
     uint64_t steps_to_tree_check; /* The steps of a storage node until its next comparison. */
+    struct inspect_store charged; /* Its counters when its last step was charged. */
 };
 
 struct sim_cluster {

@@ -1,5 +1,4 @@
 /* sim_nodes.c: runs the controllers, storage nodes and stream nodes in the simulator. */
-#include "base/scheduler.h"
 #include "binlog/stream/stream_node.h"
 #include "sim/cluster/sim_cluster_private.h"
 
@@ -88,12 +87,13 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .step_rows = sim_cluster->step_rows,
         .seed = sim_cluster->seed + node->node,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node)};
+    node->charged = (struct inspect_store){0};
     return store_open(&options, now_us, out);
 }
 
 #define HOT_US 400000
 
-/* Steps a storage node. A simulated step takes no time, so a node would never look busy and its
+/* Steps a storage node. The workloads are light, so a node would never look busy and its
  * backups would never serve reads for it (T11). Each node is therefore told that it is fully loaded
  * for one third of the time. */
 static void store_machine_step(void *machine, const struct event *event, struct effects *out) {
@@ -104,13 +104,26 @@ static void store_machine_step(void *machine, const struct event *event, struct 
     if (event->kind == EVENT_MESSAGE && store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, event->message->header.to_node * 1000000ull);
     store_step(machine, &told, out);
-    struct scheduler *scheduler = store_scheduler(machine);
-    if (event->kind == EVENT_DEADLINE && scheduler_quantum_at_us(scheduler) <= event->now_us) {
-        (void)scheduler_begin_quantum(scheduler, event->now_us);
-        store_step(machine, &(struct event){.now_us = event->now_us, .kind = EVENT_QUANTUM}, out);
-        store_set_step_time(machine, 10000);
-    }
-    effects_deadline(out, MAX(scheduler_quantum_at_us(scheduler), event->now_us));
+}
+
+static struct scheduler *store_machine_scheduler(void *machine) { return store_scheduler(machine); }
+
+static uint64_t growth(uint64_t before, uint64_t after) { return after - MIN(before, after); }
+
+/* Measures a step by the counters of the layers below the budgets, so that work which takes no
+ * budget costs time too. Recovery is not measured. */
+static uint64_t store_machine_charge(void *context, void *machine, const struct event *event,
+                                     uint64_t base_ns) {
+    struct sim_cluster_node *node = context;
+    const struct sim_costs *costs = &node->sim_cluster->options.costs;
+    const struct inspect_store before = node->charged, *after = &node->charged;
+    uint64_t step_ns = base_ns;
+    if (inspect_store(machine, &node->charged) && before.now_us != 0)
+        step_ns += growth(before.examined, after->examined) * costs->row_ns +
+                   growth(before.touched, after->touched) * costs->touch_ns +
+                   growth(before.buffered_bytes, after->buffered_bytes) * costs->byte_ns;
+    if (store_wants_step_time(machine, event)) store_set_step_time(machine, step_ns);
+    return step_ns / 1000;
 }
 
 static void *stream_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -143,4 +156,6 @@ const struct sim_machine sim_stream_machine = {.open = stream_machine_open,
 const struct sim_machine sim_controller_machine = {.open = controller_machine_open,
                                                    .step = controller_machine_step};
 const struct sim_machine sim_store_machine = {.open = store_machine_open,
-                                              .step = store_machine_step};
+                                              .step = store_machine_step,
+                                              .scheduler = store_machine_scheduler,
+                                              .charge = store_machine_charge};

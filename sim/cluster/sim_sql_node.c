@@ -2,7 +2,8 @@
  *
  * A simulated SQL daemon consists of a cluster handle (cluster/cluster.h) and its clients, each of
  * which is a fiber. After every step of the handle, the ready fibers run, and their requests are
- * added to the effects of that step.
+ * added to the effects of that step. If steps take time, the fibers run as in server/front/task.c
+ * instead: the short ones after the input of a turn, and the long ones in quanta.
  *
  *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
  *       Their unfinished commits stay HISTORY_PENDING in the history.
@@ -24,6 +25,8 @@
 
 #define SQL_CLIENTS_MAX   128 /* Enough for all workloads at once. */
 #define OVERDUE_STEPS_MAX 1000
+#define BATCH_US          2000 /* As in server/front/task.c. */
+#define SPARED_US         300000 /* The clients take turns of this length in being spared long work. */
 
 struct sql_node_machine {
     struct sim_cluster_node *node;
@@ -68,6 +71,7 @@ struct sql_node_machine {
     struct sql_client *sql_clients[SQL_CLIENTS_MAX];
     uint32_t sql_client_count;
     uint32_t overdue_step_count; /* The steps in a row that left a passed deadline set. */
+    enum event_kind event_kind;  /* That of the current step. */
     bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
 
@@ -431,7 +435,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                            struct effects *out) {
     struct sim_cluster_node *node = context;
     struct sql_node_machine *sql_node = source->take(source, sizeof *sql_node);
-    *sql_node = (struct sql_node_machine){.node = node};
+    *sql_node = (struct sql_node_machine){.node = node, .event_kind = EVENT_MESSAGE};
     uint64_t seed = sim_cluster_start_seed(node);
     struct cluster_options options = {.node = node->node,
                                       .node_name = slice_of_text(node->name),
@@ -448,6 +452,8 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);
+    sql_node->queue.step_ns = 4 * node->sim_cluster->options.costs.step_ns;
+    sql_node->queue.unit_ns = 2 * node->sim_cluster->options.costs.byte_ns;
     sql_node->client_count = node->sim_cluster->options.client_count;
     struct workload_options client = {.cluster = sql_node->cluster,
                                       .queue = &sql_node->queue,
@@ -461,6 +467,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
         client.makes_tables = node->index == 0 && i == 0;
         client.audits = i == 0;
         workload_open(&sql_node->clients[i], &client);
+        sql_node->clients[i].waiter.entry.flow = scheduler_flow_of(i);
     }
     sql_node_open_sql(sql_node, &client);
     return sql_node;
@@ -470,7 +477,9 @@ static void sql_node_step(void *machine, const struct event *event, struct effec
     struct sql_node_machine *sql_node = machine;
     struct event told = *event;
     told.wall_offset_us = (int64_t)sql_node_epoch_us(sql_node->node, event->now_us);
-    cluster_step(sql_node->cluster, &told, out);
+    scheduler_advance(&sql_node->queue.scheduler, event->now_us);
+    sql_node->event_kind = event->kind;
+    if (event->kind != EVENT_QUANTUM) cluster_step(sql_node->cluster, &told, out);
 }
 
 /* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
@@ -480,9 +489,33 @@ static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_
     return &sql_node->sql_clients[place - sql_node->client_count]->waiter;
 }
 
-/* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
- * loop, because one fiber can wake another. As in server/front/task.c, a deadline stays set,
- * because the fiber compares it with the time to learn why it was woken. */
+static void sql_node_draw_class(struct sql_node_machine *sql_node, uint32_t place,
+                                uint64_t now_us) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    if (sim_cluster->options.spares_clients && (place + now_us / SPARED_US) % 2 == 0) return;
+    if (sim_with_probability(sim_cluster->sim, sim_cluster->options.long_work_rate))
+        waiter_add_service(sql_node_waiter(sql_node, place), UINT32_MAX);
+}
+
+static void sql_node_run_fibers(struct sql_node_machine *sql_node, uint64_t now_us,
+                                struct effects *out) {
+    struct scheduler *scheduler = &sql_node->queue.scheduler;
+    const struct run_queue *ready = &scheduler->ready[WORK_SHORT];
+    if (sql_node->queue.step_ns == 0) {
+        while (wait_queue_run(&sql_node->queue, now_us) > 0) {} /* One fiber can wake another. */
+    } else if (sql_node->event_kind == EVENT_QUANTUM) {
+        (void)waiter_resume(waiter_of(scheduler_next(scheduler)));
+    } else if (sql_node->event_kind == EVENT_DEADLINE) {
+        for (uint32_t left = ready->count;
+             left > 0 && ready->count > 0 && scheduler->now_us < now_us + BATCH_US; left--)
+            (void)waiter_resume(waiter_of(scheduler_pop(scheduler, WORK_SHORT)));
+    }
+    sql_node->event_kind = EVENT_MESSAGE; /* No fiber runs outside of a step, as in sim_act. */
+    if (ready->count > 0) effects_deadline(out, now_us);
+}
+
+/* Wakes the clients whose deadline has passed, and runs fibers. As in server/front/task.c, a deadline
+ * stays set, because the fiber compares it with the time to learn why it was woken. */
 static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);
@@ -494,14 +527,29 @@ static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) 
     for (uint32_t i = 0; i < count; i++) {
         struct waiter *waiter = sql_node_waiter(sql_node, i);
         if (waiter_wake_at_us(waiter) <= now_us) waiter_wake(waiter);
+        if (waiter->entry.queue != NULL) sql_node_draw_class(sql_node, i, now_us);
     }
-    while (wait_queue_run(&sql_node->queue, now_us) > 0) {}
+    sql_node_run_fibers(sql_node, now_us, out);
     uint64_t wake_at_us = UINT64_MAX;
-    for (uint32_t i = 0; i < count; i++)
-        wake_at_us = MIN(wake_at_us, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
+    for (uint32_t i = 0; i < count; i++) {
+        const struct waiter *waiter = sql_node_waiter(sql_node, i);
+        if (waiter->entry.queue == NULL) wake_at_us = MIN(wake_at_us, waiter_wake_at_us(waiter));
+    }
     effects_deadline(out, wake_at_us);
     sql_node->overdue_step_count = wake_at_us <= now_us ? sql_node->overdue_step_count + 1 : 0;
     CHECK(sql_node->overdue_step_count < OVERDUE_STEPS_MAX); /* SIM-SQL-NODE-2 */
+}
+
+static struct scheduler *sql_node_scheduler(void *machine) {
+    struct sql_node_machine *sql_node = machine;
+    return &sql_node->queue.scheduler;
+}
+
+/* The fibers have moved the scheduler's time by their work. */
+static uint64_t sql_node_charge(void *context, void *machine, const struct event *event,
+                                uint64_t base_ns) {
+    (void)context;
+    return base_ns / 1000 + sql_node_scheduler(machine)->now_us - event->now_us;
 }
 
 /* Abandons the fibers of a SQL daemon that has crashed (SIM-SQL-NODE-1). */
@@ -516,7 +564,9 @@ static void sql_node_forget(void *machine) {
 const struct sim_machine sim_sql_node_machine = {.open = sql_node_open,
                                                  .step = sql_node_step,
                                                  .after = sql_node_after,
-                                                 .forget = sql_node_forget};
+                                                 .forget = sql_node_forget,
+                                                 .scheduler = sql_node_scheduler,
+                                                 .charge = sql_node_charge};
 
 const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster,
                                           uint32_t sql_node) {

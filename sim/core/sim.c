@@ -10,6 +10,8 @@
  *   - The events of a paused process are held in order until it resumes (SIM-1).
  *   (SIM-4) The trace hash covers the time, node, kind and size of every delivered event, and the
  *       bytes of every message. Two runs with equal hashes have thus behaved in the same way.
+ *   (SIM-5) No node spins on a deadline that has passed, for example while it waits for a quantum.
+ *       That would waste a core of a real host, and would stop the virtual clock.
  */
 #include "sim/core/sim.h"
 
@@ -20,10 +22,14 @@
 #include "sim/core/config_store.h"
 #include "sim/core/disk.h"
 #include "sim/core/node_memory.h"
+#include "sim/core/sim_loop.h"
 
 /* When an end of a severed link closes it. These match server/driver/link_health.h. */
 #define SILENCE_US_MIN 800000
 #define SILENCE_US_MAX 1100000
+
+#define LATE_QUANTUM_US_MAX 10000
+#define INSTANT_STEPS_MAX   200000 /* SIM-5 */
 
 struct node {
     uint16_t node;
@@ -43,12 +49,16 @@ struct node {
     struct arena arena;
     struct effects effects;
     struct sim_disk *disk;
+    struct sim_loop loop;               /* It is used if the machine has a scheduler. */
+    uint64_t loop_wake_us;              /* The time of its queued SIM_LOOP event, or UINT64_MAX. */
+    uint64_t instant_us, instant_count; /* The time of the last step, and the steps at that time. */
     bool is_rebuild_due; /* The last step has ended with STOP_REBUILD or STOP_ERASE. */
 };
 
 struct sim {
     struct random random;
     struct sim_faults faults;
+    struct sim_costs costs;
     struct sim_counts counts;
     uint64_t now_us, number, trace_hash;
     struct sim_event *heap;
@@ -154,6 +164,17 @@ static struct node *node_find(const struct sim *sim, uint16_t number) {
 void *sim_machine_of(const struct sim *sim, uint16_t node_number) {
     const struct node *node = node_find(sim, node_number);
     return node == NULL ? NULL : node->state;
+}
+
+struct sim_loop *sim_loop_of(const struct sim *sim, uint16_t node_number) {
+    return &node_find(sim, node_number)->loop;
+}
+
+void sim_set_costs(struct sim *sim, const struct sim_costs *costs) { sim->costs = *costs; }
+
+/* Returns whether all events and messages of the node pass through its loop. */
+static bool node_is_timed(const struct sim *sim, const struct node *node) {
+    return sim->costs.step_ns != 0 && node->machine.scheduler != NULL;
 }
 
 /* ---- The network ---- */
@@ -338,6 +359,26 @@ static void send_message(struct sim *sim, struct node *from, const struct messag
     }
 }
 
+/* SIM-LOOP-2 */
+static void node_send(struct sim *sim, struct node *node, const struct message *message) {
+    const struct node *to = node_find(sim, message->header.to_node);
+    if (node_is_timed(sim, node) && to != NULL && to != node) {
+        const struct sim_event event = frame_event(sim, message, node->process);
+        sim_queue_push(&node->loop.outbox, &event);
+    } else {
+        send_message(sim, node, message);
+    }
+}
+
+static void node_flush(struct sim *sim, struct node *node) {
+    for (struct sim_event event; sim_queue_pop(&node->loop.outbox, &event); free(event.payload)) {
+        const struct frame *frame = event.payload;
+        struct message message;
+        CHECK(message_decode(slice_of(frame->bytes, frame->size), &message) == STATUS_OK);
+        send_message(sim, node, &message);
+    }
+}
+
 /* ---- Stepping a node ---- */
 
 static void process_stop(struct sim *sim, uint32_t process);
@@ -360,7 +401,7 @@ static void print_note(const struct sim *sim, const struct node *node, const cha
 
 static void carry_out(struct sim *sim, struct node *node, const struct effect *effect) {
     switch (effect->kind) {
-    case EFFECT_SEND: send_message(sim, node, effect->message); return;
+    case EFFECT_SEND: node_send(sim, node, effect->message); return;
     case EFFECT_DISK:
         sim_disk_submit(node->disk, node->node, node->generation, &effect->disk_op);
         return;
@@ -386,7 +427,7 @@ static void carry_out(struct sim *sim, struct node *node, const struct effect *e
 static void node_arm(struct sim *sim, struct node *node) {
     if (node->deadline_us == node->effects.deadline_us) return;
     node->deadline_us = node->effects.deadline_us;
-    if (node->deadline_us == UINT64_MAX) return;
+    if (node->deadline_us == UINT64_MAX || node_is_timed(sim, node)) return;
     sim_push(sim, (struct sim_event){.at_us = MAX(node->deadline_us, sim->now_us),
                                      .kind = SIM_DEADLINE,
                                      .node = node->node,
@@ -394,13 +435,49 @@ static void node_arm(struct sim *sim, struct node *node) {
                                      .payload_size = 0});
 }
 
+static uint64_t loop_deadline_us(const struct sim *sim, const struct node *node) {
+    return node_is_timed(sim, node) ? node->deadline_us : UINT64_MAX;
+}
+
+static void loop_arm(struct sim *sim, struct node *node) {
+    if (node->loop.scheduler == NULL) return;
+    const uint64_t at_us =
+        MAX(sim_loop_wake_at_us(&node->loop, loop_deadline_us(sim, node)), sim->now_us);
+    if (at_us >= node->loop_wake_us) return;
+    node->loop_wake_us = at_us;
+    sim_push(sim, (struct sim_event){.at_us = at_us,
+                                     .kind = SIM_LOOP,
+                                     .node = node->node,
+                                     .generation = node->generation});
+}
+
+/* SIM-LOOP-1 */
+static void node_charge(struct sim *sim, struct node *node, const struct event *event) {
+    if (event->kind != EVENT_QUANTUM && !node_is_timed(sim, node)) return;
+    uint64_t bytes = event->kind == EVENT_MESSAGE ? message_size(event->message) : 0;
+    for (uint32_t i = 0; i < node->effects.count; i++)
+        if (node->effects.list[i].kind == EFFECT_SEND)
+            bytes += message_size(node->effects.list[i].message);
+    const uint64_t base_ns = sim->costs.step_ns + bytes * sim->costs.byte_ns +
+                             (event->kind == EVENT_QUANTUM ? sim->costs.quantum_ns : 0);
+    const uint64_t step_us = node->machine.charge(node->context, node->state, event, base_ns);
+    sim_loop_charge(&node->loop, event, MAX(step_us, (uint64_t)1));
+    if (sim->is_printing)
+        fprintf(stderr, "%10llu node %u works for %llu us%s\n", (unsigned long long)sim->now_us,
+                node->node, (unsigned long long)step_us,
+                event->kind == EVENT_QUANTUM ? " of a quantum" : "");
+}
+
 /* Finishes a step. Runs the node's fibers, shows the effects to the observer, and carries them out.
  * Each effect gets its own random latency, so they may complete in any order (STEP-1). Only the
  * messages on one connection keep their order. */
-static void node_carry_out(struct sim *sim, struct node *node, const struct message *message) {
+static void node_carry_out(struct sim *sim, struct node *node, const struct event *event) {
+    const struct message *message =
+        event != NULL && event->kind == EVENT_MESSAGE ? event->message : NULL;
     if (node->machine.after != NULL) {
         node->machine.after(node->state, sim->now_us, &node->effects);
     }
+    if (event != NULL) node_charge(sim, node, event);
     if (sim->observer != NULL) {
         sim->observer(sim->observer_context, node->node, message, &node->effects);
     }
@@ -413,15 +490,20 @@ static void node_carry_out(struct sim *sim, struct node *node, const struct mess
                                  node->effects.list[i].stop_kind == STOP_ERASE);
         carry_out(sim, node, &node->effects.list[i]);
     }
+    if (event == NULL) node_flush(sim, node);
     node_arm(sim, node);
+    loop_arm(sim, node);
     effects_clear(&node->effects);
     arena_reset(&node->arena);
     if (stops) process_stop(sim, node->process);
 }
 
 static void node_step(struct sim *sim, struct node *node, const struct event *event) {
+    node->instant_count = node->instant_us == sim->now_us ? node->instant_count + 1 : 0;
+    node->instant_us = sim->now_us;
+    CHECK(node->instant_count < INSTANT_STEPS_MAX); /* SIM-5 */
     node->machine.step(node->state, event, &node->effects);
-    node_carry_out(sim, node, event->kind == EVENT_MESSAGE ? event->message : NULL);
+    node_carry_out(sim, node, event);
 }
 
 void sim_act(struct sim *sim, uint16_t node_number,
@@ -458,9 +540,11 @@ void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
 static void node_start(struct sim *sim, struct node *node) {
     CHECK(node->state == NULL);
     node->generation++;
-    node->deadline_us = UINT64_MAX;
+    node->deadline_us = node->loop_wake_us = UINT64_MAX;
     node->state =
         node->machine.open(node->context, &node->memory.source, sim->now_us, &node->effects);
+    if (node->machine.scheduler != NULL)
+        node->loop.scheduler = node->machine.scheduler(node->state);
     node_carry_out(sim, node, NULL);
 }
 
@@ -492,6 +576,7 @@ void sim_start(struct sim *sim, uint32_t process) {
 
 static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
+    sim_loop_close(&node->loop);
     node->state = NULL;
     node->generation++;
     /* Clear the terms that the node has published in shared memory, because a dead backup must not
@@ -719,6 +804,14 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         step.kind = EVENT_DEADLINE;
         node_step(sim, node, &step);
         return;
+    case SIM_LOOP:
+        sim->counts.contended_steps += scheduler_is_contended(node->loop.scheduler);
+        if (sim_with_probability(sim, sim->costs.late_quantum_rate))
+            node->loop.postponed_until_us =
+                sim->now_us + random_below(&sim->random, LATE_QUANTUM_US_MAX);
+        step.kind = EVENT_QUANTUM;
+        node_step(sim, node, &step);
+        return;
     }
     UNREACHABLE();
 }
@@ -727,7 +820,8 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
  * disk and configuration store events contain pointers, which differ between runs, so only their
  * size is hashed. */
 static void trace_event(struct sim *sim, const struct sim_event *event) {
-    static const char *const names[] = {"message", "disk", "config store", "deadline", "peer"};
+    static const char *const names[] = {"message",  "disk", "config store",
+                                        "deadline", "peer", "quantum"};
     uint64_t facts[4] = {event->at_us, (uint64_t)event->node << 8 | event->kind,
                          event->payload_size, sim->trace_hash};
     sim->trace_hash = hash_bytes(slice_of(facts, sizeof facts));
@@ -762,6 +856,28 @@ static void print_message(struct sim *sim, const struct sim_event *event) {
     arena_close(&arena);
 }
 
+static void event_deliver(struct sim *sim, struct node *node, struct sim_event *event) {
+    event->at_us = sim->now_us;
+    sim->counts.events++;
+    trace_event(sim, event);
+    print_message(sim, event);
+    deliver_node(sim, node, event);
+    free(event->payload);
+}
+
+/* Runs the node's loop for at most one step, so that a script can strike between any two. */
+static void loop_continue(struct sim *sim, struct node *node) {
+    enum sim_action action;
+    while ((action = sim_loop_next(&node->loop, sim->now_us, loop_deadline_us(sim, node))) ==
+           SIM_ACTION_SEND)
+        node_flush(sim, node);
+    struct sim_event event = {.kind = action == SIM_ACTION_QUANTUM ? SIM_LOOP : SIM_DEADLINE,
+                              .node = node->node};
+    if (action == SIM_ACTION_INPUT) (void)sim_queue_pop(&node->loop.inbox, &event);
+    if (action != SIM_ACTION_SLEEP) event_deliver(sim, node, &event);
+    loop_arm(sim, node);
+}
+
 bool sim_step(struct sim *sim, uint64_t until_us) {
     if (sim->heap_count == 0 || sim->heap[0].at_us > until_us) {
         sim->now_us = MAX(sim->now_us, until_us);
@@ -779,11 +895,16 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
         event_hold(sim, &event);
         return true;
     }
-    sim->counts.events++;
-    trace_event(sim, &event);
-    print_message(sim, &event);
-    deliver_node(sim, node, &event);
-    free(event.payload);
+    if (event.kind == SIM_LOOP) {
+        if (node->loop_wake_us > sim->now_us) return true; /* It is outdated, as in SIM-3. */
+        node->loop_wake_us = UINT64_MAX;
+        loop_continue(sim, node);
+    } else if (node_is_timed(sim, node)) {
+        sim_queue_push(&node->loop.inbox, &event);
+        loop_continue(sim, node);
+    } else {
+        event_deliver(sim, node, &event);
+    }
     if (node->is_rebuild_due) {
         sim_inject_disk_fault(sim, node->process, SIM_DISK_IS_NEW);
         sim_start(sim, node->process);
@@ -810,6 +931,7 @@ void sim_close(struct sim *sim) {
         struct node *node = &sim->nodes[i];
         node_memory_forget(&node->memory);
         arena_close(&node->arena);
+        sim_loop_close(&node->loop);
         sim_disk_close(node->disk);
     }
     for (uint32_t i = 0; i < sim->heap_count; i++) free(sim->heap[i].payload);

@@ -30,7 +30,9 @@
 #define SIM_FEW_PROCESSES_MAX 32
 #define SIM_SHARDS_MAX        256
 
+struct scheduler;
 struct sim;
+struct sim_loop;
 struct sim_disk;
 struct sim_config_store;
 
@@ -45,6 +47,11 @@ struct sim_machine {
     /* Optional. Runs just before a crash frees the machine's memory. It should only tell the
      * sanitizers that the machine's fibers are gone. */
     void (*forget)(void *machine);
+    /* Optional. Returns the scheduler whose quanta the machine gets as EVENT_QUANTUM. */
+    struct scheduler *(*scheduler)(void *machine);
+    /* Returns the microseconds of the step that has just ended, which include `base_ns` for the
+     * event and its messages. A machine with a scheduler must have this. */
+    uint64_t (*charge)(void *context, void *machine, const struct event *event, uint64_t base_ns);
 };
 
 /* The latencies and fault rates of a simulation. A rate is the number of times that the fault
@@ -72,11 +79,24 @@ struct sim_faults {
     uint32_t torn_rate;
 };
 
+/* The virtual time of work in the nodes that have a scheduler (sim_loop.h). */
+struct sim_costs {
+    /* The time of any step. If it is 0, only quanta take time, and they delay no other event. */
+    uint32_t step_ns;
+    uint32_t byte_ns;    /* A byte of a message, of a write buffer, or of a fiber's work. */
+    uint32_t row_ns;     /* An index entry that a scan examines. */
+    uint32_t touch_ns;   /* An allocation or a release of row memory. */
+    uint32_t quantum_ns; /* Each step of a quantum takes this much longer. */
+    /* At this rate, a step of a quantum postpones the next quantum by up to 10 ms. Faults and other
+     * requests then meet the queued work. */
+    uint32_t late_quantum_rate;
+};
+
 struct sim_counts {
     uint64_t events, messages, breaks, repeats, crashes, restarts, pauses, cuts;
     uint64_t checkpoints, stops, death_notices;
     uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
-    uint64_t stalled_disks;
+    uint64_t stalled_disks, contended_steps; /* The latter are those of contended quanta. */
     /* The operations that the shared store has performed, and the writes of the own store after the
      * shared one had a value. */
     uint64_t shared_operations, writes_after_move;
@@ -93,6 +113,9 @@ typedef void sim_observer(void *context, uint16_t node, const struct message *me
 /* Creates a simulation without nodes. Free it with sim_close. */
 struct sim *sim_open(uint64_t seed, const struct sim_faults *faults);
 void sim_close(struct sim *sim);
+/* Makes work take time. No node may have started yet. */
+void sim_set_costs(struct sim *sim, const struct sim_costs *costs);
+struct sim_loop *sim_loop_of(const struct sim *sim, uint16_t node_number);
 
 /* Adds a node to a process, but does not start it. Processes are numbered from 0. `context` must
  * outlive the simulation. */
@@ -177,7 +200,7 @@ void sim_print_events(struct sim *sim);
 
 /* ---- Interface for the simulated disk and configuration store ---- */
 
-enum sim_event_kind { SIM_MESSAGE, SIM_DISK, SIM_STORE, SIM_DEADLINE, SIM_PEER };
+enum sim_event_kind { SIM_MESSAGE, SIM_DISK, SIM_STORE, SIM_DEADLINE, SIM_PEER, SIM_LOOP };
 struct sim_event {
     uint64_t at_us, number; /* Events are ordered by time, then by sequence number. */
     enum sim_event_kind kind;

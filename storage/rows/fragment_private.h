@@ -216,6 +216,7 @@ struct fragments {
     uint64_t spilled_count; /* the sum over the fragments */
     struct fragment_cache_totals cache;
     uint64_t cold_pin_count;
+    uint64_t examined_count; /* by scans so far, for which the simulator charges time */
 };
 
 #define FRAGMENT_BLOCK 64

@@ -537,9 +537,11 @@ enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                     struct fragment_batch *batch) {
     CHECK(scan->fragment->state == FRAGMENT_OPEN);
     CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
-    if (scan->fragment->residency != RESIDENCY_PARTIAL) return scan_resident(scan, batch);
-    const enum scan_result result = scan_partial(scan, batch);
-    if (!scan->has_parts)
+    const bool is_partial = scan->fragment->residency == RESIDENCY_PARTIAL;
+    const enum scan_result result =
+        is_partial ? scan_partial(scan, batch) : scan_resident(scan, batch);
+    scan->fragment->owner->examined_count += batch->examined;
+    if (is_partial && !scan->has_parts)
         scan->fragment->owner->cache.hit_count += batch->row_count - batch->cold_count;
     return result;
 }
