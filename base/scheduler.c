@@ -2,6 +2,8 @@
  * invariants. */
 #include "base/scheduler.h"
 
+#include "base/planted.h"
+
 #define QUANTUM_NS     ((int64_t)SCHEDULER_QUANTUM_US * 1000)
 #define QUANTUM_US_MAX 2000u
 #define CONTENDED_US   500000u
@@ -151,6 +153,7 @@ void scheduler_note_peer_clients(struct scheduler *scheduler) {
 
 /* Returns when the long work that waits is owed a quantum (SCHEDULER-4). */
 static uint64_t owed_at_us(const struct scheduler *scheduler) {
+    if (PLANTED(STARVE_LONG_WORK)) return UINT64_MAX;
     return scheduler->long_since_us + SHORT_PARTS * SCHEDULER_QUANTUM_US;
 }
 

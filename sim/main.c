@@ -290,7 +290,8 @@ static int run_many(uint64_t from, uint64_t count, const struct run_options *opt
     run_range(from, count, options);
     totals_print(shared_totals);
     const struct seed_result *sum = &shared_totals->sum;
-    bool counts = sum->commits > 0 && sum->faults > 0 && sum->recoveries > 0;
+    const bool is_faultless = seed_options_draw(from, options->pins).has[FEATURE_MIXED];
+    bool counts = sum->commits > 0 && (is_faultless || (sum->faults > 0 && sum->recoveries > 0));
     if (!counts && shared_totals->seeds >= 20) {
         printf("the run fails, because it had no faults, no recoveries or no commits\n");
         return 1;

@@ -33,6 +33,7 @@
 #include "sim/fault/outage.h"
 #include "sim/fault/power.h"
 #include "sim/fault/slow_disk.h"
+#include "sim/operator/mixed_load.h"
 
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000
@@ -719,7 +720,10 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     if (cluster_options.has[FEATURE_ZONES]) sim_zones_build(&run.zones);
-    run_faults(&run, &outages);
+    if (run.has[FEATURE_MIXED])
+        mixed_load_run(run.sim_cluster, &run.buckets);
+    else
+        run_faults(&run, &outages);
     if (!has_failed(&run)) run_checks(&run);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);

@@ -11,6 +11,7 @@
 #include "sim/operator/binlog.h"
 #include "sim/operator/buckets.h"
 #include "sim/operator/elastic.h"
+#include "sim/operator/mixed_load.h"
 #include "sim/operator/planned.h"
 #include "sim/operator/unequal.h"
 #include "sim/operator/zones.h"
@@ -225,6 +226,7 @@ struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins) {
     if (options.has[FEATURE_BULK]) draw_bulk(&options);
     if (options.has[FEATURE_CONTROLLERS]) elections_draw(&options);
     if (options.has[FEATURE_FAILOVERS]) failover_draw(&options);
+    if (options.has[FEATURE_MIXED]) mixed_load_draw(&options);
     if (options.has[FEATURE_MEMBERS]) draw_members(&options);
     if (options.has[FEATURE_HOSTS]) draw_hosts(&options);
     if (options.has[FEATURE_UNEQUAL]) unequal_draw(&options);

@@ -1,6 +1,7 @@
 /* rpc_time.c: charges the time of a request to the reasons for which it waited. */
 #include "cluster/rpc/rpc_time.h"
 
+#include "base/planted.h"
 #include "cluster/txn/committer.h"
 #include "cluster/txn/txn.h"
 
@@ -89,7 +90,7 @@ static uint64_t reply_service_us(const struct message *reply) {
 void rpc_time_on_reply(const struct rpc *rpc) {
     if (rpc->owner != RPC_OF_FIBER || rpc->waiter == NULL) return;
     const uint64_t service_us = reply_service_us(&rpc->answer);
-    if (service_us > 0) waiter_add_service(rpc->waiter, service_us);
+    if (service_us > 0 && !PLANTED(STAY_SHORT)) waiter_add_service(rpc->waiter, service_us);
     if (rpc->answer.header.scheduling == CONTENTION_NONE) return;
     scheduler_note_peer_clients(&rpc->waiter->queue->scheduler);
     if (rpc->answer.header.scheduling == CONTENTION_AWAITED) waiter_note_awaited(rpc->waiter);

@@ -184,6 +184,8 @@ void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *obse
     sim_cluster->observers[sim_cluster->observer_count++].context = context;
 }
 
+void sim_cluster_drop_observer(struct sim_cluster *sim_cluster) { sim_cluster->observer_count--; }
+
 void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_number,
                              const struct host_record *host) {
     struct sim_cluster_node *node;

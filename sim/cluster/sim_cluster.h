@@ -111,6 +111,7 @@ const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cl
 const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster);
 struct binlog_history *sim_cluster_binlog_history(struct sim_cluster *sim_cluster);
 struct survivor_history *sim_cluster_survivor_history(struct sim_cluster *sim_cluster);
+struct mixed_client *sim_cluster_mixed_client(struct sim_cluster *sim_cluster, uint32_t number);
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
@@ -141,6 +142,8 @@ struct chunk_source sim_cluster_scratch(void);
 /* Adds one of a few observers to the checkers. It is called after them. */
 void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
                              void *context);
+/* Removes the observer that was added last. */
+void sim_cluster_drop_observer(struct sim_cluster *sim_cluster);
 /* Makes a node run on this host from its next start. sim_cluster_host_of does not change. */
 void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_number,
                              const struct host_record *host);

@@ -6,6 +6,7 @@
 #include "sim/cluster/sim_cluster.h"
 #include "sim/workload/key_client.h"
 #include "sim/workload/maxmemory_client.h"
+#include "sim/workload/mixed_client.h"
 #include "sim/workload/redis_workload.h"
 #include "sim/workload/survivor_client.h"
 #include "sim/workload/workload.h"
@@ -49,6 +50,7 @@ struct sim_cluster {
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;
     struct variant_history variant_history;
+    struct mixed_client mixed_clients[MIXED_CLIENT_COUNT];
     struct checker checker;
     struct bucket_checker bucket_checker;
     struct dictionary_checker dictionary_checker;

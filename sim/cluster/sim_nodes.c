@@ -81,7 +81,8 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .log_gap_bytes = sim_cluster->log_gap_bytes,
         .pace_look_us = sim_cluster->pace_look_us,
         .eviction_mode = eviction_mode_of(sim_cluster->has),
-        .compacts_always = seed_chance(sim_cluster->seed, "compacts always", 0.4),
+        .compacts_always = !sim_cluster->has[FEATURE_MIXED] &&
+                           seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .long_read_pause_us = sim_cluster->long_read_pause_us,
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,

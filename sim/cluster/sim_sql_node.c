@@ -25,8 +25,8 @@
 
 #define SQL_CLIENTS_MAX   128 /* Enough for all workloads at once. */
 #define OVERDUE_STEPS_MAX 1000
-#define BATCH_US          2000 /* As in server/front/task.c. */
-#define SPARED_US         300000 /* The clients take turns of this length in being spared long work. */
+#define BATCH_US          2000   /* As in server/front/task.c. */
+#define SPARED_US         300000 /* Clients are spared long work in turns of this length. */
 
 struct sql_node_machine {
     struct sim_cluster_node *node;
@@ -315,6 +315,23 @@ struct survivor_history *sim_cluster_survivor_history(struct sim_cluster *sim_cl
     return &sim_cluster->survivor_history;
 }
 
+static void sql_node_open_mixed_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const uint32_t last = sim_cluster->options.sql_node_count - 1u;
+    for (uint32_t i = 0; i < MIXED_CLIENT_COUNT; i++) {
+        if (sql_node->node->index != (i < MIXED_SMALL_FIRST ? 0 : last)) continue;
+        struct mixed_client *client = &sim_cluster->mixed_clients[i];
+        const struct sql_client_options options = sql_client_options(sql_node, common, i);
+        mixed_client_open(client, &options, i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+struct mixed_client *sim_cluster_mixed_client(struct sim_cluster *sim_cluster, uint32_t number) {
+    return &sim_cluster->mixed_clients[number];
+}
+
 /* Returns the daemon's wall clock less the simulator's time. */
 static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node, uint64_t now_us) {
     const bool is_wrong = node->sim_cluster->options.has[FEATURE_EXPIRY] && node->index == 1;
@@ -428,6 +445,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has[FEATURE_APPLIER]) sql_node_open_applier_client(sql_node, common);
     if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
     if (options->has[FEATURE_VARIANTS]) sql_node_open_variant_client(sql_node, common);
+    if (options->has[FEATURE_MIXED]) sql_node_open_mixed_clients(sql_node, common);
     if (options->has[FEATURE_LOST_GROUP]) sql_node_open_survivor_client(sql_node, common);
 }
 
@@ -467,7 +485,6 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
         client.makes_tables = node->index == 0 && i == 0;
         client.audits = i == 0;
         workload_open(&sql_node->clients[i], &client);
-        sql_node->clients[i].waiter.entry.flow = scheduler_flow_of(i);
     }
     sql_node_open_sql(sql_node, &client);
     return sql_node;
@@ -494,7 +511,7 @@ static void sql_node_draw_class(struct sql_node_machine *sql_node, uint32_t plac
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     if (sim_cluster->options.spares_clients && (place + now_us / SPARED_US) % 2 == 0) return;
     if (sim_with_probability(sim_cluster->sim, sim_cluster->options.long_work_rate))
-        waiter_add_service(sql_node_waiter(sql_node, place), UINT32_MAX);
+        waiter_make_long(sql_node_waiter(sql_node, place));
 }
 
 static void sql_node_run_fibers(struct sql_node_machine *sql_node, uint64_t now_us,
@@ -514,8 +531,8 @@ static void sql_node_run_fibers(struct sql_node_machine *sql_node, uint64_t now_
     if (ready->count > 0) effects_deadline(out, now_us);
 }
 
-/* Wakes the clients whose deadline has passed, and runs fibers. As in server/front/task.c, a deadline
- * stays set, because the fiber compares it with the time to learn why it was woken. */
+/* Wakes the clients whose deadline has passed, and runs fibers. As in server/front/task.c, a
+ * deadline stays set, because the fiber compares it with the time to learn why it was woken. */
 static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);

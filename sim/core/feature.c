@@ -28,6 +28,8 @@ const struct sim_world sim_worlds[] = {
     {"controllers", "controllers"},
     {"failovers", "failovers"},
     {"takeovers", "failovers controllers several-hosts"},
+    {"mixed", "mixed"},
+    {"mixed-moves", "mixed buckets"},
     {"scaled", "scaled-timeouts"},
     {"disks", "disk-trouble"},
     {"restarts", "restarts"},
@@ -172,8 +174,8 @@ bool features_draw(uint64_t seed, const char *pins, bool has_out[FEATURE_COUNT])
 }
 
 uint32_t features_count_sql(const bool has[FEATURE_COUNT]) {
-    uint32_t count =
-        (uint32_t)has[FEATURE_BINLOG] + has[FEATURE_UPGRADES] + has[FEATURE_LOST_GROUP];
+    uint32_t count = (uint32_t)has[FEATURE_BINLOG] + has[FEATURE_UPGRADES] +
+                     has[FEATURE_LOST_GROUP] + has[FEATURE_MIXED];
     for (uint32_t i = 0; i < FEATURE_COUNT; i++)
         count += has[i] && features[i].kind == KIND_WORKLOAD;
     return count;

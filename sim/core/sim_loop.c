@@ -52,9 +52,9 @@ static enum sim_action take_input(struct sim_loop *loop, uint64_t now_us) {
 }
 
 static enum sim_action send_before(struct sim_loop *loop, enum loop_stage next, uint64_t now_us) {
-    if (loop->request_us != 0 && now_us - loop->request_us > loop->times.reply_us_max) {
-        loop->times.reply_us_max = now_us - loop->request_us;
-        loop->times.reply_at_us = now_us;
+    if (loop->request_us != 0) {
+        loop->times.reply_count++;
+        loop->times.late_reply_count += now_us - loop->request_us >= SCHEDULER_QUANTUM_US / 2;
     }
     loop->request_us = 0;
     loop->stage = (uint8_t)next;
@@ -89,9 +89,11 @@ enum sim_action sim_loop_next(struct sim_loop *loop, uint64_t now_us, uint64_t d
             break;
         case LOOP_QUANTUM:
             loop->stage = LOOP_POLL;
-            if (now_us + loop->step_us >= loop->stage_end_us ||
-                !scheduler_has_ready(loop->scheduler))
+            if (!scheduler_has_ready(loop->scheduler)) {
+                loop->times.unused_us += loop->stage_end_us - MIN(loop->stage_end_us, now_us);
                 break;
+            }
+            if (now_us + loop->step_us >= loop->stage_end_us) break;
             loop->stage = LOOP_STEPPED;
             return SIM_ACTION_QUANTUM;
         case LOOP_STEPPED: return send_before(loop, LOOP_QUANTUM, now_us);

@@ -33,9 +33,10 @@ enum sim_action {
 /* The measurements since a checker has last cleared them. */
 struct sim_loop_times {
     uint64_t input_us_max, input_at_us; /* The longest wait of an event, and when it ended. */
-    /* The longest time from the beginning of a step for an interactive request to the next send. */
-    uint64_t reply_us_max, reply_at_us;
+    /* The sends that follow an interactive READ, and those that do so by half a quantum or more. */
+    uint64_t reply_count, late_reply_count;
     uint64_t long_ready_us;    /* The time in which long work was ready or running. */
+    uint64_t unused_us;        /* The rest of the quanta that have ended for lack of work. */
     uint64_t long_us, busy_us; /* The time of its steps, and of all steps. */
 };
 

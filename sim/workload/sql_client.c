@@ -261,7 +261,8 @@ static bool has_session(struct sql_client *sql_client) {
     }
     if (sql_client->session != NULL) return true;
     struct sql_account account;
-    const struct slice user = SLICE_LITERAL("root"), host = SLICE_LITERAL("localhost");
+    const struct slice user = slice_of_text(options->user == NULL ? "root" : options->user);
+    const struct slice host = SLICE_LITERAL("localhost");
     enum status found =
         sql_account_find(options->server, &sql_client->waiter, user, host, &account);
     if (found != STATUS_OK) return false;
@@ -272,7 +273,6 @@ static bool has_session(struct sql_client *sql_client) {
             found = sql_account_find(options->server, &sql_client->waiter, user, host, &account);
         if (found != STATUS_OK || account.is_locked) return false;
     }
-    sql_client->account_id = account.id;
     sql_client->account_id = account.id;
     struct session_options session = {.waiter = &sql_client->waiter,
                                       .stored_code = STORED_CODE_ALL,

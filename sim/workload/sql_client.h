@@ -27,6 +27,7 @@ struct sql_client_options {
     /* Shared by the clients of a daemon. True once the accounts are loaded, so that sessions can
      * start. */
     bool *is_open;
+    const char *user; /* NULL means root. */
     uint64_t connection_id;
     uint32_t capabilities; /* Those of the client's sessions, such as CLIENT_MULTI_STATEMENTS. */
     uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */

@@ -655,6 +655,8 @@ static void store_on_message(struct store *store, const struct message *message,
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);
     if (shard_leads(shard)) participant_run(shard, out);
+    if (PLANTED(REPLY_AFTER_QUANTUM) && message->header.kind == MESSAGE_READ)
+        quantum_step(store, out);
 }
 
 /* Tells the active shards how far the disk has stored their logs, if that has changed (STORE-2). */

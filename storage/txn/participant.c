@@ -418,6 +418,12 @@ static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
     struct shard_txn *txn = run->txn;
     if (roll_back->request_number != txn_arrived_count(txn) + 1) return STATUS_WRONG_ORDER;
+    if (PLANTED(OVERTAKE_QUEUED) && txn->suspended != NULL &&
+        txn->suspended->wait == REQUEST_NEXT_STEP) {
+        txn_undo_request(run->shard, txn, txn_statement_first(txn, roll_back->statement_number));
+        txn->request_count = roll_back->request_number;
+        return STATUS_OK;
+    }
     if (txn->suspended != NULL) roll_back_end_waits(run);
     txn->request_count = roll_back->request_number;
     uint32_t kept = txn_statement_search(txn, roll_back->statement_number);

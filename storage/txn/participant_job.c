@@ -10,6 +10,7 @@
  *   (PARTICIPANT-JOB-2) The replies say so, and the transaction's fiber then inherits the class
  *       too.
  */
+#include "base/planted.h"
 #include "storage/lsm/cursor.h"
 #include "storage/txn/run.h"
 
@@ -20,7 +21,7 @@
 
 /* Returns the class of a transaction's long work (PARTICIPANT-JOB-1). `txn` may be NULL. */
 static enum work_class txn_work_class(const struct shard *shard, const struct shard_txn *txn) {
-    if (txn == NULL || txn->slot == WRITER_NONE) return WORK_LONG;
+    if (txn == NULL || txn->slot == WRITER_NONE || PLANTED(NO_INHERITANCE)) return WORK_LONG;
     LIST_EACH(link, &txn->waiters) {
         const struct request *request = CONTAINER_OF(link, struct request, link);
         if (!request_header_is_long(&request->message->header)) return WORK_SHORT;
@@ -75,6 +76,7 @@ void txn_classify_job(struct shard *shard, const struct shard_txn *txn, enum job
 /* ---- requests ---- */
 
 static uint8_t flow_of(const struct message_header *header) {
+    if (PLANTED(ONE_FLOW)) return FLOW_SYSTEM;
     return request_header_is_long(header) ? header->scheduling - SCHEDULING_LONG : FLOW_SYSTEM;
 }
 
@@ -112,6 +114,7 @@ bool run_take_budget(struct run *run) {
     /* A read of the newest versions must be one step (T8). */
     if (kind != JOB_READ || run->message->read.snapshot != 0)
         rows = job_quantum_rows(store, kind, rows);
+    if (PLANTED(WHOLE_STEPS) && kind == JOB_CHANGE) rows = store->options.step_rows;
     if (has_quantum) store->jobs.step.rows = rows;
     if (rows < store->options.step_rows) run->job_rows = rows;
     uint32_t *left = &run->shard->participants->work_left;

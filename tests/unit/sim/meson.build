@@ -61,6 +61,8 @@ foreach row : [
     ['failovers',    3401, 3430, 15,  8, 1],
     ['takeovers',    3501, 3510, 10,  2, 1],
     ['large',        3603, 3603,  1,  0, 0],
+    ['mixed',        3701, 3716,  8,  2, 1],
+    ['mixed-moves',  3801, 3806,  6,  0, 0],
 ]
     world = row[0]
     first = row[1]
