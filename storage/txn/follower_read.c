@@ -28,6 +28,8 @@
 #include "base/planted.h"
 #include "storage/lsm/cursor.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/replica/durable.h"
+#include "storage/txn/chain.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
 #include "storage/txn/participant_join.h"
@@ -138,7 +140,9 @@ static void read_run(struct shard *shard, const struct message *message, struct 
     if (!backup_serves(shard, message->header.term)) {
         shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
     } else if (message->read.snapshot == 0 && !rows_are_consistent(shard, &message->read)) {
-        shard_refuse(shard, message, STATUS_TOO_LARGE, out);
+        /* A snapshot would not help while a large commit is applied (FOLLOWER-READ-7). */
+        const bool is_applying = shard->jobs[JOB_APPLY].queue != NULL;
+        shard_refuse(shard, message, is_applying ? STATUS_BUSY : STATUS_TOO_LARGE, out);
     } else {
         lsm_set_class(shard->store->lsm, WORK_SHORT); /* until run_must_yield knows better */
         const enum run_result result = participant_read(&run).result;
@@ -273,6 +277,7 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
     /* Later commits must stay invisible to the backup replica's readers (T2). */
     times_raise_max_read(&shard->times, message->read_index.snapshot);
     lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
+    if (shard->chains->ahead_bytes > 0) durable_confirm_early(shard); /* And for these parts. */
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
     replica_announce_soon(shard);
