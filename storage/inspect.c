@@ -14,6 +14,7 @@
 #include "storage/rows/fragment_private.h"
 #include "storage/shard/hand_over.h"
 #include "storage/txn/carry.h"
+#include "storage/txn/chain.h"
 #include "storage/txn/follower_read.h"
 #include "storage/txn/run.h"
 
@@ -294,6 +295,13 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
         store_out->commits_held += store->shards[i]->replication->hold_count;
     }
     return true;
+}
+
+uint64_t inspect_ahead_bytes(const struct store *store) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        bytes += store->shards[i]->chains->ahead_bytes;
+    return bytes;
 }
 
 uint64_t inspect_shard_set(const struct store *store) {

@@ -98,6 +98,8 @@ struct inspect_store {
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);
 
+/* Returns the bytes of the PART records that the store's primaries have not yet seen confirmed. */
+uint64_t inspect_ahead_bytes(const struct store *store);
 /* Returns whether the store has shards, and knows itself to be in sync in each of them. */
 bool inspect_is_in_sync(const struct store *store);
 /* Returns the shards of which the store has a replica, with bit n % 64 set for shard n. */

@@ -25,6 +25,7 @@ struct sim_cluster_node {
     uint32_t group;
     uint64_t steps_to_tree_check; /* The steps of a storage node until its next comparison. */
     struct inspect_store charged; /* Its counters when its last step was charged. */
+    uint64_t charged_ahead_bytes;
 };
 
 struct sim_cluster {

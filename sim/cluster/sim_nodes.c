@@ -118,7 +118,11 @@ static uint64_t store_machine_charge(void *context, void *machine, const struct 
     struct sim_cluster_node *node = context;
     const struct sim_costs *costs = &node->sim_cluster->options.costs;
     const struct inspect_store before = node->charged, *after = &node->charged;
-    uint64_t step_ns = base_ns;
+    /* The bytes of a PART record are collected, and then copied into the log. */
+    const uint64_t ahead_bytes = inspect_ahead_bytes(machine);
+    uint64_t step_ns =
+        base_ns + 2 * growth(node->charged_ahead_bytes, ahead_bytes) * costs->byte_ns;
+    node->charged_ahead_bytes = ahead_bytes;
     if (inspect_store(machine, &node->charged) && before.now_us != 0)
         step_ns += growth(before.examined, after->examined) * costs->row_ns +
                    growth(before.touched, after->touched) * costs->touch_ns +
