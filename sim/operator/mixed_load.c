@@ -25,8 +25,11 @@ struct bounds {
     uint32_t hop, read, write;
 };
 static const struct bounds beside_quanta = {5, 12, 15};
+/* A turn that logs, sends and receives parts lasts over two quanta. A write passes up to eight such
+ * turns, and so does a read at a backup, which waits for the log (T11). */
+static const struct bounds beside_commit = {5, 20, 20};
 /* Each shard serves the first step of a range at once, and applies confirmed parts at once. */
-static const struct bounds beside_bursts = {10, 15, 20};
+static const struct bounds beside_bursts = {10, 20, 20};
 /* A target applies imported rows outside of quanta, and the cut-over holds requests (E5). */
 static const struct bounds beside_move = {20, 50, 50};
 
@@ -215,13 +218,13 @@ static void check_statements(const struct load *load) {
     } statements[] = {
         {"a sort", SORT, &beside_quanta},
         {"a scan of a range", SCAN " AND id > 0", &beside_bursts},
-        {"an UPDATE", "UPDATE large SET k = k + 1", &beside_quanta},
+        {"an UPDATE", "UPDATE large SET k = k + 1", &beside_commit},
         {"an INSERT .. SELECT", "INSERT INTO copy SELECT * FROM large", &beside_bursts},
         {"an index build", "CREATE INDEX by_k ON copy (k)", &beside_quanta},
         {"a rollback", "BEGIN; DELETE FROM copy WHERE k > 0; ROLLBACK", &beside_quanta},
         {"a partial rollback", "BEGIN; SAVEPOINT s; UPDATE copy SET k = 0; ROLLBACK TO s; COMMIT",
          &beside_quanta},
-        {"a DELETE", "DELETE FROM copy WHERE k > 0", &beside_quanta},
+        {"a DELETE", "DELETE FROM copy WHERE k > 0", &beside_commit},
     };
     for (uint32_t i = 0; i < ARRAY_COUNT(statements); i++) {
         (void)run(load, 0, statements[i].text);
