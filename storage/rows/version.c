@@ -152,6 +152,7 @@ static const struct version *version_find_dirty(const struct writers *writers, u
             if (version_writer(version) == view->writer) return NULL;
             if (writer_at(writers, version_writer(version))->state == WRITER_ABORTED) continue;
         }
+        if (view->snapshot > TIMESTAMP_MAX) return version; /* This read fetches no parts. */
         return !version_is_spilled(version) && row_is_stub(version_row(version)) ? NULL : version;
     }
     return NULL;

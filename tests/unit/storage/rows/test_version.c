@@ -93,6 +93,9 @@ Test(version, a_dirty_read_sees_pending_rows_except_stubs_and_aborted_ones) {
     store_le16(header, load_le16(header) ^ ROW_STUB);
     cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
     cr_assert_eq(test_k(&table, version_row(read.version)), 50);
+    const struct version_view newest = {SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, true};
+    cr_assert_eq(test_read(&table, 5, newest, &read), VERSION_VISIBLE);
+    cr_assert_eq(test_k(&table, version_row(read.version)), 51);
     store_le16(header, load_le16(header) ^ ROW_STUB);
     writer_decide_abort(fragments_writers(table.fragments), second);
     cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
