@@ -104,16 +104,6 @@ struct slice fragment_written_before(const struct fragment_written *written) {
                                written->spilled);
 }
 
-/* A part never changes (STUB-3), so any version other than a tombstone has its bytes. */
-struct slice fragment_written_part(const struct fragment_written *written, struct slice part_key) {
-    const struct memory *memory = fragment_memory(written->fragment);
-    const uint32_t row = fragment_row_find(written->fragment, part_key, hash_bytes(part_key));
-    uint32_t at = row == MEMORY_NONE ? MEMORY_NONE : row_at(memory, row)->newest;
-    while (at != MEMORY_NONE && version_is_tombstone(version_at(memory, at)))
-        at = version_older(version_at(memory, at));
-    return at == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, at));
-}
-
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
                                              struct arena *arena) {
     uint64_t count = writer_at(&fragments->writers, writer)->write_count;

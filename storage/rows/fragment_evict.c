@@ -171,19 +171,11 @@ uint32_t row_unload(struct fragment *fragment, uint32_t row) {
     return work;
 }
 
-static bool row_is_pending(const struct memory *memory, uint32_t row) {
-    return row != MEMORY_NONE &&
-           version_is_pending(version_at(memory, row_at(memory, row)->newest));
-}
-
-/* Returns whether a transaction writes the row, or the stub of which it is a part. */
 static bool row_is_pinned(const struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
-    if (!fragment_is_evictable(fragment) || row_is_pending(memory, row)) return true;
-    if (row_has_pin(fragment, row_at(memory, row))) return true;
-    if (!anchor_is_part(row_at(memory, row))) return false;
-    const struct slice stub_key = stub_row_key(row_key(row_at(memory, row)));
-    return row_is_pending(memory, fragment_row_find(fragment, stub_key, key_hash(stub_key)));
+    const struct row_anchor *anchor = row_at(memory, row);
+    return !fragment_is_evictable(fragment) ||
+           version_is_pending(version_at(memory, anchor->newest)) || row_has_pin(fragment, anchor);
 }
 
 bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction) {

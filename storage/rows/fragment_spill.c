@@ -16,10 +16,11 @@
  *   (FRAGMENT-SPILL-4) Loading a row moves no anchor and changes no index, so cursors stay valid.
  *   (FRAGMENT-SPILL-5) A record is read from the write buffer until that is flushed. A commit or a
  *       rollback thus never waits for a flush that a full disk prevents.
- *   - Stubs and their parts stay in memory, because a log record needs them together (S3).
+ *   - Stubs stay in memory, because they are needed to find their parts. Parts spill like rows.
  */
 #include "storage/rows/fragment_spill.h"
 
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
@@ -315,6 +316,35 @@ enum status fragment_written_read(struct fragment_written *written, struct arena
     return STATUS_OK;
 }
 
+static enum status cold_part_read(const struct fragment *fragment, struct slice key,
+                                  struct arena *scratch, struct slice *part_out) {
+    if (!fragment_has_cold_rows(fragment) || PLANTED(OMIT_COLD_PART)) return STATUS_OK;
+    struct lsm_history history;
+    const enum status status = cold_row_get(fragment, key, SNAPSHOT_NEWEST, scratch, &history);
+    if (status == STATUS_OK) *part_out = history.versions[0].value;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* A part never changes (STUB-3), so any version other than a tombstone has its bytes. */
+enum status fragment_read_part(const struct fragment *fragment, struct slice key,
+                               struct arena *scratch, struct slice *part_out) {
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
+    *part_out = SLICE_EMPTY;
+    if (row == MEMORY_NONE) return cold_part_read(fragment, key, scratch, part_out);
+    const struct version *newest = version_at(memory, row_at(memory, row)->newest);
+    const struct version *version = newest;
+    while (version_is_tombstone(version) && version_older(version) != MEMORY_NONE)
+        version = version_at(memory, version_older(version));
+    struct slice record = SLICE_EMPTY;
+    if (version_is_spilled(version)) {
+        const enum status status = spilled_row_read(fragment, row, SPILL_FORWARD, scratch, &record);
+        if (status != STATUS_OK || PLANTED(OMIT_SPILLED_PART)) return status;
+    }
+    *part_out = spilled_version_row(memory, newest, version, record);
+    return STATUS_OK;
+}
+
 /* ---- loading ---- */
 
 static enum status row_install(struct fragment *fragment, uint32_t row, struct slice record) {
@@ -388,7 +418,7 @@ static enum row_verdict row_judge(const struct fragment *fragment, uint32_t row,
                                   const struct chain_list *list) {
     const struct memory *memory = fragment_memory(fragment);
     const struct row_anchor *anchor = row_at(memory, row);
-    if (anchor_is_part(anchor) || !fragment_is_evictable(fragment)) return ROW_STAYS;
+    if (!fragment_is_evictable(fragment)) return ROW_STAYS;
     const bool moves = list->pending_count == 1 && row_inline_bytes(anchor) > 0;
     size_t gain = moves ? row_inline_bytes(anchor) : 0, cost = 0;
     for (uint32_t i = 0; i < list->count; i++) {
@@ -477,7 +507,7 @@ static enum status row_spill_moved(struct fragment *fragment, struct writer_spil
         return status;
     }
     copy->generation = anchor->generation;
-    row_set_flag(copy, anchor->inline_units & ROW_RECLAIM_DUE);
+    row_set_flag(copy, anchor->inline_units & (ROW_RECLAIM_DUE | ROW_IS_PART));
     *work_io += row_indexes_follow(fragment, entry->row, moved);
     chain_list_free(fragment, entry->row, list);
     fragment_retire(fragment, entry->row, row_allocation_bytes(anchor));

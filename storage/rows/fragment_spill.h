@@ -37,5 +37,9 @@ MUST_USE enum status writer_load_all(struct fragments *fragments, uint32_t write
 /* Completes a result of fragment_written_next whose row is spilled, and leaves that row on disk.
  * The bytes are valid until the step ends. Returns OK, NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_written_read(struct fragment_written *written, struct arena *scratch);
+/* Reads a part of a before-image (S3) in the same way, even if the part is cold or its row's writer
+ * has deleted it. The part of a dropped column may be gone, and is then empty. */
+MUST_USE enum status fragment_read_part(const struct fragment *fragment, struct slice key,
+                                        struct arena *scratch, struct slice *part_out);
 
 #endif

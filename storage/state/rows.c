@@ -111,6 +111,17 @@ enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_b
     return STATUS_OK;
 }
 
+/* The size of a delete does not tell its cost, because it may load a part of a long row. */
+static enum status apply_charged(struct shard *shard, struct fragment *fragment,
+                                 const struct fragment_image *image, uint32_t *rows_io) {
+    if (*rows_io == 0) return STATUS_END;
+    const uint64_t before = image->is_delete ? fragments_search_work(shard->fragments) : 0;
+    const enum status status = fragment_apply(fragment, image);
+    const uint64_t after = image->is_delete ? fragments_search_work(shard->fragments) : 0;
+    if (status == STATUS_OK) *rows_io -= (uint32_t)MIN((uint64_t)*rows_io, 1 + after - before);
+    return status;
+}
+
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
     return shard_apply_some(shard, ops, timestamp, position, &(uint32_t){UINT32_MAX});
@@ -139,8 +150,7 @@ enum status shard_apply_some(struct shard *shard, struct slice ops, uint64_t tim
             .timestamp = timestamp,
             .position = position,
         };
-        enum status status = *rows_io == 0 ? STATUS_END : fragment_apply(table->fragment, &image);
-        *rows_io -= status == STATUS_OK;
+        const enum status status = apply_charged(shard, table->fragment, &image, rows_io);
         if (status == STATUS_OK) continue;
         shard->log.done_bytes = ops.size - left;
         if (status != STATUS_NOT_CACHED) return status;

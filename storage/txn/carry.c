@@ -302,7 +302,6 @@ struct carried {
     struct arena carried_arena;
     struct buffer bytes;
     size_t restored_bytes;
-    struct fragment_pins pins; /* the row that is being loaded, with its parts */
     /* The transaction that is being restored. It is looked up in each step, because it may end. */
     struct writer_id current;
     uint32_t current_request; /* The request that has written its last restored version, or 0. */
@@ -319,7 +318,6 @@ struct carried *carried_open(struct shard *shard) {
 
 void carried_forget(struct shard *shard) {
     struct carried *carried = shard->carried;
-    fragment_unpin_all(&carried->pins);
     if (carried->stage != CARRIED_NOTHING) arena_close(&carried->carried_arena);
     carried->stage = CARRIED_NOTHING;
 }
@@ -334,7 +332,7 @@ void carried_apply_record(struct shard *shard, const struct record_hand_over *re
     if (!is_ours || record->state == PART_VOID) return;
     if (record->offset == 0) {
         arena_open(&carried->carried_arena, store->options.source, 0);
-        carried->bytes = carried->pins.names = buffer_of(&carried->carried_arena);
+        carried->bytes = buffer_of(&carried->carried_arena);
         carried->stage = CARRIED_PARTIAL;
         carried->later_count = 0;
     }
@@ -477,16 +475,6 @@ static bool version_is_valid(const struct shard_table *table, const struct fragm
     return row_is_part(write->row) || stub_verify(table->layout->row, write->row) == STATUS_OK;
 }
 
-/* Loads a row, and the parts that the binlog may need at the commit (S3). */
-static enum status version_load(struct shard *shard, struct fragment *fragment,
-                                const struct fragment_key *key) {
-    fragment_unpin_all(&shard->carried->pins);
-    enum status status = fragment_load(fragment, key, MEMORY_APPLY);
-    if (status == STATUS_OK) status = fragment_load_parts(fragment, key, MEMORY_APPLY);
-    if (status != STATUS_OK) fragment_pin(fragment, key->bytes, &shard->carried->pins);
-    return status;
-}
-
 static enum status restore_version(struct shard *shard, struct shard_txn *txn,
                                    uint32_t request_number, struct reader *in) {
     const struct carried_version version = take_version(in);
@@ -509,7 +497,7 @@ static enum status restore_version(struct shard *shard, struct shard_txn *txn,
     write.lacks_lock = lock_held(shard->locks, (struct lock_name){table_id, write.key.hash},
                                  txn->slot) != LOCK_EXCLUSIVE;
     txn_note_table(txn, table);
-    enum status status = version_load(shard, table->fragment, &write.key);
+    enum status status = fragment_load(table->fragment, &write.key, MEMORY_APPLY);
     if (status == STATUS_OK) status = fragment_write(table->fragment, &write);
     if (status == STATUS_FULL) status = txn_make_room(shard);
     /* A request that has inserted a row and deleted it again needs no version. */

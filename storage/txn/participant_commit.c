@@ -131,9 +131,10 @@ static enum status txn_add_before_parts(struct shard_txn *txn,
     for (struct stub_part piece = {0}; stub_next_part(&stub, &piece); key.size = 0) {
         if (++count <= txn->before_parts_logged) continue;
         stub_part_key(&stub, written->key, &piece, &key);
-        const struct record_op op = {written->table_id, RECORD_OP_BEFORE, buffer_slice(&key),
-                                     fragment_written_part(written, buffer_slice(&key))};
-        const enum status status = row_is_part(op.row) ? part_ops_add(part, &op) : STATUS_OK;
+        struct record_op op = {written->table_id, RECORD_OP_BEFORE, .key = buffer_slice(&key)};
+        enum status status = fragment_read_part(written->fragment, op.key, key.arena, &op.row);
+        if (status != STATUS_OK) return part->count > 0 ? STATUS_END : status;
+        if (row_is_part(op.row)) status = part_ops_add(part, &op);
         if (status != STATUS_OK) return status;
         txn->before_parts_logged = count;
     }

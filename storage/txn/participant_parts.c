@@ -1,7 +1,7 @@
 /* participant_parts.c: keeps the parts of long values consistent with their row
  * (row/format/stub.h).
  *
- * A row that is too long for one log record is stored as a stub, with its long values in separate
+ * A row of many megabytes is stored as a stub, with its long values in separate
  * parts. The parts are rows of the same fragment, so logging, replication and versioning need no
  * special code for them. This file has the remaining rules:
  *

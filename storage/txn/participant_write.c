@@ -551,7 +551,11 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
     if (is_spent) return SCAN_STOP_FULL;
     const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
+    const struct shard *shard = scan->run->shard;
+    const uint64_t work_before = fragments_search_work(shard->fragments);
     const enum status status = fragment_load_parts(scan->table->fragment, key, MEMORY_SHRINK);
+    uint32_t *left = &shard->participants->work_left;
+    *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     position_scan_pin_loaded(scan, key->bytes, resident_count);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
     scan->run->stub_key = key->bytes;
