@@ -120,13 +120,26 @@ static enum status part_fetch(const struct overflow *overflow, const struct stub
 }
 
 /* Checks that the statement's memory budget allows for the whole long row, and for the output of
- * the scan's projection, which may be as large again. */
+ * the scan's projection, which may be as large again. A row that could have arrived whole is
+ * not refused for being split. */
 static enum status overflow_check_room(const struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     size_t size =
         stub_whole_bytes(&overflow->stub, scan->spec.table->layout, scan->own_program.program);
     if (size > ROW_BYTES_MAX + overflow->stub.row.size) return STATUS_CORRUPT;
+    if (size <= overflow->txn->cluster->options.row_bytes_max) return STATUS_OK;
     return arena_has_room(scan->arena, 2 * size) ? STATUS_OK : STATUS_FULL;
+}
+
+/* Returns the arena in which to assemble a row. If only its projection is returned, the row is
+ * freed early, so that a join does not hold each long value twice. */
+static struct arena *assembly_arena(struct scan *scan) {
+    const struct program *program = scan->own_program.program;
+    if (program == NULL || program_has_groups(program) ||
+        program_output_layout(program) == scan->spec.table->layout)
+        return &scan->row_arena;
+    scan->input_arena.source = scan->arena->source;
+    return &scan->input_arena;
 }
 
 static enum status overflow_fetch(struct overflow *overflow) {
@@ -140,8 +153,9 @@ static enum status overflow_fetch(struct overflow *overflow) {
     overflow->key = buffer_slice(&key);
     key_of_row(table->partition_key, overflow->row, &shard_key);
     overflow->bucket = shard_key_bucket(table->partition_key, buffer_slice(&shard_key));
-    overflow->row =
-        stub_expand(&overflow->stub, table->layout, scan->own_program.program, overflow->arena);
+    overflow->row = stub_expand(&overflow->stub, table->layout, scan->own_program.program,
+                                assembly_arena(overflow->part->scan));
+    if (overflow->row.size > SHORT_WRITE_BYTES_MAX) waiter_make_long(overflow->txn->waiter);
     struct stub_part part = {0};
     while (status == STATUS_OK && stub_next_part(&overflow->stub, &part)) {
         const struct slice hole = stub_part_place(table->layout, overflow->row, &part);
@@ -191,6 +205,7 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     enum status status = scan_program_open(scan);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);
     if (status == STATUS_OK && scan->own_program.program != NULL) status = overflow_run(&overflow);
+    arena_close(&scan->input_arena);
     row_io->bytes = overflow.row;
     return status;
 }

@@ -74,6 +74,7 @@ static struct scan *scan_take(struct txn *txn) {
         scan = arena_new(&cluster->cluster_arena, struct scan);
         arena_open(&scan->scan_arena, cluster->options.source, 0);
         arena_open(&scan->row_arena, cluster->options.source, 0);
+        arena_open(&scan->input_arena, cluster->options.source, 0);
     }
     scan->own_program.program = NULL;
     scan->copy = NULL;
@@ -139,7 +140,7 @@ void scans_close(struct cluster *cluster) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
         /* The scan's arenas may be charged to a statement's memory meter, which no longer exists at
          * shutdown. Return their memory directly to the daemon's allocator. */
-        scan->row_arena.source = cluster->options.source;
+        scan->row_arena.source = scan->input_arena.source = cluster->options.source;
         for (uint32_t i = 0; i < scan->part_count; i++) {
             scan->parts[i]->part_arena.source = cluster->options.source;
             scan->parts[i]->given_arena.source = cluster->options.source;
@@ -148,6 +149,7 @@ void scans_close(struct cluster *cluster) {
         }
         arena_close(&scan->scan_arena);
         arena_close(&scan->row_arena);
+        arena_close(&scan->input_arena);
     }
 }
 

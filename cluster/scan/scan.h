@@ -199,6 +199,7 @@ struct scan {
     struct arena scan_arena; /* It keeps a chunk of memory when the scan is reused. */
     /* Holds the last long row whose separately stored values were fetched. */
     struct arena row_arena;
+    struct arena input_arena; /* Holds such a row only until its projection is in row_arena. */
 };
 
 /* An unordered scan has at most this many requests in flight, each for one shard of one partition

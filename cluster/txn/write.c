@@ -14,6 +14,7 @@
  *   (WRITE-5) An update that moves a row to another partition is a delete in the old partition and
  *       an insert in the new one, including the row's index table entries.
  *   (WRITE-6) A row that is too long for a log record is written as a stub (row/format/stub.h).
+ *       So is one of many megabytes, since each hop copies and syncs a whole row in one piece.
  *       When all groups have been accepted, the parts with its long values follow one at a time,
  *       under the batch's statement number.
  *   (WRITE-7) Locks are taken in the order of the writes, and a row is locked before its unique
@@ -593,7 +594,7 @@ bool txn_may_upsert(struct txn *txn, const struct write_spec *spec, struct arena
         (spec->upsert->needs_counts || insert_limit_is_active(txn->cluster, table)))
         return false;
     for (uint32_t i = 0; i < spec->count; i++)
-        if (spec->writes[i].row.size > txn->cluster->options.row_bytes_max) return false;
+        if (write_may_split(txn->cluster, spec->writes[i].row)) return false;
     const struct cached_table *cached = row_cache_table(txn, table);
     if (cached == NULL) return true;
     /* A row that the transaction has locked is read and updated without a round trip (X19). */

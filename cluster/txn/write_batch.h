@@ -99,6 +99,8 @@ struct write_batch {
  * `map`. The batch holds the map instead of its earlier one, whatever the result. Returns
  * OUT_OF_RANGE if a row belongs to no partition, and TOO_LARGE if a row fits into no log record. */
 MUST_USE enum status write_build_groups(struct write_batch *batch, struct route_map *map);
+/* Returns whether a row is so long that it may be written as a stub and parts (WRITE-6). */
+bool write_may_split(const struct cluster *cluster, struct slice row);
 /* Replaces the batch's groups by a single one for a part of a long row (WRITE-6). */
 void write_build_part(struct write_batch *batch, const struct long_row *row,
                       const struct stub_part *part);

@@ -13,6 +13,16 @@
 /* An upper bound for the encoded kind and the two sizes of an operation. */
 #define OP_HEAD_BYTES 16
 
+/* A longer row is split although it fits into a log record (WRITE-6). The limit is no lower because
+ * a dirty read cannot see a row that is split (VERSION-6). */
+#define WHOLE_ROW_BYTES_MAX (8 * MIB)
+/* Stubs cannot spill, so such a row is split only if it is this many times as long as its stub. */
+#define ROW_BYTES_PER_STUB_BYTE 64
+/* A part of this size takes about one quantum at each hop, and fills whole memory pages. A shard
+ * deletes all parts of a row in one step, so the longest rows have larger ones. */
+#define SMALL_PART_BYTES ((uint32_t)(128 * KIB - 64))
+#define SMALL_PARTS_MAX  2048
+
 /* The stored tables that the writes to an unpartitioned table, or to one partition, can go to. They
  * are the base table and an internal table for each unique index. */
 struct write_targets {
@@ -53,8 +63,24 @@ static void group_put(struct write_group *group, const struct pack_op *op, uint3
     group->op_count++;
 }
 
-/* Returns the stub to send for a long row, which is the row without its long values, and queues
- * those values to be sent later. The stub's random id mixes in the registration nonce, because a
+bool write_may_split(const struct cluster *cluster, struct slice row) {
+    return row.size > MIN(WHOLE_ROW_BYTES_MAX, cluster->options.row_bytes_max);
+}
+
+static uint32_t part_bytes_of(const struct cluster *cluster, struct slice row) {
+    const uint32_t bytes = cluster->options.part_bytes;
+    return row.size / SMALL_PARTS_MAX > SMALL_PART_BYTES ? bytes : MIN(bytes, SMALL_PART_BYTES);
+}
+
+static bool op_stays_whole(const struct cluster *cluster, const struct batch_op *op,
+                           struct slice stub) {
+    if (op->row.size > cluster->options.row_bytes_max) return false;
+    return op->key.size + STUB_KEY_SUFFIX_BYTES > KEY_ENCODED_BYTES_MAX ||
+           stub.size > op->row.size / ROW_BYTES_PER_STUB_BYTE;
+}
+
+/* Returns the bytes to send for a long row. If those are a stub, it queues the row's long
+ * values to be sent later. The stub's random id mixes in the registration nonce, because a
  * restarted daemon may have the same random seed. */
 static struct slice batch_add_long(struct write_batch *batch, const struct write_group *group,
                                    const struct batch_op *op) {
@@ -62,8 +88,9 @@ static struct slice batch_add_long(struct write_batch *batch, const struct write
     const struct table *table = batch->spec->table;
     const struct stub_options recipe = {table->definition, table->layout,
                                         random_u64(&cluster->random) ^ cluster->nonce,
-                                        cluster->options.part_bytes};
+                                        part_bytes_of(cluster, op->row)};
     const struct slice stub = stub_of_row(&recipe, op->row, batch->arena);
+    if (op_stays_whole(cluster, op, stub)) return op->row;
     batch->is_too_large |= stub.size > STUB_ROW_BYTES_MAX;
     if (batch->is_too_large) return SLICE_EMPTY;
     if (!row_is_stub(stub)) return stub;
@@ -88,7 +115,7 @@ static void batch_add(struct write_batch *batch, uint32_t index, const struct ba
     if (*open == NULL || group_is_full(batch, *open))
         *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
     struct pack_op packed = {op->kind, op->key, op->kind == WRITE_DELETE ? SLICE_EMPTY : op->row};
-    if (index == 0 && packed.row.size > batch->txn->cluster->options.row_bytes_max)
+    if (index == 0 && write_may_split(batch->txn->cluster, packed.row))
         packed.row = batch_add_long(batch, *open, op);
     group_put(*open, &packed, batch->write_at);
 }
@@ -216,8 +243,10 @@ static void batch_add_entries(struct write_batch *batch, const struct row_write 
 static void batch_add_waiting_insert(struct write_batch *batch, const struct row_write *write) {
     const struct batch_op insert = base_op(batch, WRITE_INSERT, write->row);
     const struct batch_op removal = base_op(batch, WRITE_DELETE, write->row);
+    const uint32_t long_count = batch->long_count;
     batch_add(batch, 0, &insert);
     batch_add(batch, 0, &removal);
+    batch->long_count = long_count; /* A stub that is removed at once needs no parts. */
     batch_add_entries(batch, write);
     /* The row needs a request of its own, after those of its entries. */
     memset(batch->at->open, 0, batch->map->shard_count * sizeof *batch->at->open);
@@ -229,8 +258,7 @@ static void batch_add_waiting_insert(struct write_batch *batch, const struct row
 static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
     struct batch_op op;
     if (batch->write_first == batch->locked_at && write->kind == ROW_INSERT &&
-        batch->entry->has_index_tables &&
-        write->row.size <= batch->txn->cluster->options.row_bytes_max) {
+        batch->entry->has_index_tables) {
         batch_add_waiting_insert(batch, write);
         return;
     }

@@ -4,6 +4,7 @@ Only an oversized transaction and a table with STORAGE MEMORY get ER_RECORD_FILE
 neither may stop the other clients.
 """
 import re
+import zlib
 
 import pymysql
 import pytest
@@ -106,6 +107,27 @@ def test_the_rows_of_a_transaction_exceed_the_memory(server):
     server.cluster.tool("kill", "sql1")
     server.cluster.tool("start", "sql1")
     assert sums(Server(server.cluster), "FORCE INDEX (c)") == new
+
+
+def test_the_long_rows_of_a_transaction_exceed_the_memory(server):
+    """Their parts spill, or are evicted if an UPDATE leaves them unchanged."""
+    def count(session, letter):
+        return session(f"SELECT SUM(CRC32(b) = {zlib.crc32(letter * 9000000)}) FROM t")
+
+    other = Server(server.cluster)
+    assert server.cache()["limit_bytes"] < 80000000
+    for letter in "xy":
+        server("BEGIN")
+        for a in range(1, 11):
+            server(f"REPLACE INTO t VALUES ({a}, REPEAT('{letter * 100}', 90000), 0)")
+        assert (count(server, letter.encode()), count(other, letter.encode()) or 0) == (10, 0)
+        server("COMMIT")
+    server("UPDATE t SET c = c + 1")
+    server("BEGIN")
+    server("DELETE FROM t")
+    assert count(other, b"y") == 10
+    server("ROLLBACK")
+    assert count(server, b"y") == server("SELECT SUM(c) FROM t") == 10
 
 
 def test_pinned_tables_stay_in_memory_and_leave_room_for_the_others(server):
