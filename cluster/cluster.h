@@ -42,7 +42,7 @@ struct cluster_options {
     uint64_t (*entropy)(void);
     /* Tests set these two to small values. A row that is longer than row_bytes_max is stored as a
      * stub, which is the row without its long values. Those values are stored separately, in parts
-     * of part_bytes each. 0 selects the defaults of row/format/stub.h. */
+     * of at most part_bytes. 0 selects the defaults of row/format/stub.h. */
     uint32_t row_bytes_max, part_bytes;
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows,
      * so that small tables take the code paths of large ones. 0 selects the normal sizes. */

@@ -1,7 +1,7 @@
-/* stub.h: overflow storage for rows that are too long for one log record.
+/* stub.h: overflow storage for rows of many megabytes.
  *
  * Such a row is stored as a stub and a set of parts. The stub is the row with each long value
- * truncated ("cut"). The parts hold the complete bytes of those values, in chunks of about 1 MiB.
+ * truncated ("cut"). The parts hold the complete bytes of those values, in chunks of up to 1 MiB.
  *
  *   stub      | row flagged ROW_STUB | cut | cut .. | tag: u64 | part size: u32 | cut count: u16 |
  *   cut       | slot of the column: u16 | size of the complete value: u32 |
@@ -32,11 +32,11 @@
  * all of them at once. */
 #define STUB_PARTS_MAX        8192
 #define STUB_KEY_SUFFIX_BYTES 12
-/* A longer row is stored as a stub (the row with its long values truncated) plus separate chunks of
+/* A longer row must be stored as a stub (the row with its long values truncated) plus chunks of
  * those values. The margin below 32 MiB leaves space in a log record for the key and the record
  * header. */
 #define STUB_ROW_BYTES_MAX ((size_t)(32 * MIB - 16 * KIB))
-/* The size of one stored chunk (part) of a long value. It is a little below 1 MiB, so that the part
+/* The largest size of a part of a long value. It is a little below 1 MiB, so that the part
  * and its headers together fill whole memory pages. */
 #define STUB_PART_BYTES ((uint32_t)(MIB - 64))
 

@@ -260,9 +260,6 @@ struct fragment_written {
  * and also for an entry of a unique or global index or a piece of a long row. If the writer has
  * restated the row, the result is that version (S3a). */
 struct slice fragment_written_before(const struct fragment_written *written);
-/* Returns a part of that row, even if the writer has deleted it. The part of a dropped column may
- * be gone, and is then empty. */
-struct slice fragment_written_part(const struct fragment_written *written, struct slice part_key);
 struct fragment_written_cursor {
     uint32_t chunk, index; /* both 0 at the start */
 };

@@ -39,8 +39,7 @@ bool fragment_has_cold_rows(const struct fragment *fragment);
  * invalidates the cursors of the fragment's indexes. */
 MUST_USE enum status fragment_load(struct fragment *fragment, const struct fragment_key *key,
                                    enum memory_need need);
-/* Loads the parts of a resident row's newest version, if that is a stub. They stay resident while
- * the row has a pending version, because its log record may need them (S3). */
+/* Loads the parts of a resident row's newest version, if that is a stub. */
 MUST_USE enum status fragment_load_parts(struct fragment *fragment, const struct fragment_key *key,
                                          enum memory_need need);
 bool fragment_is_resident(const struct fragment *fragment, const struct fragment_key *key);

@@ -25,7 +25,8 @@
  *   (VERSION-6) A dirty read (READ UNCOMMITTED) sees the newest version that is not rolled back.
  *       The exception is a stub, a row whose long values are stored in separate parts. The parts
  *       are fetched later, when they may be gone or not written yet, so the reader falls back on
- *       VERSION-4 and its snapshot for that row.
+ *       VERSION-4 and its snapshot for that row. A read without a snapshot fetches no parts, and
+ *       sees the stub.
  */
 #ifndef STORAGE_ROWS_VERSION_H
 #define STORAGE_ROWS_VERSION_H
