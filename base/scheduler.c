@@ -4,9 +4,10 @@
 
 #include "base/planted.h"
 
-#define QUANTUM_NS     ((int64_t)SCHEDULER_QUANTUM_US * 1000)
-#define QUANTUM_US_MAX 2000u
-#define CONTENDED_US   500000u
+#define QUANTUM_NS             ((int64_t)SCHEDULER_QUANTUM_US * 1000)
+#define QUANTUM_US_MAX         5000u
+#define UNCONTENDED_QUANTUM_US 1000u
+#define CONTENDED_US           500000u
 /* Short work may use this many times as much of the loop as long work that waits (SCHEDULER-4). */
 #define SHORT_PARTS 4u
 /* A flow forgets the debt beyond this, because the kernel may have interrupted its step. */
@@ -45,8 +46,9 @@ void scheduler_push(struct scheduler *scheduler, struct scheduler_entry *entry) 
     struct scheduler_flow *flow = &scheduler->flows[entry->work_class][entry->flow];
     entry->queue = &scheduler->ready[entry->work_class];
     entry->since_us = scheduler->now_us;
-    if (entry->queue->count++ == 0 && entry->work_class == WORK_LONG)
-        scheduler->long_since_us = MAX(scheduler->long_since_us, scheduler->now_us);
+    if (entry->queue->count++ == 0)
+        scheduler->since_us[entry->work_class] =
+            MAX(scheduler->since_us[entry->work_class], scheduler->now_us);
     list_push_last(&flow->entries, &entry->link);
     if (!list_holds(&flow->link)) list_push_last(&entry->queue->list, &flow->link);
 }
@@ -125,13 +127,14 @@ void scheduler_charge(struct scheduler *scheduler, enum work_class work_class, u
     int64_t *deficit_ns = &scheduler->flows[work_class][flow].deficit_ns;
     *deficit_ns = MAX(*deficit_ns - (int64_t)step_ns, DEFICIT_NS_MIN);
     scheduler->used_ns[work_class] += step_ns;
+    scheduler->since_us[work_class] = scheduler->now_us + step_ns / 1000;
     if (work_class == WORK_SHORT) return;
-    scheduler->long_since_us = scheduler->now_us + step_ns / 1000;
     scheduler->pause_budget_us += step_ns / 1000 / PAUSE_BUDGET_DIVISOR;
     if (!scheduler->is_share_owed) return;
     /* The next step may not fit into the rest of the quantum, which then stays owed. */
     scheduler->quantum_us -= MIN(scheduler->quantum_us, step_ns / 1000);
-    scheduler->long_since_us -= SHORT_PARTS * MIN(scheduler->quantum_us, SCHEDULER_QUANTUM_US);
+    scheduler->since_us[WORK_LONG] -=
+        SHORT_PARTS * MIN(scheduler->quantum_us, SCHEDULER_QUANTUM_US);
 }
 
 /* ---- quanta ---- */
@@ -154,24 +157,30 @@ void scheduler_note_peer_clients(struct scheduler *scheduler) {
 /* Returns when the long work that waits is owed a quantum (SCHEDULER-4). */
 static uint64_t owed_at_us(const struct scheduler *scheduler) {
     if (PLANTED(STARVE_LONG_WORK)) return UINT64_MAX;
-    return scheduler->long_since_us + SHORT_PARTS * SCHEDULER_QUANTUM_US;
+    return scheduler->since_us[WORK_LONG] + SHORT_PARTS * SCHEDULER_QUANTUM_US;
 }
 
 uint64_t scheduler_quantum_at_us(const struct scheduler *scheduler) {
     if (scheduler->ready[WORK_SHORT].count > 0) return scheduler->now_us;
     if (scheduler->ready[WORK_LONG].count == 0) return scheduler->held_until_us;
     const uint64_t at_us = MIN(scheduler->pause_until_us, owed_at_us(scheduler));
-    return MIN(MAX(at_us, scheduler->long_since_us), scheduler->held_until_us);
+    return MIN(MAX(at_us, scheduler->since_us[WORK_LONG]), scheduler->held_until_us);
+}
+
+/* Returns the time that a class has earned by waiting (SCHEDULER-4). */
+static uint64_t share_us_of(const struct scheduler *scheduler, enum work_class work_class) {
+    if (scheduler->ready[work_class].count == 0) return 0;
+    return elapsed_us(scheduler, scheduler->since_us[work_class]) / SHORT_PARTS;
 }
 
 uint64_t scheduler_begin_quantum(struct scheduler *scheduler, uint64_t now_us) {
     scheduler_advance(scheduler, now_us);
-    const bool has_long = scheduler->ready[WORK_LONG].count > 0;
     const uint64_t share_us =
-        has_long ? elapsed_us(scheduler, scheduler->long_since_us) / SHORT_PARTS : 0;
-    scheduler->is_share_owed = share_us >= SCHEDULER_QUANTUM_US;
+        MAX(share_us_of(scheduler, WORK_SHORT), share_us_of(scheduler, WORK_LONG));
+    scheduler->is_share_owed =
+        share_us_of(scheduler, WORK_LONG) >= MAX(share_us, SCHEDULER_QUANTUM_US);
     scheduler->quantum_us = MIN(MAX(share_us, SCHEDULER_QUANTUM_US), QUANTUM_US_MAX);
-    if (!scheduler_is_contended(scheduler)) scheduler->quantum_us = QUANTUM_US_MAX / 2;
+    if (!scheduler_is_contended(scheduler)) scheduler->quantum_us = UNCONTENDED_QUANTUM_US;
     return now_us + scheduler->quantum_us;
 }
 

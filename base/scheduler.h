@@ -16,6 +16,7 @@
  *       "Anticipatory Scheduling", SOSP 2001.
  *   (SCHEDULER-4) Long work that is ready gets a fifth of the time, whatever else the loop does. No
  *       pause outlasts four quanta, and a quantum grows with the time for which it has waited.
+ *       Short entries that get no other time, as in a store, have such a share too.
  *   (SCHEDULER-5) Each class is divided among flows by deficit round robin (Shreedhar and Varghese,
  *       1996), and each flow is a FIFO queue. Accounts are hashed to flows, as in McKenney's
  *       "Stochastic Fairness Queueing", 1990, so that a flow fits into the header of a request.
@@ -73,9 +74,9 @@ struct scheduler {
     /* The loop counts as contended until the later of these times. */
     uint64_t clients_until_us, peer_clients_until_us;
     uint64_t pause_until_us, pause_budget_us; /* SCHEDULER-3 */
-    uint64_t long_since_us;                   /* Long work has waited since then. */
-    uint64_t quantum_us;                      /* The length of the latest quantum. */
-    bool is_share_owed; /* Whether long work goes first in that quantum (SCHEDULER-4). */
+    uint64_t since_us[WORK_CLASS_COUNT]; /* The entries of each class have waited since then. */
+    uint64_t quantum_us; /* The length of the latest quantum, or its rest if it is owed. */
+    bool is_share_owed;  /* Whether long work goes first in that quantum (SCHEDULER-4). */
     /* The quota of the latest work, which is only compared, and until when that work and the work
      * of all other quotas count as recent (SCHEDULER-6). */
     const struct cpu_quota *latest_quota;

@@ -80,6 +80,19 @@ Test(scheduler, an_entry_that_inherits_goes_first_until_long_work_is_owed_its_sh
     cr_assert_eq(scheduler_quantum_at_us(&scheduler), UINT64_MAX);
 }
 
+Test(scheduler, an_entry_that_inherits_is_not_starved_by_the_share_of_long_work) {
+    struct scheduler_entry entries[] = {{.work_class = WORK_SHORT}, {.work_class = WORK_LONG}};
+    for (uint32_t i = 0; i < 2; i++) scheduler_push(&scheduler, &entries[i]);
+    for (uint64_t now_us = 0; now_us < RUN_US; now_us += 3000) { /* Requests fill each turn. */
+        const uint64_t end_us = scheduler_begin_quantum(&scheduler, now_us);
+        struct scheduler_entry *entry = scheduler_next(&scheduler);
+        scheduler_push(&scheduler, entry);
+        scheduler_charge(&scheduler, entry->work_class, entry->flow, (end_us - now_us) * 1000);
+        now_us = end_us;
+    }
+    for (uint32_t i = 0; i < 2; i++) cr_assert_geq(scheduler.used_ns[i] / 10 / RUN_US, 19);
+}
+
 /* Runs a loop in which the quotas always have work, and other work arrives at this interval until
  * others_until_us. The interval 0 stands for no other work. */
 static void run(struct cpu_quota *quotas, size_t count, uint64_t interval_us,
