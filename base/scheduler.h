@@ -34,7 +34,7 @@
 
 enum work_class { WORK_SHORT, WORK_LONG, WORK_CLASS_COUNT };
 /* The flow of the work that no account has asked for. All other flows belong to accounts. */
-enum { FLOW_SYSTEM = 0, FLOW_COUNT = 127 };
+enum { FLOW_SYSTEM = 0, FLOW_COUNT = 84 };
 
 /* Work that can wait in a scheduler. It is embedded in its owner, and may begin as all zeros. */
 struct scheduler_entry {

@@ -77,14 +77,22 @@ MESSAGE_STRUCT(message_header, HEADER_FIELDS)
  * with any value but 0 for background work, and a reply's value for a pause of such work in ms. */
 enum request_scheduling {
     SCHEDULING_INTERACTIVE = 0, /* Short work of an interactive client (WAIT-10). */
-    SCHEDULING_LONG = 1,        /* Long work. The number of its flow is added to this. */
-    SCHEDULING_SHORT = 128,     /* Other short work. */
+    /* The number of the flow is added to each of the following. */
+    SCHEDULING_LONG = 1,
+    SCHEDULING_SHORT = 85,             /* Short work of any other fiber. */
+    SCHEDULING_INTERACTIVE_SCAN = 169, /* Interactive work that may become long in the shard. */
 };
 enum shard_contention {
     CONTENTION_NONE = 0,
     CONTENTION_CLIENTS = 1, /* The shard's daemon has interactive clients (SCHEDULER-2). */
-    CONTENTION_AWAITED = 2, /* Short work waits for a lock of the request's transaction. */
+    /* Short work waits for a lock of the request's transaction. Release 0.9 neither sends this
+     * value nor gets it, because only the requests of an account's flow do. */
+    CONTENTION_AWAITED = 255,
 };
+static inline bool request_header_is_interactive(const struct message_header *header) {
+    return header->scheduling == SCHEDULING_INTERACTIVE ||
+           header->scheduling >= SCHEDULING_INTERACTIVE_SCAN;
+}
 static inline bool request_header_is_long(const struct message_header *header) {
     return header->scheduling >= SCHEDULING_LONG && header->scheduling < SCHEDULING_SHORT;
 }

@@ -223,6 +223,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     message->header.schema_version = scan_schema_version(scan);
     message->header.fence = txn->fence;
     message->header.scheduling = txn_scheduling(txn);
+    if (spec->has_long_reads && message->header.scheduling == SCHEDULING_INTERACTIVE)
+        message->header.scheduling = SCHEDULING_INTERACTIVE_SCAN + txn->waiter->entry.flow;
     read->incarnation = txn->incarnation;
     read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
     read->request_number = entry == NULL ? 0 : entry->request_count;

@@ -907,6 +907,8 @@ void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
 
 uint8_t txn_scheduling(const struct txn *txn) {
     static_assert(SCHEDULING_LONG + FLOW_COUNT == SCHEDULING_SHORT, "each flow has a value");
+    static_assert(SCHEDULING_SHORT + FLOW_COUNT == SCHEDULING_INTERACTIVE_SCAN, "likewise");
     if (waiter_is_long(txn->waiter)) return SCHEDULING_LONG + txn->waiter->entry.flow;
-    return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE : SCHEDULING_SHORT;
+    return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE
+                                              : SCHEDULING_SHORT + txn->waiter->entry.flow;
 }

@@ -104,7 +104,7 @@ enum sim_action sim_loop_next(struct sim_loop *loop, uint64_t now_us, uint64_t d
 static bool event_is_interactive(const struct event *event) {
     if (event->kind != EVENT_MESSAGE) return false;
     const struct message_header *header = &event->message->header;
-    return header->kind == MESSAGE_READ && header->scheduling == SCHEDULING_INTERACTIVE;
+    return header->kind == MESSAGE_READ && request_header_is_interactive(header);
 }
 
 void sim_loop_charge(struct sim_loop *loop, const struct event *event, uint64_t step_us) {

@@ -18,7 +18,7 @@ void quantum_note_message(struct store *store, const struct message *message) {
         scheduler_note_peer_clients(&common->scheduler);
     if (!message_is_for_rows(message)) return;
     common->client_rows_us = common->now_us;
-    if (scheduling == SCHEDULING_INTERACTIVE) scheduler_note_client(&common->scheduler);
+    if (request_header_is_interactive(&message->header)) scheduler_note_client(&common->scheduler);
     if (cpu_quotas_exist(&common->cpu_quotas)) cpu_quotas_note_work(&common->cpu_quotas, message);
 }
 

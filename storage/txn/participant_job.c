@@ -61,7 +61,9 @@ void run_promote_holders(const struct run *run) {
 }
 
 void run_report_awaited(const struct run *run, struct message *answer) {
-    if (request_header_is_long(&run->message->header) && run_work_class(run) == WORK_SHORT)
+    const struct message_header *header = &run->message->header;
+    if (request_header_is_long(header) && header->scheduling != SCHEDULING_LONG + FLOW_SYSTEM &&
+        run_work_class(run) == WORK_SHORT)
         answer->header.scheduling = CONTENTION_AWAITED;
 }
 
@@ -77,7 +79,9 @@ void txn_classify_job(struct shard *shard, const struct shard_txn *txn, enum job
 
 static uint8_t flow_of(const struct message_header *header) {
     if (PLANTED(ONE_FLOW)) return FLOW_SYSTEM;
-    return request_header_is_long(header) ? header->scheduling - SCHEDULING_LONG : FLOW_SYSTEM;
+    return header->scheduling == SCHEDULING_INTERACTIVE
+               ? FLOW_SYSTEM
+               : (uint8_t)((header->scheduling - SCHEDULING_LONG) % FLOW_COUNT);
 }
 
 /* Blocks nearly always stay cached until the request's quantum. A request that has made no progress
