@@ -161,8 +161,22 @@ void rpc_reopen(struct cluster *cluster, struct rpc *rpc) {
     rpc->answer.header.kind = 0;
 }
 
+/* Takes a cancelled statement's read out of the primary's queues. Clients that time out and try
+ * again would otherwise fill them with scans that nothing waits for. */
+static void rpc_withdraw_read(struct cluster *cluster, const struct rpc *rpc) {
+    if (rpc->owner != RPC_OF_FIBER || !waiter_must_stop(rpc->waiter) ||
+        rpc->waiter->cancel == CANCEL_SHUTDOWN)
+        return;
+    const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
+    if (route != NULL && route->is_reachable && route->node == rpc->node)
+        cluster_message_to_shard(cluster, MESSAGE_ROLL_BACK, route)->header.request_id = rpc->id;
+}
+
 void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
-    if (rpc->state == RPC_SENT) rpc_give_slot(&cluster->rpcs, rpc);
+    if (rpc->state == RPC_SENT) {
+        if (rpc->kind == MESSAGE_READ) rpc_withdraw_read(cluster, rpc);
+        rpc_give_slot(&cluster->rpcs, rpc);
+    }
     rpc->state = RPC_IDLE;
 }
 

@@ -461,6 +461,7 @@ static struct run_end roll_back_continue(struct run *run) {
 static struct run_end on_roll_back(struct run *run) {
     CHECK(run->txn == NULL);
     const struct roll_back *roll_back = &run->message->roll_back;
+    if (roll_back->txn_number == 0) return run_withdraw_read(run);
     struct writer_id id = {roll_back->incarnation, roll_back->txn_number};
     struct shard_txn *txn = run->txn = participant_find(run->shard, id);
     enum status status = STATUS_OK;

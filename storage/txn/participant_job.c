@@ -144,3 +144,20 @@ void run_enqueue(const struct run *run, struct request *request) {
     else
         scheduler_push(&store->scheduler, &request->job);
 }
+
+struct run_end run_withdraw_read(struct run *run) {
+    const struct message_header *header = &run->message->header;
+    struct request_queue *requests = &run->shard->participants->requests;
+    LIST_EACH(link, &requests->all) {
+        struct request *request = CONTAINER_OF(link, struct request, all_link);
+        if (request->wait != REQUEST_NEXT_STEP && request->wait != REQUEST_DISK) continue;
+        const struct message *read = request->message;
+        if (read->header.request_id != header->request_id ||
+            read->header.from_incarnation != header->from_incarnation)
+            continue;
+        if (job_kind_of(read) == JOB_READ) request_give(requests, request);
+        break;
+    }
+    participant_answer_done(run, (struct writer_id){0}, STATUS_CANCELLED, 0);
+    return run_done();
+}

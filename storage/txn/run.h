@@ -98,6 +98,8 @@ static inline bool run_must_yield(struct run *run) {
 }
 /* Queues a request whose handler has returned RUN_YIELD. */
 void run_enqueue(const struct run *run, struct request *request);
+/* Handles a ROLL_BACK without a transaction (wire/request.h). */
+struct run_end run_withdraw_read(struct run *run);
 /* Lets the holders of the lock for which the request now waits inherit its class
  * (PARTICIPANT-JOB-1). */
 void run_promote_holders(const struct run *run);

@@ -49,6 +49,19 @@ Test(participant_job, quanta_do_not_change_the_reply_of_a_read) {
     cr_assert_geq(quantum_count() - before, ROW_COUNT / QUANTUM_ROWS);
 }
 
+Test(participant_job, a_withdrawn_read_leaves_the_queue) {
+    struct message *read = scan_of(world, 1, 0);
+    read->header.scheduling = SCHEDULING_LONG;
+    read->read.snapshot = world_snapshot(world);
+    world->withholds_quanta = true;
+    cr_assert_eq(ask(world, read), WAITING);
+    const uint32_t count = store->scheduler.ready[WORK_LONG].count;
+    struct message *withdrawal = world_request(world, MESSAGE_ROLL_BACK, 1);
+    withdrawal->header.request_id = read->header.request_id;
+    cr_assert_eq(ask(world, withdrawal), STATUS_CANCELLED);
+    cr_assert_eq(store->scheduler.ready[WORK_LONG].count, count - 1);
+}
+
 Test(participant_job, a_change_takes_several_quanta_and_one_reply) {
     struct message *change = long_delete(WAIT_TIMEOUT);
     const uint64_t before = quantum_count();
