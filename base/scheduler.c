@@ -53,12 +53,16 @@ void scheduler_push(struct scheduler *scheduler, struct scheduler_entry *entry) 
     if (!list_holds(&flow->link)) list_push_last(&entry->queue->list, &flow->link);
 }
 
+void run_queue_push(struct run_queue *queue, struct scheduler_entry *entry) {
+    entry->queue = queue;
+    queue->count++;
+    list_push_last(&queue->list, &entry->link);
+}
+
 void scheduler_hold(struct scheduler *scheduler, struct scheduler_entry *entry, uint64_t until_us) {
-    entry->queue = &scheduler->held;
     entry->since_us = until_us;
-    scheduler->held.count++;
     scheduler->held_until_us = MIN(scheduler->held_until_us, until_us);
-    list_push_last(&scheduler->held.list, &entry->link);
+    run_queue_push(&scheduler->held, entry);
 }
 
 void scheduler_remove(struct scheduler_entry *entry) {

@@ -100,6 +100,8 @@ static inline uint8_t scheduler_flow_of(uint64_t hash) {
 void scheduler_push(struct scheduler *scheduler, struct scheduler_entry *entry);
 /* Queues an entry that becomes ready at `until_us`. It must not be queued yet. */
 void scheduler_hold(struct scheduler *scheduler, struct scheduler_entry *entry, uint64_t until_us);
+/* Appends an entry to a plain queue, in which it cannot run until the caller pushes it. */
+void run_queue_push(struct run_queue *queue, struct scheduler_entry *entry);
 /* Takes an entry out of its queue, if it is in one. */
 void scheduler_remove(struct scheduler_entry *entry);
 /* Changes the class of an entry, which may be queued. */

@@ -291,7 +291,10 @@ static void connection_proceed(struct connection *connection) {
     if (is_new) connection->work_since_us = connection->front->now_us;
     machine_move(&connection->machine, WORKING);
     connection_start(connection);
-    if (is_new) task_await_admission(&connection->front->tasks, &connection->waiter);
+    if (is_new)
+        task_await_admission(&connection->front->tasks, &connection->waiter,
+                             connection->arrival_kind);
+    connection->arrival_kind = is_new ? ARRIVAL_STATEMENT : ARRIVAL_TRANSACTION;
 }
 
 /* Starts to close the connection, in any state. A running command is cancelled, and the connection

@@ -37,6 +37,7 @@ struct connection {
     uint64_t limit_us;
     /* When the last command began that found no transaction or lock open in the session. */
     uint64_t work_since_us;
+    uint8_t arrival_kind; /* enum arrival_kind: that of the previous work predicts the next. */
     /* The last second in which this client was counted as active. SQL daemons that share a port
      * compare these counts to balance new clients. */
     uint64_t shared_listener_second;

@@ -10,9 +10,10 @@
  *   (TASK-2) The fiber of each waiter in this scheduler either belongs to a task or is `parked`.
  *   (TASK-3) No CPU quota holds a cancelled task back, and it needs no admission.
  *   (TASK-4) Under overload, running statements and open transactions go before new work, so that
- *       they hold their locks and their memory briefly. A round admits new tasks until ROUND_TASKS
- *       are ready, taking turns among accounts. It always admits one, so none starves. Tasks that
- *       wait do not count, so they cannot keep out the work that they wait for.
+ *       they hold their locks and their memory briefly. A round admits an account's new tasks until
+ *       ROUND_TASKS of its own are ready. It always admits one that begins a transaction, and a few
+ *       single statements, so none starves. Tasks that wait do not count, so they cannot keep out
+ *       the work that they wait for.
  */
 #include "server/front/task.h"
 
@@ -30,7 +31,9 @@ void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter)) {
     *tasks = (struct tasks){.source = source, .on_parked_wake = on_parked_wake};
     wait_queue_open(&tasks->queue);
-    scheduler_open(&tasks->arrivals);
+    for (uint32_t flow = 0; flow < FLOW_COUNT; flow++)
+        for (uint32_t kind = 0; kind < ARRIVAL_KIND_COUNT; kind++)
+            list_open(&tasks->arrivals[flow][kind].list);
     stack_pool_open(&tasks->stacks);
     deadline_open(&tasks->deadlines, source);
     list_open(&tasks->idle);
@@ -91,28 +94,46 @@ void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_en
     waiter_wake(waiter);
 }
 
-static bool tasks_have_arrivals(const struct tasks *tasks) {
-    return tasks->arrivals.ready[WORK_SHORT].count > 0;
-}
+static bool tasks_have_arrivals(const struct tasks *tasks) { return tasks->arrival_count > 0; }
 
-void task_await_admission(struct tasks *tasks, struct waiter *waiter) {
+void task_await_admission(struct tasks *tasks, struct waiter *waiter, enum arrival_kind kind) {
     if (tasks->queue.scheduler.ready[WORK_SHORT].count <= ROUND_TASKS &&
         !tasks_have_arrivals(tasks))
         return;
     scheduler_remove(&waiter->entry);
-    waiter->entry.work_class = WORK_SHORT;
-    scheduler_push(&tasks->arrivals, &waiter->entry);
+    run_queue_push(&tasks->arrivals[waiter->entry.flow][kind], &waiter->entry);
+    tasks->arrival_count++;
+}
+
+/* Admits up to `count` tasks, and returns how many. */
+static uint32_t arrivals_admit(struct tasks *tasks, struct run_queue *arrivals, uint32_t count) {
+    count = MIN(count, arrivals->count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct scheduler_entry *entry =
+            CONTAINER_OF(list_first(&arrivals->list), struct scheduler_entry, link);
+        scheduler_remove(entry);
+        scheduler_push(&tasks->queue.scheduler, entry);
+        entry->since_us = waiter_of(entry)->ready_us; /* The metrics show the whole delay. */
+    }
+    tasks->arrival_count += arrivals->count;
+    return count;
 }
 
 /* TASK-4 */
 static void tasks_admit(struct tasks *tasks) {
-    struct scheduler *scheduler = &tasks->queue.scheduler;
-    do {
-        struct scheduler_entry *entry = scheduler_pop(&tasks->arrivals, WORK_SHORT);
-        scheduler_charge(&tasks->arrivals, WORK_SHORT, entry->flow, SCHEDULER_QUANTUM_US * 1000);
-        scheduler_push(scheduler, entry);
-        entry->since_us = waiter_of(entry)->ready_us; /* The metrics show the whole delay. */
-    } while (tasks_have_arrivals(tasks) && scheduler->ready[WORK_SHORT].count < ROUND_TASKS);
+    tasks->arrival_count = 0;
+    for (uint32_t flow = 0; flow < FLOW_COUNT; flow++) {
+        struct run_queue *arrivals = tasks->arrivals[flow];
+        if (arrivals[ARRIVAL_STATEMENT].count + arrivals[ARRIVAL_TRANSACTION].count == 0) continue;
+        uint32_t room = ROUND_TASKS;
+        LIST_EACH(link, &tasks->queue.scheduler.flows[WORK_SHORT][flow].entries) {
+            if (--room == 0) break;
+        }
+        const uint32_t count =
+            arrivals_admit(tasks, &arrivals[ARRIVAL_STATEMENT], MAX(room, ROUND_TASKS / 4u));
+        (void)arrivals_admit(tasks, &arrivals[ARRIVAL_TRANSACTION],
+                             room > count ? room - count : 1);
+    }
 }
 
 /* Returns a task to the pool, and marks its waiter as having no fiber (parked). */

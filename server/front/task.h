@@ -12,6 +12,9 @@
 #include "base/wait.h"
 #include "io/memory.h"
 
+/* Whether new work is expected to be one statement, or to begin a transaction of several. */
+enum arrival_kind { ARRIVAL_STATEMENT, ARRIVAL_TRANSACTION, ARRIVAL_KIND_COUNT };
+
 struct tasks {
     struct chunk_source *source;
     struct stack_pool stacks;
@@ -31,7 +34,9 @@ struct tasks {
      * if no task has a quota. */
     struct cpu_quota *(*quota_of)(struct tasks *tasks, const struct waiter *waiter);
     struct wait_queue queue;
-    struct scheduler arrivals; /* The new work that waits for admission (TASK-4). */
+    /* The new work that waits for admission (TASK-4). The count may include cancelled tasks. */
+    uint32_t arrival_count;
+    struct run_queue arrivals[FLOW_COUNT][ARRIVAL_KIND_COUNT];
 };
 
 struct task {
@@ -65,7 +70,7 @@ bool tasks_waiter_is_parked(const struct tasks *tasks, const struct waiter *wait
  * must have no other task. */
 void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_entry *entry);
 /* Marks a task that has just been started as new work, for which nothing else waits (TASK-4). */
-void task_await_admission(struct tasks *tasks, struct waiter *waiter);
+void task_await_admission(struct tasks *tasks, struct waiter *waiter, enum arrival_kind kind);
 /* Discards the waiter's unfinished task, if it has one, without calling `finished`. */
 void task_abandon(struct tasks *tasks, struct waiter *waiter);
 /* Runs each short task that is ready once, for at most a turn. Returns false if none was ready. */

@@ -32,7 +32,9 @@ static void set_up(void) {
         tasks_waiter_open(&tasks, &waiters[i]);
         waiter_set_role(&waiters[i], WAITER_CLIENT, i == LAST ? 2 : 1);
         task_start(&tasks, &waiters[i], &(struct task_entry){work, on_finished, NULL});
-        if (i >= OLD) task_await_admission(&tasks, &waiters[i]);
+        if (i >= OLD)
+            task_await_admission(&tasks, &waiters[i],
+                                 i == LAST - 2 ? ARRIVAL_STATEMENT : ARRIVAL_TRANSACTION);
     }
     tasks.queue.step_ns = 10000;
 }
@@ -46,10 +48,11 @@ static void run_round(void) { tasks_run(&tasks, tasks.queue.scheduler.now_us); }
 
 TestSuite(task, .init = set_up, .fini = tear_down);
 
-Test(task, a_full_round_admits_one_task_and_accounts_take_turns) {
+Test(task, a_full_round_holds_back_only_the_new_transactions_of_its_account) {
     run_round();
-    run_round();
-    cr_assert_eq(tasks.running_count, OLD + NEW - 2);
+    cr_assert_eq(tasks.running_count, OLD + NEW - 3);
+    cr_assert(tasks_waiter_is_parked(&tasks, &waiters[OLD]));
+    cr_assert(tasks_waiter_is_parked(&tasks, &waiters[LAST - 2]));
     cr_assert(tasks_waiter_is_parked(&tasks, &waiters[LAST]));
 }
 
