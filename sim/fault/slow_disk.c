@@ -124,7 +124,7 @@ static void clients_work(struct sim_cluster *sim_cluster) {
 void slow_disk_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     struct slowness slowness = {0};
     if (seed_chance(seed, "short of CPU", 0.4))
-        slowness.pause_us = 1000u * seed_range(seed, "CPU pause", 70, 95);
+        slowness.pause_us = 1000u * seed_range(seed, "CPU pause", 60, 95);
     else
         slowness.sync_us = 1000u * seed_range(seed, "slow sync", 120, 350);
     const uint32_t store_count = sim_cluster_options(sim_cluster)->store_count;

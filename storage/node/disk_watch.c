@@ -57,7 +57,7 @@
 #define CPU_SAMPLES     16     /* the moving average covers about this many */
 #define CPU_WAIT_US_MAX 250000 /* a single pause counts for no more */
 /* A transaction needs a replica's event loop several times, and its disk only once. */
-#define CPU_WAITS_PER_COMMIT 5
+#define CPU_WAITS_PER_COMMIT 10
 
 /* The values of disk_report.is_damaged. */
 enum { FILES_UNCHECKED, FILES_DAMAGED, FILES_VERIFIED };
