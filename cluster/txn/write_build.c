@@ -15,7 +15,7 @@
 
 /* A longer row is split although it fits into a log record (WRITE-6). The limit is no lower because
  * a dirty read cannot see a row that is split (VERSION-6). */
-#define WHOLE_ROW_BYTES_MAX (8 * MIB)
+#define WHOLE_ROW_BYTES_MAX (2 * MIB)
 /* Stubs cannot spill, so such a row is split only if it is this many times as long as its stub. */
 #define ROW_BYTES_PER_STUB_BYTE 64
 /* A part of this size takes about one quantum at each hop, and fills whole memory pages. A shard
