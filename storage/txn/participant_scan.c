@@ -851,7 +851,7 @@ static void scan_limit_short_step(const struct position_scan *scan) {
     const struct store_common *store = run->shard->store;
     if (request_header_is_long(&run->message->header) || !scheduler_is_contended(&store->scheduler))
         return;
-    const uint32_t read_rows = MAX(store->even_rows / 2, 2u * JOB_SMALL_ROWS);
+    const uint32_t read_rows = MAX(store->even_rows / 2, 4u * JOB_SMALL_ROWS);
     uint32_t *left = &run->shard->participants->work_left;
     *left = MIN(*left, run->message->header.kind == MESSAGE_READ ? read_rows : read_rows / 2);
 }
