@@ -10,8 +10,8 @@
 #define PHASE_US          40000
 #define KILL_COUNT        6
 #define KILL_US_MAX       6000
-#define SHORT_ROWS_MAX    10000 /* MIXED-1 */
-#define SHARE_PERCENT_MIN 17    /* MIXED-4 */
+#define SHORT_ROWS_MAX    10000 /* MIXED-LOAD-1 */
+#define SHARE_PERCENT_MIN 17    /* MIXED-LOAD-4 */
 
 #define SCAN  "SELECT SUM(k) FROM large WHERE pad LIKE '%y%'"
 #define SORT  "SELECT k FROM large ORDER BY REVERSE(CONCAT(pad, k)), RAND(1)"
@@ -20,7 +20,7 @@
 
 enum { READER = MIXED_SMALL_FIRST, WRITER };
 
-/* The bounds of MIXED-2, in quanta. */
+/* The bounds of MIXED-LOAD-2, in quanta. */
 struct bounds {
     uint32_t hop, read, write;
 };
@@ -127,7 +127,7 @@ static void clear_times(const struct load *load) {
     order_of(load, READER)->longest_us = order_of(load, WRITER)->longest_us = 0;
 }
 
-/* MIXED-2 */
+/* MIXED-LOAD-2 */
 static void check_delays(const struct load *load, const char *name, const struct bounds *bounds) {
     for (uint32_t i = 0; i < daemon_count(load); i++) {
         const struct sim_loop_times *times = times_of(load, i);
@@ -164,7 +164,7 @@ static void observe_reads(void *context, uint16_t node, const struct message *me
     }
 }
 
-/* MIXED-1 */
+/* MIXED-LOAD-1 */
 static void check_class(struct load *load) {
     sim_cluster_observe_too(load->sim_cluster, observe_reads, load);
     (void)run(load, 0,
@@ -178,7 +178,7 @@ static void check_class(struct load *load) {
                           (unsigned long)load->late_counts[WORK_LONG]);
 }
 
-/* MIXED-3. A few replies share their turn with a heartbeat's work or with many commits. */
+/* MIXED-LOAD-3. A few replies share their turn with a heartbeat's work or with many commits. */
 static void check_replies(const struct load *load) {
     uint64_t count = 0, late_count = 0;
     for (uint32_t i = 0; i < load->options->store_count; i++) {
@@ -190,7 +190,7 @@ static void check_replies(const struct load *load) {
                           (unsigned long)late_count, (unsigned long)count);
 }
 
-/* MIXED-5 */
+/* MIXED-LOAD-5 */
 static void check_scans(const struct load *load) {
     for (uint32_t i = 0; i < MIXED_SMALL_FIRST; i++) repeat(load, i, SCAN, 0);
     uint64_t count = 0;
@@ -233,7 +233,7 @@ static void check_statements(const struct load *load) {
     }
 }
 
-/* MIXED-6. Without inheritance, the holder's scans would take six times as long as alone.
+/* MIXED-LOAD-6. Without inheritance, the holder's scans would take six times as long as alone.
  * Each shard decides for itself, so there are enough writers for all of them. */
 static void check_inheritance(const struct load *load) {
     static const char work[] = SCAN ";" SCAN ";" SCAN ";" SCAN "; COMMIT";
@@ -252,7 +252,7 @@ static void check_inheritance(const struct load *load) {
     stop(load, WRITER, MIXED_CLIENT_COUNT);
 }
 
-/* MIXED-7. The scans keep the requests of the victim in the queues. */
+/* MIXED-LOAD-7. The scans keep the requests of the victim in the queues. */
 static void check_kills(struct load *load) {
     for (uint32_t i = 1; i < 4; i++) repeat(load, i, SCAN, 0);
     for (uint32_t i = 0; i < KILL_COUNT; i++) {
@@ -273,7 +273,7 @@ static void check_kills(struct load *load) {
                           (long)count);
 }
 
-/* MIXED-4 */
+/* MIXED-LOAD-4 */
 static void check_saturation(struct load *load, const char *small, const char *large) {
     for (uint32_t i = MIXED_SMALL_FIRST; i < MIXED_CLIENT_COUNT; i++) repeat(load, i, small, 0);
     sim_run_for(load->sim, PHASE_US / 2);

@@ -3,14 +3,17 @@
  * Nothing fails, and the limits are those of production. The rules are in
  * docs/internals/protocol/scheduling.md, and the bounds are in mixed_load.c.
  *
- *   (MIXED-1) A statement that has read many rows sends only long requests (Q1).
- *   (MIXED-2) Beside each kind of large work, no event waits in any daemon for more than a stated
- *       number of quanta. A read and a write by key have such bounds for their whole way (Q2).
- *   (MIXED-3) Beside scans, nine in ten replies to reads by key leave within half a quantum (Q2).
- *   (MIXED-4) Long work that is ready gets its share of a saturated daemon (Q3).
- *   (MIXED-5) An account with one connection gets about as much done as one with six (Q4).
- *   (MIXED-6) A lock holder for which a small write waits goes before other long work (Q5).
- *   (MIXED-7) A large statement that is killed while its requests are queued leaves no row (Q6).
+ *   (MIXED-LOAD-1) A statement that has read many rows sends only long requests (Q1).
+ *   (MIXED-LOAD-2) Beside each kind of large work, no event waits in any daemon for more than a
+ *       stated number of quanta. A read and a write by key have such bounds for their whole way
+ *       (Q2).
+ *   (MIXED-LOAD-3) Beside scans, nine in ten replies to reads by key leave within half a quantum
+ *       (Q2).
+ *   (MIXED-LOAD-4) Long work that is ready gets its share of a saturated daemon (Q3).
+ *   (MIXED-LOAD-5) An account with one connection gets about as much done as one with six (Q4).
+ *   (MIXED-LOAD-6) A lock holder for which a small write waits goes before other long work (Q5).
+ *   (MIXED-LOAD-7) A large statement that is killed while its requests are queued leaves no row
+ *       (Q6).
  */
 #ifndef SIM_OPERATOR_MIXED_LOAD_H
 #define SIM_OPERATOR_MIXED_LOAD_H

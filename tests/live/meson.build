@@ -91,6 +91,7 @@ live_tests = {
     'failures/redo_directory': [],
     'failures/replica_checksums': ['extended'],
     'failures/restart': [],
+    'failures/slow_replica': ['extended', 'all-alone'],
     'failures/sorted_files': ['extended'],
     'failures/stalled_disk': ['extended', 'alone'],
     'harness/runtests': [],

@@ -83,6 +83,7 @@ Test(scheduler, an_entry_that_inherits_goes_first_until_long_work_is_owed_its_sh
 Test(scheduler, an_entry_that_inherits_is_not_starved_by_the_share_of_long_work) {
     struct scheduler_entry entries[] = {{.work_class = WORK_SHORT}, {.work_class = WORK_LONG}};
     for (uint32_t i = 0; i < 2; i++) scheduler_push(&scheduler, &entries[i]);
+    scheduler.clients_until_us = UINT64_MAX;
     for (uint64_t now_us = 0; now_us < RUN_US; now_us += 3000) { /* Requests fill each turn. */
         const uint64_t end_us = scheduler_begin_quantum(&scheduler, now_us);
         struct scheduler_entry *entry = scheduler_next(&scheduler);
