@@ -22,6 +22,10 @@ struct lock_object {
     uint32_t version; /* The last dictionary version in which the object was found. */
     struct table_lock_owner owner;
     uint8_t stage, has_lapsed;
+    /* A copy has replaced the table. Writers wait until the owner releases the lock, which it does
+     * when all SQL daemons know the copy. One that still read the old table would miss their
+     * rows. */
+    bool is_replaced;
     uint64_t changed_table_id;
     uint32_t changed_version, ticket;
     struct table_access *items; /* A result of table_accesses_sort. */
@@ -167,6 +171,7 @@ static void list_follow(struct table_lock_list *list, const struct schema *schem
         object->version = list->version;
         if (object->stage == LOCK_SEALED_UNTIL_CHANGE) {
             const struct table *table = schema_table_by_id(schema, object->changed_table_id);
+            object->is_replaced = table == NULL;
             object->has_lapsed =
                 table == NULL || table->definition->schema_version != object->changed_version;
         }
@@ -235,13 +240,14 @@ bool table_lock_next(const struct session *session, struct table_lock_search *se
     const struct table_access *access;
     for (const struct lock_object *object; (object = search_step(search, &access)) != NULL;) {
         if (access == NULL || owners_are_equal(object->owner, own)) continue;
-        *lock_out = (struct table_lock){.owner = object->owner,
-                                        .access = *access,
-                                        .stage = (enum lock_stage)object->stage,
-                                        .ticket = object->ticket,
-                                        .has_lapsed = object->has_lapsed,
-                                        .is_copying = object->has_lapsed &&
-                                                      is_frozen(search->schema, access)};
+        *lock_out = (struct table_lock){
+            .owner = object->owner,
+            .access = *access,
+            .stage = (enum lock_stage)object->stage,
+            .ticket = object->ticket,
+            .has_lapsed = object->has_lapsed,
+            .is_copying =
+                object->has_lapsed && (object->is_replaced || is_frozen(search->schema, access))};
         return true;
     }
     return false;

@@ -143,6 +143,7 @@ live_tests = {
     'schema/metadata_locks': [],
     'schema/metadata_waits': [],
     'schema/ndb': [],
+    'schema/late_dictionary': ['extended'],
     'schema/online_rebuild': ['extended'],
     'security/console_access': [],
     'security/encryption_at_rest': ['extended'],
