@@ -184,7 +184,8 @@ uint64_t scheduler_begin_quantum(struct scheduler *scheduler, uint64_t now_us) {
     scheduler->is_share_owed =
         share_us_of(scheduler, WORK_LONG) >= MAX(share_us, SCHEDULER_QUANTUM_US);
     scheduler->quantum_us = MIN(MAX(share_us, SCHEDULER_QUANTUM_US), QUANTUM_US_MAX);
-    if (!scheduler_is_contended(scheduler)) scheduler->quantum_us = UNCONTENDED_QUANTUM_US;
+    if (!scheduler_is_contended(scheduler))
+        scheduler->quantum_us = MAX(scheduler->quantum_us, UNCONTENDED_QUANTUM_US);
     return now_us + scheduler->quantum_us;
 }
 
