@@ -146,6 +146,7 @@ void scheduler_charge(struct scheduler *scheduler, enum work_class work_class, u
 void scheduler_note_client(struct scheduler *scheduler) {
     const uint64_t now_us = scheduler->now_us;
     scheduler->clients_until_us = now_us + CONTENDED_US;
+    if (now_us > scheduler->since_us[WORK_LONG] + CONTENDED_US) return; /* No work would pause. */
     const uint64_t budget_us =
         MIN(scheduler->pause_budget_us + PAUSE_US_PER_REQUEST, (uint64_t)PAUSE_BUDGET_US_MAX);
     const uint64_t from_us = MAX(scheduler->pause_until_us, now_us);
