@@ -198,12 +198,13 @@ void export_copy(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
     if (export->machine.state != EXPORT_COPYING || export->stream.failure != STATUS_OK) return;
-    if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
+    if (!stream_takes_copy(shard) || !move_is_due(shard, export->not_before_us)) return;
     const uint32_t rows = job_budget(shard, JOB_EXPORT, shard->store->step_rows / 2 + 1);
     if (rows == 0) return;
     walk_renew(&export->walk, rows);
     export->copied_rows = 0;
     const enum status status = export_copy_chunk(shard);
+    export->stream.copy_sequence = export->stream.queued + (export->stream.row_count > 0);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
     if (export->copied_bytes > export->copied_bytes_max && bucket_count > 1) {
         export->portion_max = bucket_count / 2; /* retry with half as many buckets (EXPORT-3) */

@@ -68,7 +68,8 @@ struct move_stream {
     uint64_t resume_us; /* the end of the backoff after the target rejected a step */
     /* The last step that the target has refused because it lacks a table's definition, or 0. */
     uint64_t refused;
-    enum status failure; /* If it is not OK, the stream is incomplete and the move must end. */
+    enum status failure;    /* If it is not OK, the stream is incomplete and the move must end. */
+    uint64_t copy_sequence; /* the last message that has rows of the copy */
     bool target_has_clients;
     uint64_t ready_position; /* log position of the target's vote to take the buckets, or 0 */
 };
@@ -210,7 +211,7 @@ void stream_reset(struct shard *shard);
 uint64_t stream_add_step(struct shard *shard, const struct import *step);
 void stream_add_row(struct shard *shard, const struct record_row *row);
 /* Returns whether the send queue has room for more of the moving buckets' existing rows. */
-bool stream_has_room(const struct move_stream *stream);
+bool stream_takes_copy(const struct shard *shard);
 /* Returns whether the backlog is so small that the target would store a new message promptly. */
 bool stream_is_short(const struct move_stream *stream);
 void stream_on_imported(struct shard *shard, const struct imported *reply);

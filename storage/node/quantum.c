@@ -14,7 +14,8 @@ static bool message_is_for_rows(const struct message *message) {
 void quantum_note_message(struct store *store, const struct message *message) {
     struct store_common *common = &store->common;
     const uint8_t scheduling = message->header.scheduling;
-    if (message->header.kind == MESSAGE_APPEND && scheduling != CONTENTION_NONE)
+    if ((message->header.kind == MESSAGE_APPEND || message->header.kind == MESSAGE_IMPORT) &&
+        scheduling != CONTENTION_NONE)
         scheduler_note_peer_clients(&common->scheduler);
     if (!message_is_for_rows(message)) return;
     common->client_rows_us = common->now_us;
