@@ -122,7 +122,8 @@ struct scheduler_entry *scheduler_pop(struct scheduler *scheduler, enum work_cla
     struct scheduler_entry *entry =
         CONTAINER_OF(flow->entries.head.next, struct scheduler_entry, link);
     scheduler_remove(entry);
-    histogram_add(&scheduler->delays[work_class], elapsed_us(scheduler, entry->since_us));
+    if (entry->since_us != 0) /* A daemon queues some work before it first reads the clock. */
+        histogram_add(&scheduler->delays[work_class], elapsed_us(scheduler, entry->since_us));
     return entry;
 }
 

@@ -71,6 +71,7 @@ def test_a_known_workload_is_counted_exactly(scene):
     assert 0.9 < growth("statement_wait_seconds_total", wait="row_lock") <= growth("statement_duration_seconds_sum")
     for role in ("sql", "storage"):
         assert growth("scheduler_delay_seconds_count", role=role, **{"class": "short"}) >= 37
+    assert before.sum("tessera_scheduler_delay_seconds_sum", role="sql") < 60, "a delay was counted from the start of the machine"
     assert growth("redo_sync_duration_seconds_count") >= 4
     assert growth("storage_written_bytes_total", file="redo") > 0
     assert after.sum("tessera_connections") == len(scene.connections)
