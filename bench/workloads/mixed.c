@@ -11,6 +11,7 @@
 #include "bench/workloads/mixed.h"
 
 #include "bench/workloads/check.h"
+#include "bench/workloads/data_set.h"
 #include "bench/workloads/loader.h"
 #include "bench/workloads/statement.h"
 #include "io/log.h"
@@ -173,6 +174,10 @@ static uint32_t mixed_open(struct bench *bench) {
     for (enum small_kind kind = 0; kind < SMALL_KIND_COUNT; kind++)
         mixed->small_clients[kind] = small_client_open(bench, kind);
     mixed->script_client = small_client_open(bench, SMALL_GET);
+    if (mixed->script_client != NULL) { /* A wrong address should fail before the load. */
+        redis_data_store.identify(mixed->script_client);
+        client_take_failure(&bench->clients[0], mixed->script_client);
+    }
     bench->workload = workload_with_all_tables(bench->arena);
     check_add_ledger(bench, "the sum of k has grown by the acknowledged large updates",
                      "SELECT SUM(k) FROM large");

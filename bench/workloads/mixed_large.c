@@ -182,7 +182,11 @@ static void large_command(struct client *client) {
         }
         usleep(COMMAND_POLL_US);
     }
-    if (status != 0) client_fail(client, CLIENT_FATAL, "the command has failed");
+    if (status != 0)
+        client_fail(client, CLIENT_FATAL, "the command has failed with %s %d: %s",
+                    WIFEXITED(status) ? "status" : "signal",
+                    WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
+                    mixed->options.command);
 }
 
 const struct large_work large_works[] = {

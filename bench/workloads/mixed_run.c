@@ -17,6 +17,7 @@
 #include "bench/workloads/data_set.h"
 #include "bench/workloads/mixed.h"
 #include "io/entropy.h"
+#include "io/log.h"
 #include "io/parallel.h"
 
 enum { TICK_MS = 100, START_DELAY_US = 10000, WARMUP_OPERATIONS = 20 };
@@ -207,6 +208,9 @@ void mixed_run(struct bench *bench, uint64_t warmup_us, uint64_t phase_us) {
         phase_run(bench, mixed->phases[mixed->finished_count], warmup_us, phase_us);
         if (!client_is_ok(first) || mixed->is_interrupted) break;
     }
+    if (mixed->is_interrupted)
+        log_warning("the run was interrupted, so the report lacks the phases from '%s' on.",
+                    mixed->phases[mixed->finished_count]->work->name);
     if (mixed->sends[SMALL_GET] && client_is_ok(first)) {
         redis_data_store.remove(redis, &keys);
         client_take_failure(first, redis);

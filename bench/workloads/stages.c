@@ -120,7 +120,7 @@ static void stages_work(struct stages *stages) {
     if (!client_is_ok(client)) return;
     stages_print(stages, bench_report_title);
     bench->load_job_count = workload->open(bench);
-    if (plan->loads) stage_load(stages);
+    if (plan->loads && client_is_ok(client)) stage_load(stages);
     if ((plan->runs || plan->checks) && client_is_ok(client) && workload->prepare != NULL)
         workload->prepare(client);
     if (plan->runs && client_is_ok(client)) stage_run(stages);
