@@ -10,12 +10,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Raise this number with every change of anything that is stored or sent. The programs then refuse
- * all directories, backups and daemons of other levels. */
+/* The level of release 0.9, which is the lowest that the programs read. They refuse all
+ * directories, backups and daemons of lower levels. */
 #define FORMAT_LEVEL 17
+/* The level of release 0.10. docs/internals/formats.md lists what it adds. */
+#define FORMAT_LEVEL_0_10 18
 /* The level of an imaginary next release, which only the simulator and the programs of
  * tests/releases/newer read. It adds the field `is_marked` to DDL requests. */
-#define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL + 1)
+#define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL_0_10 + 1)
 
 struct format_range {
     uint8_t lowest, highest;
