@@ -21,8 +21,7 @@
 static struct inspect_version inspect_version_of(const struct version *version) {
     struct inspect_version seen = {.is_pending = version_is_pending(version),
                                    .is_tombstone = version_is_tombstone(version),
-                                   .row = version_is_spilled(version) ? SLICE_EMPTY
-                                                                      : version_row(version)};
+                                   .row = version_row(version)};
     if (seen.is_pending) {
         seen.writer = version_writer(version);
         seen.statement = version_statement(version);
@@ -73,7 +72,7 @@ uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *sc
     for (; more; more = ordered_next(&cursor)) {
         const struct slice key = row_key(row_at(memory, ordered_row(&cursor)));
         const struct version *committed = committed_version(fragment, ordered_row(&cursor));
-        if (committed == NULL || version_is_spilled(committed)) continue;
+        if (committed == NULL) continue;
         const struct slice stored = version_row(committed);
         const struct arena_mark mark = arena_mark(scratch);
         size_t kept = row_without_dropped(fragment, key, stored, scratch).size;
@@ -89,7 +88,7 @@ uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *sc
 struct verify {
     const struct fragment *fragment;
     struct arena *scratch;
-    uint64_t row_count, live_count, committed_count, spilled_count, row_bytes;
+    uint64_t row_count, live_count, committed_count, row_bytes;
 };
 
 /* CHECKs that two adjacent versions of a row are in the right order (VERSION-1, VERSION-2). */
@@ -159,14 +158,11 @@ static void verify_row(struct verify *verify, uint32_t row) {
     if (row_live(verify->fragment, row)) verify->live_count++;
     verify->committed_count +=
         !anchor_is_part(anchor) && committed_version(verify->fragment, row) != NULL;
-    const bool is_spilled = row_has_spilled_version(memory, row);
-    verify->spilled_count += is_spilled;
     bool inline_used = false;
     for (uint32_t at = anchor->newest; at != MEMORY_NONE;) {
         const struct version *version = version_at(memory, at);
         if (newer != NULL) verify_neighbours(newer, version);
-        CHECK(version_is_tombstone(version) || version_is_spilled(version) == is_spilled);
-        if (!anchor_is_part(anchor) && !is_spilled) verify_entries(verify, row, version);
+        if (!anchor_is_part(anchor)) verify_entries(verify, row, version);
         if (row_has_inline(anchor, row, at))
             inline_used = true;
         else
@@ -188,7 +184,6 @@ static bool entry_has_version(const struct verify *verify, uint32_t index,
         const struct version *version = version_at(memory, at);
         at = version_older(version);
         if (version_is_tombstone(version)) continue;
-        if (version_is_spilled(version)) return true;
         struct buffer key = buffer_of(verify->scratch);
         if (index_is_inverted(verify->fragment, index)) {
             ordered_key(cursor, &key);
@@ -230,7 +225,6 @@ void inspect_fragment_verify(const struct fragment *fragment, struct arena *scra
         fragment_has_cold_rows(fragment) ? fragment->stored_count - verify.committed_count : 0;
     CHECK(verify.live_count + cold_count == fragment->row_count);
     CHECK(cold_count == fragment->cold_count);
-    CHECK(verify.spilled_count == fragment->spilled_count);
     CHECK(verify.row_bytes == fragment->row_bytes);
     for (uint32_t i = 1; i < fragment->index_count; i++) verify_index(&verify, i);
 }

@@ -8,36 +8,9 @@
 #include "storage/inspect.h"
 #include "storage/node/store_private.h"
 
-/* Reads the records of spilled rows, and keeps those of the last transaction. */
-struct record_reader {
-    struct task_disk *disk;
-    struct arena *arena;
-    uint64_t space;
-    struct lsm_histories records;
-};
-
-/* Finds the record of a spilled row. It stays empty for any other row. */
-static enum status spilled_record(struct record_reader *reader, const struct fragment *fragment,
-                                  uint32_t row, struct slice *record_out) {
-    *record_out = SLICE_EMPTY;
-    if (!row_is_spilled(fragment, row)) return STATUS_OK;
-    const struct spill_place place = spilled_row_place(fragment, row);
-    *record_out = place.buffered;
-    if (place.buffered.size > 0) return STATUS_OK;
-    if (place.space != reader->space) {
-        const enum status status = lsm_inspect_files(fragment->owner->tree, place.space,
-                                                     reader->disk, reader->arena, &reader->records);
-        if (status != STATUS_OK) return status;
-        reader->space = place.space;
-    }
-    CHECK(place.number < reader->records.count);
-    *record_out = reader->records.list[place.number].versions[0].value;
-    return STATUS_OK;
-}
-
 /* The result has no version if all of the row's versions are pending. */
 static struct lsm_history resident_history(const struct memory *memory, uint32_t row,
-                                           struct slice record, struct arena *arena) {
+                                           struct arena *arena) {
     const struct row_anchor *anchor = row_at(memory, row);
     uint32_t first = anchor->newest, count = 0;
     while (first != MEMORY_NONE && version_is_pending(version_at(memory, first)))
@@ -47,10 +20,8 @@ static struct lsm_history resident_history(const struct memory *memory, uint32_t
     struct lsm_version *versions = arena_array(arena, struct lsm_version, count);
     for (uint32_t i = 0, at = first; i < count; i++) {
         const struct version *version = version_at(memory, at);
-        const struct slice bytes =
-            spilled_version_row(memory, version_at(memory, anchor->newest), version, record);
         versions[i] = (struct lsm_version){version_timestamp(version), version_position(version),
-                                           bytes, version_is_tombstone(version)};
+                                           version_row(version), version_is_tombstone(version)};
         at = version_older(version);
     }
     return (struct lsm_history){{.bytes = row_key(anchor)}, versions, count};
@@ -69,15 +40,11 @@ enum status inspect_rows_of(const struct fragment *fragment, struct task_disk *d
     struct lsm_history *list =
         arena_array(arena, struct lsm_history, files.count + primary->tree.entry_count);
     uint32_t count = 0, next = 0;
-    struct record_reader spills = {.disk = disk, .arena = arena};
     struct ordered_cursor cursor;
     for (bool more = ordered_seek_first(&primary->tree, &cursor); more;
          more = ordered_next(&cursor)) {
-        struct slice record;
-        const enum status status = spilled_record(&spills, fragment, ordered_row(&cursor), &record);
-        if (status != STATUS_OK) return status;
         const struct lsm_history row =
-            resident_history(fragment_memory(fragment), ordered_row(&cursor), record, arena);
+            resident_history(fragment_memory(fragment), ordered_row(&cursor), arena);
         for (; next < files.count; next++) {
             const int order = slice_compare(files.list[next].key.bytes, row.key.bytes);
             if (order > 0) break;

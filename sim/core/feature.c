@@ -16,6 +16,7 @@ const struct sim_world sim_worlds[] = {
     {"lookups", "lookups"},
     {"quotas", "quotas"},
     {"joins", "joins"},
+    {"spills", "savepoints evict-always"},
     {"cached", "cached"},
     {"monitor", "monitor"},
     {"replicated", "replicated"},

@@ -21,6 +21,10 @@ struct lsm_expiry {
     int64_t value;        /* 0 stands for never. */
 };
 
+/* The timestamps from here on number the uncommitted versions of a key (L11). They are above every
+ * snapshot, so compactions keep all of them. */
+#define LSM_TIMESTAMP_PENDING (UINT64_C(1) << 60)
+
 struct lsm_version {
     uint64_t timestamp;
     uint64_t position;  /* The row's log position, or 0 for the entry of a secondary index. */

@@ -180,7 +180,8 @@ static void note_version(struct file_writer *writer, const struct lsm_version *v
     file->entry_count++;
     file->tombstone_count += version->is_tombstone;
     file->timestamp_min = MIN(file->timestamp_min, version->timestamp);
-    file->timestamp_max = MAX(file->timestamp_max, version->timestamp);
+    if (version->timestamp < LSM_TIMESTAMP_PENDING)
+        file->timestamp_max = MAX(file->timestamp_max, version->timestamp);
     file->plain_bytes += plain_bytes;
     writer->space.plain_bytes += plain_bytes;
     writer->space.entry_count++;
@@ -197,7 +198,10 @@ enum status file_writer_add(struct file_writer *writer, const struct file_entry 
         end_block(writer, separator);
         if (section_is_full(writer)) end_section(writer, separator);
     }
-    if (!entry->has_newer) note_key(writer, entry);
+    if (!entry->has_newer)
+        note_key(writer, entry);
+    else if (entry->version.timestamp >= LSM_TIMESTAMP_PENDING)
+        writer->file.key_count++; /* The sweep must not take the version for garbage. */
     const size_t size_before = data->bytes.size;
     block_builder_add(data, entry);
     note_version(writer, &entry->version, data->bytes.size - size_before);

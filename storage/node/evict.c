@@ -13,22 +13,22 @@
  *   (EVICT-4) Tables with STORAGE DISK lose rows first, but keep an eighth of the memory for their
  *       hot rows. If their rows are unflushed, the other tables are spared for one flush, unless
  *       small requests are about to run out of memory.
- *   (EVICT-5) A transaction whose rows take more than an eighth of the memory spills them (L11)
- *       before the hand goes on, so it cannot displace the hot rows of others. After a poor turn,
- *       every large transaction does. A turn in which that waits for the tree is not judged.
+ *   (EVICT-5) When the writes of large transactions take a quarter of the memory, the largest one
+ *       spills them (L11), so they cannot displace the hot rows of others. After a poor turn, every
+ *       large transaction does, and the hand waits for that. Such a turn is not judged.
  */
 #include "row/json/json_build.h"
 #include "storage/node/store_private.h"
-#include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 #include "storage/shard/hand_over.h"
 #include "storage/txn/carry.h"
+#include "storage/txn/participant_spill.h"
 
 enum {
     POOR_TURNS_FLUSH = 1, /* EVICT-2 */
     POOR_TURNS_MAX = 2,
     LOW_PART = 8,         /* EVICT-4 */
-    SPILL_PART = 8,       /* EVICT-5 */
+    SPILL_PART = 4,       /* EVICT-5 */
     STEP_BUDGETS_MAX = 8, /* A step may cost this many times step_rows. */
     ROW_WORK = 4,         /* the usual cost of finding and evicting a row */
     PAUSE_US_MIN = 10000,
@@ -50,30 +50,24 @@ void evict_open(struct store *store) {
 
 /* ---- spilling ---- */
 
-/* Returns the rows that it has spilled. */
-static uint64_t shard_spill(struct store *store, struct shard *shard,
-                            struct fragment_spilling spilling) {
-    if (shard->is_loading) return 0;
-    /* A hand-over loads the transactions that it can carry. */
-    if (!hand_over_is_idle(shard))
-        spilling.held_bytes_max = MAX(spilling.held_bytes_max, CARRY_BYTES_MAX);
-    fragments_spill(shard->fragments, &spilling);
-    if (spilling.needs_flush) shard->eviction_generation = lsm_want_flush(shard->tree);
-    store->evict.awaits_tree |= spilling.needs_flush || spilling.needs_room;
-    if (spilling.spilled_count > 0 &&
-        !fragments_step_end(shard->fragments, 4 * STEP_BUDGETS_MAX * STEP_ROWS_MAX))
-        schedule_enter(store, shard);
-    return spilling.spilled_count;
-}
-
-/* Returns whether it has spilled any row. */
+/* Continues the batches that have begun, and begins another if the remaining writes of large
+ * transactions exceed held_bytes_max. Returns whether it has done any work. */
 static bool shards_spill(struct store *store, uint64_t held_bytes_max, uint32_t budget) {
     if (store->common.disks.is_own_low || lsm_disk_usage(store->common.lsm).is_flush_failing)
         return false;
-    const struct fragment_spilling spilling = {.held_bytes_max = held_bytes_max, .budget = budget};
-    for (uint32_t i = 0; i < store->shard_count; i++)
-        if (shard_spill(store, store->shards[i], spilling) > 0) return true;
-    return false;
+    struct spill_round round = {.spilling.budget = budget};
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        if (shard->is_loading) continue;
+        round.spilling.generation = 0;
+        /* A hand-over loads the transactions that it can carry. */
+        participant_spill(shard, hand_over_is_idle(shard) ? 0 : CARRY_BYTES_MAX, &round);
+        shard->eviction_generation = MAX(shard->eviction_generation, round.spilling.generation);
+        store->evict.awaits_tree |= round.spilling.generation != 0 || round.spilling.needs_room;
+    }
+    const bool begins = round.total_bytes > held_bytes_max;
+    if (begins) writer_spill_begin(round.fragments, round.writer, round.statement);
+    return begins || round.spilling.budget < budget;
 }
 
 /* ---- one hand ---- */
@@ -195,7 +189,7 @@ static void main_turn_end(struct store *store) {
 static void main_advance(struct store *store, uint32_t budget) {
     struct evict *own = &store->evict;
     const struct memory *memory = &store->common.memory;
-    const uint64_t margin_bytes = memory_margin_bytes(memory), freed_bytes = memory->freed_bytes;
+    const uint64_t margin_bytes = memory_margin_bytes(memory);
     const uint64_t margin_count = own->main.freed_bytes / margin_bytes;
     if (own->turn_step_count++ == 0) own->awaits_flush = flush_is_pending(store);
     const uint64_t held_bytes_max = own->main.poor_count > 0
@@ -203,10 +197,11 @@ static void main_advance(struct store *store, uint32_t budget) {
                                         : memory_limit_bytes(memory) / SPILL_PART;
     const bool has_spilled = shards_spill(store, held_bytes_max, budget);
     if (has_spilled) {
-        own->main.freed_bytes += memory->freed_bytes - freed_bytes;
+        own->awaits_tree = true;
         own->insisted_turn = 0;
     }
-    const bool is_done = !has_spilled && hand_advance(store, &own->main, budget);
+    const bool is_done =
+        !(has_spilled && own->main.poor_count > 0) && hand_advance(store, &own->main, budget);
     if (own->main.freed_bytes / margin_bytes > margin_count)
         own->main.poor_count = own->low.poor_count = 0;
     if (is_done) main_turn_end(store);
@@ -297,8 +292,10 @@ static bool is_in_use(struct store *store) {
 
 static void test_hand_advance(struct store *store, uint32_t budget) {
     struct evict *own = &store->evict;
-    /* A spilled row counts as unflushed, so that tests also read such rows from the files. */
-    own->test.progress.unflushed_count += shards_spill(store, 0, MIN(budget, STEP_ROWS_MAX));
+    /* The first call begins a batch, unless its flush would bury the compactions. */
+    const uint64_t held_bytes_max = lsm_backlog_percent(store->common.lsm) > 0 ? UINT64_MAX : 0;
+    if (shards_spill(store, held_bytes_max, MIN(budget, STEP_ROWS_MAX)))
+        shards_spill(store, UINT64_MAX, MIN(budget, STEP_ROWS_MAX));
     own->awaits_tree = false;
     (void)hand_advance(store, &own->test, budget);
 }

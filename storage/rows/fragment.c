@@ -261,7 +261,7 @@ enum status fragment_open(struct fragments *fragments, const struct fragment_sch
 uint32_t fragment_table_id(const struct fragment *fragment) { return fragment->table_id; }
 
 bool fragment_may_unload_schema(const struct fragment *fragment) {
-    return fragment->garbage_count == 0;
+    return fragment->garbage_count == 0 && fragment->pending_count == 0;
 }
 
 void fragment_unload_schema(struct fragment *fragment) { fragment->schema = NULL; }
@@ -331,13 +331,13 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
 
 void fragments_close(struct fragments *fragments) {
     LIST_EACH(link, &fragments->watchers) list_remove(link);
+    writer_spills_abandon(fragments);
     for (uint32_t slot = 0; slot < fragments->slot_count; slot++) {
         struct fragment *fragment = fragment_at(fragments, slot);
         bool has_memory = fragment->state == FRAGMENT_OPEN || fragment->state == FRAGMENT_DROPPING;
         while (has_memory && !fragment_drop(fragment, STEP_ROWS_MAX)) {}
     }
     while (!fragments_empty(fragments, STEP_ROWS_MAX)) {}
-    writer_spills_abandon(fragments);
     writers_abandon(&fragments->writers);
     map_close(&fragments->pin_counts);
     garbage_abandon(fragments);
@@ -373,8 +373,7 @@ bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
                                           .is_vacant = version_is_absent_row(memory, version)};
     if (version != MEMORY_NONE && version_is_tombstone(version_at(memory, version)))
         version = version_older(version_at(memory, version));
-    if (version != MEMORY_NONE && !row_is_spilled(fragment, row))
-        found_out->row = version_row(version_at(memory, version));
+    if (version != MEMORY_NONE) found_out->row = version_row(version_at(memory, version));
     return true;
 }
 
@@ -474,6 +473,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
             CHECK(version_writer(newest) == write->writer);
             CHECK(version_statement(newest) <= write->statement);
             parts->replaces = version_statement(newest) == write->statement;
+            if (parts->replaces) CHECK(!version_has_intent(newest));
         }
     }
     switch (write->kind) {
@@ -561,8 +561,6 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     if (table_is_replicated(fragment->schema->definition)) writer->has_replicated = true;
     if (writer->spill == MEMORY_NONE && writer_may_spill(fragment->owner, writer))
         writer_spill_open(fragment->owner, write->writer);
-    if (writer->spill != MEMORY_NONE && !parts.replaces)
-        writer_spill_charge(fragment, write->writer, parts.row);
     fragment_count_row(fragment, parts.row, row_live(fragment, parts.row) - live);
     return STATUS_OK;
 }

@@ -140,9 +140,8 @@ MUST_USE enum status fragment_set_schema(struct fragment *fragment,
                                          const struct fragment_schema *schema);
 const struct fragment_schema *fragment_schema_of(const struct fragment *fragment);
 uint32_t fragment_table_id(const struct fragment *fragment);
-/* Returns whether the fragment has no queued garbage, which is required to unload its schema. The
- * caller must also ensure that it has no pending writes. A fragment without a loaded schema can
- * only be scanned in primary key order, or dropped. */
+/* Returns whether the fragment has no queued garbage and no pending writes, which is required to
+ * unload its schema. It can then only be scanned in primary key order, or dropped. */
 bool fragment_may_unload_schema(const struct fragment *fragment);
 void fragment_unload_schema(struct fragment *fragment);
 /* Gives an unloaded fragment its schema back. The table definition must be unchanged. */
@@ -250,20 +249,26 @@ struct fragment_written {
     const struct fragment *fragment;
     uint32_t table_id;
     struct slice key;
-    struct slice row; /* empty when is_delete, and until fragment_written_read if it is spilled */
+    struct slice row; /* empty when is_delete */
     bool is_delete;
     uint32_t anchor;
-    const struct version *newest; /* the pending version that has `row` */
-    struct slice spilled;         /* the record that fragment_written_read has found */
+    const struct version *newest; /* the pending version that has `row`, or NULL for a cold row */
+    struct slice before;          /* of a cold row */
 };
 /* Returns the committed row that the write replaces or deletes (S3). It is empty if there is none,
  * and also for an entry of a unique or global index or a piece of a long row. If the writer has
  * restated the row, the result is that version (S3a). */
 struct slice fragment_written_before(const struct fragment_written *written);
+/* Reads a part of such a row, even if the part is cold or the writer has deleted it. The bytes are
+ * valid until the step ends. The part of a dropped column may be gone, and is then empty. Returns
+ * OK, NOT_CACHED or DAMAGED. */
+MUST_USE enum status fragment_read_part(const struct fragment *fragment, struct slice key,
+                                        struct arena *scratch, struct slice *part_out);
 struct fragment_written_cursor {
     uint32_t chunk, index; /* both 0 at the start */
 };
-/* Returns the next row that an ACTIVE or PREPARED writer has written, or false at the end. */
+/* Returns the next row in the write set of an ACTIVE or PREPARED writer, or false at the end.
+ * writer_log_spilled has the others. */
 bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
                            struct fragment_written_cursor *cursor,
                            struct fragment_written *written_out);
@@ -273,12 +278,13 @@ struct fragment_pending {
     uint32_t table_id, statement;
     struct slice key, row;
     bool is_delete, restates;
+    bool is_lock; /* whether this spilled version stands for the lock on its row */
 };
-/* Lists all write_count pending versions of an ACTIVE writer in `arena`, in the order of the
- * writes. Unlike fragment_written_next, it includes those that later statements have replaced. None
- * may be spilled. */
+/* Lists all pending versions of an ACTIVE writer in `arena`, in the order of their statements.
+ * Unlike fragment_written_next, it includes those that later statements have replaced.
+ * writer_has_copied must be true. */
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
-                                             struct arena *arena);
+                                             struct arena *arena, uint64_t *count_out);
 
 /* Returns a running count of the work spent searching version chains for index keys and copying
  * wide rows, in units of rows. It counts against the budgets of commits and rollbacks. */
@@ -496,7 +502,7 @@ bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
 /* ---- statistics ---- */
 
 struct fragment_statistics {
-    uint64_t row_count;  /* rows whose newest version, even a pending one, is no tombstone */
+    uint64_t row_count;  /* live rows; a pending version counts while its row is resident */
     uint64_t used_bytes; /* the sum of the index sizes */
     uint32_t index_count;
     /* estimated distinct keys of each index, over all key parts */

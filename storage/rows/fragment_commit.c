@@ -16,11 +16,14 @@
  *   - Both run incrementally. Readers decide visibility from the transaction's state, so they
  *     cannot observe the progress.
  */
+#include "base/abbreviated_sort.h"
 #include "base/hash.h"
 #include "base/map.h"
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/intent.h"
 
 static struct fragment *entry_fragment(const struct fragments *fragments,
                                        const struct writer_entry *entry) {
@@ -53,6 +56,14 @@ static const struct version *version_committed_below(const struct memory *memory
     }
 }
 
+int32_t row_committed_live(const struct fragment *fragment, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct version *version = version_at(memory, row_at(memory, row)->newest);
+    if (version_is_pending(version)) version = version_committed_below(memory, version);
+    return version != NULL && !version_is_tombstone(version) &&
+           !anchor_is_part(row_at(memory, row));
+}
+
 /* ---- listing the writes for the log record ---- */
 
 bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
@@ -76,7 +87,7 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             .fragment = fragment,
             .table_id = fragment->table_id,
             .key = row_key(row_at(fragments->memory, entry->row)),
-            .row = version_is_spilled(newest) ? SLICE_EMPTY : version_row(newest),
+            .row = version_row(newest),
             .is_delete = is_delete,
             .anchor = entry->row,
             .newest = newest,
@@ -90,6 +101,7 @@ static bool version_restates(const struct version *version) {
 }
 
 struct slice fragment_written_before(const struct fragment_written *written) {
+    if (written->newest == NULL) return written->before;
     if (written->fragment->schema->is_index_table) return SLICE_EMPTY;
     const struct version *first = written->newest, *below = first;
     while (version_is_pending(below)) {
@@ -100,15 +112,55 @@ struct slice fragment_written_before(const struct fragment_written *written) {
     const struct memory *memory = fragment_memory(written->fragment);
     if (version_is_tombstone(below) || anchor_is_part(row_at(memory, written->anchor)))
         return SLICE_EMPTY;
-    return spilled_version_row(memory, written->newest, version_restates(first) ? first : below,
-                               written->spilled);
+    return version_row(version_restates(first) ? first : below);
 }
 
-struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
-                                             struct arena *arena) {
-    uint64_t count = writer_at(&fragments->writers, writer)->write_count;
+static enum status cold_part_read(const struct fragment *fragment, struct slice key,
+                                  struct arena *scratch, struct slice *part_out) {
+    if (!fragment_has_cold_rows(fragment) || PLANTED(OMIT_COLD_PART)) return STATUS_OK;
+    struct row_intents intents;
+    enum status status = row_intents_get(fragment, key, NULL, scratch, &intents);
+    if (intents.count > 0) *part_out = intents.versions[intents.count - 1].value;
+    if (status != STATUS_OK || part_out->size > 0) return status;
+    struct lsm_history history;
+    status = cold_row_get(fragment, key, SNAPSHOT_NEWEST, scratch, &history);
+    if (status == STATUS_OK) *part_out = history.versions[0].value;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* A part never changes (STUB-3), so any version other than a tombstone has its bytes. */
+enum status fragment_read_part(const struct fragment *fragment, struct slice key,
+                               struct arena *scratch, struct slice *part_out) {
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
+    *part_out = SLICE_EMPTY;
+    if (row == MEMORY_NONE) return cold_part_read(fragment, key, scratch, part_out);
+    const struct version *version = version_at(memory, row_at(memory, row)->newest);
+    while (version_is_tombstone(version) && version_older(version) != MEMORY_NONE)
+        version = version_at(memory, version_older(version));
+    *part_out = version_row(version);
+    return STATUS_OK;
+}
+
+static int pending_compare(const void *a, const void *b, void *context) {
+    (void)context;
+    return slice_compare(((const struct fragment_pending *)a)->key,
+                         ((const struct fragment_pending *)b)->key);
+}
+
+static void spilled_list(const struct writer_spill *spill, struct arena *arena,
+                         struct fragment_pending *list) {
+    const size_t count = spill->copy_count;
+    struct abbreviated_item *items = arena_array(arena, struct abbreviated_item, 2 * count);
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct abbreviated_item){spill->copies[i].statement, &spill->copies[i]};
+    abbreviated_sort(items, items + count, count, &(struct full_key_order){pending_compare, NULL});
+    for (size_t i = 0; i < count; i++) list[i] = *(const struct fragment_pending *)items[i].item;
+}
+
+static void write_set_list(const struct fragments *fragments, uint32_t writer, uint64_t count,
+                           struct arena *arena, struct fragment_pending *list) {
     struct writer_entry *entries = arena_array(arena, struct writer_entry, count + 1);
-    struct fragment_pending *list = arena_array(arena, struct fragment_pending, count + 1);
     uint32_t chunk = 0, index = 0;
     for (uint64_t i = 0; i < count; i++)
         entries[i] = *writer_entry_next(&fragments->writers, writer, &chunk, &index);
@@ -132,6 +184,19 @@ struct fragment_pending *fragment_pending_of(const struct fragments *fragments, 
                                             .restates = version_restates(version)};
     }
     map_close(&next);
+}
+
+struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
+                                             struct arena *arena, uint64_t *count_out) {
+    CHECK(writer_has_copied(fragments, writer));
+    const struct writer_slot *slot = writer_at(&fragments->writers, writer);
+    const uint64_t entry_count = slot->write_count - slot->spilled_count;
+    const uint32_t copy_count =
+        slot->spilled_count == 0 ? 0 : writer_spill_of(fragments, writer)->copy_count;
+    *count_out = copy_count + entry_count;
+    struct fragment_pending *list = arena_array(arena, struct fragment_pending, *count_out + 1);
+    if (copy_count > 0) spilled_list(writer_spill_of(fragments, writer), arena, list);
+    write_set_list(fragments, writer, entry_count, arena, list + copy_count);
     return list;
 }
 
@@ -175,7 +240,10 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         commit_drop_lower(fragment, entry->row);
         return;
     }
-    uint32_t older = version_older(newest);
+    uint32_t older; /* Spilled versions have had no entry to free them. */
+    while ((older = version_older(newest)) != MEMORY_NONE &&
+           version_is_pending(version_at(fragments->memory, older)))
+        commit_drop_lower(fragment, entry->row);
     if (older == MEMORY_NONE && version_is_tombstone(newest)) {
         commit_remove_row(fragment, entry->row, entry->garbage);
         return;
@@ -195,9 +263,17 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
     garbage_note(fragment, entry->row, slot->timestamp, entry->garbage);
 }
 
-/* Returns false if the writer's next row is spilled, and cannot be loaded now. */
-static bool next_row_load(struct fragments *fragments, uint32_t writer) {
-    return fragments->spilled_count == 0 || writer_load_next(fragments, writer) == STATUS_OK;
+enum status row_commit_spilled(struct fragment *fragment, uint32_t row) {
+    struct fragments *fragments = fragment->owner;
+    const struct version *newest =
+        version_at(fragments->memory, row_at(fragments->memory, row)->newest);
+    if (version_is_in_write_set(&fragments->writers, newest)) return STATUS_OK; /* INTENT-PASS-1 */
+    struct writer_entry entry = {fragment->slot, row, version_statement(newest), MEMORY_NONE};
+    const enum status status = garbage_take(fragments, MEMORY_APPLY, &entry.garbage);
+    if (status != STATUS_OK) return status;
+    fragment->pending_count++;
+    commit_entry(fragments, version_writer(newest), &entry);
+    return STATUS_OK;
 }
 
 bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budget) {
@@ -206,12 +282,14 @@ bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budg
     CHECK(budget > 0);
     struct writer_entry entry;
     const uint64_t work_end = fragments_search_work(fragments) + budget;
+    if (slot->spill != MEMORY_NONE) { /* INTENT-PASS-2 */
+        (void)!writer_stamp_spilled(fragments, writer, budget);
+        if (slot->spill != MEMORY_NONE) return false;
+    }
     for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
-        if (!next_row_load(fragments, writer)) break;
         if (writer_take_oldest(&fragments->writers, writer, &entry) != STATUS_OK) break;
         commit_entry(fragments, writer, &entry);
     }
-    if (slot->spill != MEMORY_NONE) writer_spill_follow(fragments, writer);
     return slot->write_count == 0;
 }
 
@@ -253,6 +331,25 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
         garbage_give(fragments, entry->garbage);
 }
 
+void row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer,
+                      uint32_t statement) {
+    struct fragments *fragments = fragment->owner;
+    for (uint32_t at = row_at(fragments->memory, row)->newest; at != MEMORY_NONE;) {
+        const struct version *newest = version_at(fragments->memory, at);
+        if (!version_is_pending(newest) || version_writer(newest) != writer ||
+            version_statement(newest) < statement)
+            return;
+        at = version_older(newest);
+        struct writer_entry entry = {fragment->slot, row, version_statement(newest), MEMORY_NONE};
+        /* Without this entry, an exposed tombstone only stays until it is evicted. */
+        if (garbage_take(fragments, MEMORY_APPLY, &entry.garbage) != STATUS_OK)
+            entry.garbage = MEMORY_NONE;
+        fragment->pending_count++;
+        fragments->copy_work++;
+        undo_entry(fragments, writer, &entry);
+    }
+}
+
 bool fragment_undo_unlocks(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out) {
     const struct writer_entry *entry = writer_newest(&fragments->writers, writer);
@@ -274,17 +371,19 @@ bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statem
     const struct writer_slot *slot = writer_at(&fragments->writers, writer);
     CHECK(slot->state == WRITER_ACTIVE || slot->state == WRITER_ABORTED);
     CHECK(slot->state == WRITER_ACTIVE || statement == 0);
+    struct writer_spill *spill =
+        slot->spill == MEMORY_NONE ? NULL : writer_spill_of(fragments, writer);
+    if (spill != NULL) writer_spill_begin_undo(spill, statement);
     const uint64_t work_end = fragments_search_work(fragments) + budget;
     for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
         const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
         if (newest == NULL || newest->statement < statement) break;
-        if (!next_row_load(fragments, writer)) break;
         struct writer_entry entry;
         enum status status = writer_pop_entry(&fragments->writers, writer, &entry);
         CHECK(status == STATUS_OK);
         undo_entry(fragments, writer, &entry);
     }
-    if (slot->spill != MEMORY_NONE) writer_spill_follow(fragments, writer);
     const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
-    return newest == NULL || newest->statement < statement;
+    if (newest != NULL && newest->statement >= statement) return false;
+    return spill == NULL || writer_spill_undo(spill, work_end);
 }

@@ -12,6 +12,8 @@
  *       not have yet. It must therefore wait for one flush before it evicts a row.
  *   (FRAGMENT-EVICT-3) A row leaves a gap at each of its keys (L5). That includes an index that is
  *       being built and has no entry for the row yet.
+ *   (FRAGMENT-EVICT-4) A cold row counts as its committed version, so a rollback of its intents
+ *       changes no count (L11).
  */
 #include "base/planted.h"
 #include "row/format/stub.h"
@@ -175,7 +177,8 @@ static bool row_is_pinned(const struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     const struct row_anchor *anchor = row_at(memory, row);
     return !fragment_is_evictable(fragment) ||
-           version_is_pending(version_at(memory, anchor->newest)) || row_has_pin(fragment, anchor);
+           version_is_in_write_set(&fragment->owner->writers, version_at(memory, anchor->newest)) ||
+           row_has_pin(fragment, anchor);
 }
 
 bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction) {
@@ -196,7 +199,9 @@ bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_evic
         return false;
     }
     const size_t bytes = version_bytes(version_at(fragment_memory(fragment), anchor->newest));
-    fragment->cold_count += (uint64_t)row_live(fragment, row);
+    const int32_t live = row_committed_live(fragment, row); /* FRAGMENT-EVICT-4 */
+    fragment_count_row(fragment, row, live - row_live(fragment, row));
+    fragment->cold_count += (uint64_t)live;
     const uint32_t work = row_unload(fragment, row) + (uint32_t)(bytes / BYTES_PER_WORK_ROW);
     eviction->budget -= MIN(eviction->budget, work);
     eviction->evicted_count++;

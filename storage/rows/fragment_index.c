@@ -192,8 +192,8 @@ static void index_remove(struct fragment *fragment, uint32_t index, struct slice
     if (must_be_there && key.size <= ORDERED_KEY_BYTES_MAX) CHECK(status == STATUS_OK);
 }
 
-static bool keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
-                       const struct version *b) {
+bool index_keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
+                      const struct version *b) {
     if (index_is_inverted(fragment, index)) return inverted_is_same(fragment, index, a, b);
     struct buffer *key_a = &fragment->owner->key, *key_b = &fragment->owner->other_key;
     if (!version_key(fragment, index, a, key_a)) return false;
@@ -242,7 +242,7 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
     bool all_same = below != NULL;
     uint32_t at = 1;
     for (; at < fragment->index_count && status == STATUS_OK; at++) {
-        if (below != NULL && keys_equal(fragment, at, version, below)) continue;
+        if (below != NULL && index_keys_equal(fragment, at, version, below)) continue;
         all_same = false;
         status = index_is_inverted(fragment, at) ? index_add_keys(fragment, at, &own, need)
                                                  : index_add(fragment, at, row, version, need);
@@ -355,7 +355,7 @@ static void backfill_clear_hints(struct fragment *fragment, uint32_t index, uint
         at = version_older(version);
         if ((version_flags_of(version) & VERSION_SAME_KEYS) == 0) continue;
         CHECK(at != MEMORY_NONE);
-        if (!keys_equal(fragment, index, version, version_at(memory, at)))
+        if (!index_keys_equal(fragment, index, version, version_at(memory, at)))
             version_clear_flag(version, VERSION_SAME_KEYS);
     }
 }
@@ -377,6 +377,11 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
                                  : index_add(fragment, index, row, version, need);
         if (status != STATUS_OK && status != STATUS_DUPLICATE)
             return status; /* the entries added so far are valid; a retry skips them */
+        struct table_intents *table = version_is_pending(version) && version_has_intent(version)
+                                          ? table_intents_find(fragment, version_writer(version))
+                                          : NULL;
+        if (table != NULL)
+            intent_append_entries(table, index, row_key(row_at(memory, row)), version_row(version));
         at = version_older(version);
     }
     return STATUS_OK;
@@ -411,15 +416,17 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
     arena_open(&scratch, fragment->owner->arena->source, 0);
     struct merge_cursor cursor; /* It stays valid, because the primary tree is unchanged. */
     merge_cursor_open_pass(&cursor, fragment, buffer_slice(&progress->resume), &scratch);
+    merge_cursor_add_intents(&cursor, NULL);
     enum status status;
     for (uint64_t work = 0; (status = merge_cursor_next(&cursor)) == STATUS_OK && work < budget;) {
         const uint64_t entries_before = fragment->owner->appended_entry_count;
         if (cursor.row == MEMORY_NONE) {
             backfill_cold_row(fragment, index, &cursor.history, &horizon);
+            for (uint32_t i = 0; i < cursor.intents.count; i++)
+                intent_append_entries(cursor.intents.table, index, cursor.history.key.bytes,
+                                      cursor.intents.versions[i].value);
         } else {
-            if (row_is_spilled(fragment, cursor.row))
-                status = spilled_row_load(fragment, cursor.row, SPILL_FORWARD, need);
-            if (status == STATUS_OK) status = backfill_row(fragment, index, cursor.row, need);
+            status = backfill_row(fragment, index, cursor.row, need);
             if (status != STATUS_OK) break;
             row_persist_backfill(fragment, index, cursor.row);
         }

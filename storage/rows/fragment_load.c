@@ -1,7 +1,8 @@
 /* fragment_load.c: makes cold rows resident, one key or one index range at a time.
  *
- *   (FRAGMENT-LOAD-1) A row is loaded with all versions that a live snapshot can see, and with
- *       their index entries, or not at all (L1). A row that no live snapshot can see is not loaded.
+ *   (FRAGMENT-LOAD-1) A row is loaded with all versions that a live snapshot can see, with its
+ *       live intents (L11) and with their index entries, or not at all (L1). A row that has none of
+ *       these is not loaded.
  *   (FRAGMENT-LOAD-2) Loading changes no row, so it neither counts the row nor appends it.
  *   (FRAGMENT-LOAD-3) A gap closes only when one call has passed all of it, and has loaded the row
  *       of every entry in it that any live snapshot can see (L5).
@@ -73,41 +74,59 @@ static struct slice kept_bytes(const struct loader *loader, struct slice key,
     return row_without_dropped(loader->fragment, key, version->value, loader->arena);
 }
 
-/* Puts a version on top of a row that is being loaded. */
-static enum status version_install(struct fragment *fragment, uint32_t row,
-                                   const struct lsm_version *stored, struct slice bytes) {
+/* Puts a version on top of a row that is being loaded. It is an intent unless `writer` is
+ * WRITER_NONE. */
+static enum status version_install(struct loader *loader, uint32_t row,
+                                   const struct lsm_version *stored, struct slice bytes,
+                                   uint32_t writer) {
+    struct fragment *fragment = loader->fragment;
     const struct memory *memory = fragment_memory(fragment);
-    const struct version_make make = {bytes, stored->is_tombstone, .need = MEMORY_APPLY};
+    const bool is_tombstone = writer == WRITER_NONE ? stored->is_tombstone : bytes.size == 0;
+    const struct version_make make = {bytes, is_tombstone, .need = MEMORY_APPLY};
     const uint32_t older = row_at(memory, row)->newest;
-    uint32_t version;
-    enum status status = version_make(fragment, row, &make, &version);
+    uint32_t handle;
+    enum status status = version_make(fragment, row, &make, &handle);
     if (status != STATUS_OK) return status;
-    status = fragment_index_link(fragment, row, version, older, MEMORY_APPLY);
+    struct version *version = version_at(memory, handle);
+    if (writer == WRITER_NONE) {
+        version_set_committed(version, stored->timestamp, stored->position);
+    } else {
+        version_set_pending(version, writer, intent_statement(stored));
+        version_note_intent(version);
+        if (intent_has(stored, INTENT_RESTATES)) version_set_flag(version, VERSION_RESTATES);
+        if (intent_has(stored, INTENT_IS_PART)) row_set_flag(row_at(memory, row), ROW_IS_PART);
+    }
+    status = fragment_index_link(fragment, row, handle, older, MEMORY_APPLY);
     if (status != STATUS_OK) {
-        version_free(fragment, row, version);
+        version_free(fragment, row, handle);
         return status;
     }
-    version_set_older(version_at(memory, version), older);
-    version_set_committed(version_at(memory, version), stored->timestamp, stored->position);
-    row_at(memory, row)->newest = version;
-    if (older != MEMORY_NONE)
+    version_set_older(version, older);
+    row_at(memory, row)->newest = handle;
+    if (older == MEMORY_NONE) return STATUS_OK;
+    if (writer == WRITER_NONE)
         fragment->owner->garbage.bytes += version_bytes(version_at(memory, older));
+    loader->work += 1 + bytes.size / BYTES_PER_WORK_ROW;
     return STATUS_OK;
 }
 
-/* Adds those of the first `count` versions that are needed, and queues the row for collection. */
+/* Adds those of the first `count` versions that are needed, and then the intents. */
 static enum status newer_versions_install(struct loader *loader, uint32_t row,
-                                          const struct lsm_history *history, uint32_t count) {
-    while (count-- > 0) {
-        if (!history_needs(history, count, &loader->horizon)) continue;
-        const struct lsm_version *version = &history->versions[count];
-        const struct slice bytes = kept_bytes(loader, history->key.bytes, version);
-        const enum status status = version_install(loader->fragment, row, version, bytes);
-        if (status != STATUS_OK) return status;
-        loader->work += 1 + bytes.size / BYTES_PER_WORK_ROW;
+                                          const struct lsm_history *history, uint32_t count,
+                                          const struct row_intents *intents) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = count; i-- > 0 && status == STATUS_OK;) {
+        const struct lsm_version *version = &history->versions[i];
+        if (history_needs(history, i, &loader->horizon))
+            status = version_install(loader, row, version,
+                                     kept_bytes(loader, history->key.bytes, version), WRITER_NONE);
     }
+    for (uint32_t i = intents->count; i-- > 0 && status == STATUS_OK;)
+        status = version_install(loader, row, &intents->versions[i], intents->versions[i].value,
+                                 intents->table->spill->writer);
+    if (status != STATUS_OK || count == 0) return status;
     uint32_t entry;
-    const enum status status = garbage_take(loader->fragment->owner, MEMORY_APPLY, &entry);
+    status = garbage_take(loader->fragment->owner, MEMORY_APPLY, &entry);
     if (status == STATUS_OK)
         garbage_note(loader->fragment, row, history->versions[0].timestamp, entry);
     return status;
@@ -121,38 +140,43 @@ static uint64_t secondary_entry_count(const struct fragment *fragment) {
 }
 
 static enum status row_install(struct loader *loader, const struct fragment_key *key,
-                               const struct lsm_history *history) {
+                               const struct lsm_history *history,
+                               const struct row_intents *intents) {
     struct fragment *fragment = loader->fragment;
     struct lsm_history needed = *history;
-    if (PLANTED(LOAD_ONLY_NEWEST)) needed.version_count = 1;
-    const uint32_t count = history_needed_count(&needed, &loader->horizon);
-    if (count == 0) return STATUS_OK;
-    const struct lsm_version *oldest = &needed.versions[count - 1];
-    const struct slice bytes = kept_bytes(loader, key->bytes, oldest);
-    if (bytes.size == 0) return STATUS_OK; /* It is a part of a dropped column. */
+    if (PLANTED(LOAD_ONLY_NEWEST)) needed.version_count = MIN(needed.version_count, 1u);
+    uint32_t count = history_needed_count(&needed, &loader->horizon);
+    const struct slice oldest =
+        count == 0 ? SLICE_EMPTY : kept_bytes(loader, key->bytes, &needed.versions[count - 1]);
+    if (oldest.size == 0) count = 0; /* It may be a part of a dropped column. */
+    if (count == 0 && intents->count == 0) return STATUS_OK;
+    size_t bytes = oldest.size;
+    for (uint32_t i = 0; i < intents->count; i++) bytes += intents->versions[i].value.size;
     /* The need only admits the row. Rows must not share the pages of MEMORY_SHRINK. */
-    const uint32_t page_count = (uint32_t)(bytes.size / MEMORY_PAGE_BYTES);
+    const uint32_t page_count = (uint32_t)(bytes / MEMORY_PAGE_BYTES);
     if (!memory_has_pages(fragment_memory(fragment), page_count, loader->need)) return STATUS_FULL;
     const uint64_t entries_before = secondary_entry_count(fragment);
+    const size_t inline_bytes = count > 0 ? oldest.size : intents->versions[0].value.size;
     uint32_t row;
-    enum status status = row_make(fragment, key, bytes.size, MEMORY_APPLY, &row);
+    enum status status = row_make(fragment, key, inline_bytes, MEMORY_APPLY, &row);
     if (status != STATUS_OK) return status;
-    status = version_install(fragment, row, oldest, bytes);
-    if (status == STATUS_OK && count > 1)
-        status = newer_versions_install(loader, row, &needed, count - 1);
+    if (count > 0)
+        status = version_install(loader, row, &needed.versions[--count], oldest, WRITER_NONE);
+    if (status == STATUS_OK) status = newer_versions_install(loader, row, &needed, count, intents);
     if (status != STATUS_OK) {
         row_unload(fragment, row); /* FRAGMENT-LOAD-1 */
         return status;
     }
     row_at(fragment_memory(fragment), row)->is_used = loader->is_for_request;
     fragment->owner->cache.miss_count += loader->is_for_request;
-    fragment->cold_count -= (uint64_t)row_live(fragment, row);
+    const int32_t live = row_committed_live(fragment, row); /* FRAGMENT-EVICT-4 */
+    fragment->cold_count -= (uint64_t)live;
+    fragment_count_row(fragment, row, row_live(fragment, row) - live);
     loader->loaded_count++;
     /* A row may have thousands of entries in an inverted index. */
     const uint64_t entry_count = secondary_entry_count(fragment) - entries_before;
-    loader->work += entry_count + bytes.size / BYTES_PER_WORK_ROW;
-    fragment->owner->copy_work +=
-        entry_count / ENTRIES_PER_WORK_ROW + bytes.size / BYTES_PER_WORK_ROW;
+    loader->work += entry_count + oldest.size / BYTES_PER_WORK_ROW;
+    fragment->owner->copy_work += entry_count / ENTRIES_PER_WORK_ROW + bytes / BYTES_PER_WORK_ROW;
     return STATUS_OK;
 }
 
@@ -168,14 +192,33 @@ static uint64_t oldest_snapshot_of(const struct fragment_horizon *horizon) {
     return MIN(horizon->snapshots[0], horizon->complete_below);
 }
 
+/* Finds the committed versions of a key, of which there may be none. */
+static enum status history_get(const struct loader *loader, struct slice key,
+                               struct lsm_history *history_out) {
+    *history_out = (struct lsm_history){0};
+    const enum status status = cold_row_get(
+        loader->fragment, key, oldest_snapshot_of(&loader->horizon), loader->arena, history_out);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* Loads a key that has no anchor. */
 static enum status key_load(struct loader *loader, const struct fragment_key *key) {
     struct lsm_history history;
-    const enum status status =
-        cold_row_get(loader->fragment, key->bytes, oldest_snapshot_of(&loader->horizon),
-                     loader->arena, &history);
-    if (status == STATUS_OK) return row_install(loader, key, &history);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    struct row_intents intents;
+    const enum status committed = history_get(loader, key->bytes, &history);
+    const enum status pending =
+        row_intents_get(loader->fragment, key->bytes, NULL, loader->arena, &intents);
+    if (committed != STATUS_OK) return committed;
+    return pending == STATUS_OK ? row_install(loader, key, &history, &intents) : pending;
+}
+
+enum status row_load_with_intents(const struct fragment_key *key, const struct row_intents *intents,
+                                  struct arena *arena) {
+    struct loader loader = loader_of(intents->table->fragment, MEMORY_APPLY, arena);
+    struct lsm_history history;
+    loader.is_for_request = false;
+    const enum status status = history_get(&loader, key->bytes, &history);
+    return status == STATUS_OK ? row_install(&loader, key, &history, intents) : status;
 }
 
 /* Returns whether the files may have a row with this key, which has no anchor. */
@@ -191,7 +234,6 @@ enum status fragment_load(struct fragment *fragment, const struct fragment_key *
     const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
     if (row != MEMORY_NONE) {
         row_note_use(row_at(fragment_memory(fragment), row));
-        if (row_is_spilled(fragment, row)) return spilled_row_load(fragment, row, SPILL_ONE, need);
         fragment->owner->cache.hit_count++;
         return STATUS_OK;
     }
@@ -211,17 +253,14 @@ bool fragment_is_resident(const struct fragment *fragment, const struct fragment
 void fragment_prefetch(const struct fragment *fragment, struct slice key) {
     if (!fragment_has_cold_rows(fragment)) return;
     const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
-    if (row == MEMORY_NONE ? !key_may_be_cold(fragment, key) : !row_is_spilled(fragment, row))
-        return;
+    if (row != MEMORY_NONE || !key_may_be_cold(fragment, key)) return;
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
     struct lsm_history history;
-    struct slice record;
+    struct row_intents intents;
     struct arena scratch;
     arena_open(&scratch, fragment->owner->arena->source, 0);
-    if (row == MEMORY_NONE)
-        (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
-    else
-        (void)!spilled_row_read(fragment, row, SPILL_ONE, &scratch, &record);
+    (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    (void)!row_intents_get(fragment, key, NULL, &scratch, &intents);
     arena_close(&scratch);
 }
 
@@ -238,6 +277,9 @@ void fragment_check_loaded(const struct fragment *fragment, const struct fragmen
     if (count > 0)
         CHECK(row_without_dropped(fragment, key->bytes, history.versions[count - 1].value, &scratch)
                   .size == 0); /* L2 */
+    struct row_intents intents;
+    (void)!row_intents_get(fragment, key->bytes, NULL, &scratch, &intents);
+    CHECK(intents.count == 0); /* L2 */
     arena_close(&scratch);
 }
 
@@ -275,15 +317,17 @@ static enum status entry_load(struct loader *loader, struct merge_cursor *cursor
     if (cursor->row != MEMORY_NONE) return STATUS_OK;
     const struct lsm_history *history = &cursor->history;
     const uint32_t count = history_needed_count(history, &loader->horizon);
-    if (count == 0 || (history->versions[0].is_tombstone && PLANTED(CLOSE_GAP_FOR_NEWEST)))
-        return STATUS_NOT_FOUND;
-    const struct fragment_key key =
-        fragment_key_of(merge_cursor_primary_key(cursor, &history->versions[count - 1]));
+    struct slice bytes = cursor->intents.count > 0 ? history->key.bytes : cursor->intent_key;
+    if (count > 0 && !(history->versions[0].is_tombstone && PLANTED(CLOSE_GAP_FOR_NEWEST)))
+        bytes = merge_cursor_primary_key(cursor, &history->versions[count - 1]);
+    if (bytes.size == 0) return STATUS_NOT_FOUND;
+    const struct fragment_key key = fragment_key_of(bytes);
     if (cursor->index > 0 &&
         fragment_row_find(loader->fragment, key.bytes, key.hash) != MEMORY_NONE)
         return PLANTED(TRUST_FILE_ENTRY) ? STATUS_BUSY : STATUS_NOT_FOUND; /* L1 */
-    const enum status status =
-        cursor->index == 0 ? row_install(loader, &key, history) : key_load(loader, &key);
+    const enum status status = cursor->index == 0
+                                   ? row_install(loader, &key, history, &cursor->intents)
+                                   : key_load(loader, &key);
     if (status == STATUS_OK) merge_cursor_refresh(cursor);
     return status;
 }
@@ -299,6 +343,7 @@ struct range_pass {
 
 /* Returns END at the end of the range, OK at a limit, and otherwise as fragment_load. */
 static enum status pass_run(struct loader *loader, struct range_pass *pass) {
+    merge_cursor_add_intents(&pass->cursor, NULL);
     for (; pass->entry_count < pass->entry_max && loader->work < pass->work_max; loader->work++) {
         enum status status = merge_cursor_next(&pass->cursor);
         if (status != STATUS_OK) return status;
@@ -383,8 +428,7 @@ enum status fragment_warm(struct fragment *fragment, struct fragment_warm_up *wa
     if (pass.last_key.size > 0) buffer_replace(&warm_up->resume, pass.last_key);
     *budget_io -= (uint32_t)MIN((uint64_t)*budget_io, loader.work);
     arena_close(&scratch);
-    if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count &&
-        fragment->spilled_count == 0) /* FRAGMENT-SPILL-3 */
+    if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count)
         fragment->residency = RESIDENCY_WHOLE;
     return status;
 }

@@ -47,13 +47,11 @@ static void listener_give(const struct fragment *fragment, const struct fragment
     listener->take(listener->context, fragment->table_id, &image);
 }
 
-/* Finds the newest committed version of the cursor's row. It fails as spilled_row_read. */
-static enum status decided_version(const struct merge_cursor *cursor, struct fragment_walk *walk,
-                                   struct arena *arena, struct lsm_version *version_out) {
-    if (cursor->row == MEMORY_NONE) {
-        *version_out = cursor->history.versions[0];
-        return STATUS_OK;
-    }
+/* Returns the newest committed version of the cursor's row. Committed intents do not count, because
+ * the listener gets them when they are stamped. */
+static struct lsm_version decided_version(const struct merge_cursor *cursor,
+                                          struct fragment_walk *walk) {
+    if (cursor->row == MEMORY_NONE) return cursor->history.versions[0];
     const struct fragments *owner = cursor->fragment->owner;
     const struct version_view view = version_view_snapshot(SNAPSHOT_DECIDED);
     struct version_read read;
@@ -61,16 +59,8 @@ static enum status decided_version(const struct merge_cursor *cursor, struct fra
         version_find(&owner->writers, row_at(owner->memory, cursor->row)->newest, &view, &read);
     CHECK(found != VERSION_MUST_WAIT);
     walk_charge(walk, read.passed_count / WALK_KEYS_PER_ROW);
-    *version_out = (struct lsm_version){.is_tombstone = true};
-    if (found == VERSION_ABSENT) return STATUS_OK;
-    enum status status = STATUS_OK;
-    if (version_is_spilled(read.version))
-        status = spilled_version_read(cursor->fragment, cursor->row, SPILL_FORWARD, arena,
-                                      &read.version);
-    if (status != STATUS_OK) return status;
-    *version_out =
-        (struct lsm_version){.timestamp = read.timestamp, .value = version_row(read.version)};
-    return STATUS_OK;
+    if (found == VERSION_ABSENT) return (struct lsm_version){.is_tombstone = true};
+    return (struct lsm_version){.timestamp = read.timestamp, .value = version_row(read.version)};
 }
 
 enum status fragment_copy(const struct fragment *fragment, const struct fragment_listener *listener,
@@ -82,9 +72,7 @@ enum status fragment_copy(const struct fragment *fragment, const struct fragment
     enum status status;
     while ((status = walk_find(listener->buckets, walk, &cursor)) == STATUS_OK) {
         const struct slice key = buffer_slice(&cursor.key);
-        struct lsm_version version;
-        status = decided_version(&cursor, walk, &scratch, &version);
-        if (status != STATUS_OK) break;
+        const struct lsm_version version = decided_version(&cursor, walk);
         buffer_replace(&walk->resume, key);
         walk_charge(walk, WALK_KEYS_PER_ROW + version.value.size / BYTES_PER_KEY);
         if (!version.is_tombstone)

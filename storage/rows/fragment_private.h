@@ -15,6 +15,9 @@
 #include "storage/rows/version_private.h"
 
 struct committed_change;
+struct row_intents;
+struct table_intents;
+struct writer_spill;
 
 enum { GARBAGE_PARKED_MAX = 64 };
 /* Each of these costs about as much as processing one row. */
@@ -155,16 +158,16 @@ struct fragment {
     uint64_t row_count;                     /* rows whose newest version is no tombstone */
     uint64_t row_bytes;                     /* memory of rows and versions, without indexes */
     uint64_t garbage_count;                 /* garbage queue entries that refer to this slot */
-    uint64_t pending_count;                 /* write set entries that refer to this slot */
+    uint64_t pending_count;                 /* write set entries and table_intents for this slot */
     struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
     uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING or _BULK */
     uint64_t bulk_number;        /* the last applied record of a bulk load, or 0 */
     uint64_t eviction_count;
-    uint64_t counted_bytes; /* its part of the allocator's total for its priority */
-    uint64_t cold_count;    /* the part of row_count that is not resident */
-    uint64_t spilled_count; /* the rows whose bytes are spilled (L11) */
-    uint64_t stored_count;  /* the rows in the LSM tree, including its write buffers */
+    uint64_t counted_bytes;        /* its part of the allocator's total for its priority */
+    uint64_t cold_count;           /* the part of row_count that is not resident */
+    struct table_intents *intents; /* of the transactions that have spilled writes here (L11) */
+    uint64_t stored_count;         /* the rows in the LSM tree, including its write buffers */
     const struct fragment_backfill *backfill; /* borrowed; NULL unless an index is being filled */
     bool tree_needs_definition;               /* whether rows may have dropped columns or expire */
     bool has_dropped_columns;
@@ -212,8 +215,8 @@ struct fragments {
     struct map pin_counts;         /* by the name of a key (struct fragment_pins) */
     bool awaits_tree;
     bool checks_loads, spills_small;
-    struct list spills;     /* the state of each large writer (fragment_spill.c) */
-    uint64_t spilled_count; /* the sum over the fragments */
+    struct list spills;          /* the state of each large writer (fragment_spill.c) */
+    uint64_t intent_table_count; /* all struct table_intents */
     struct fragment_cache_totals cache;
     uint64_t cold_pin_count;
     uint64_t examined_count; /* by scans so far, for which the simulator charges time */
@@ -253,6 +256,9 @@ uint32_t history_needed_count(const struct lsm_history *history,
 MUST_USE enum status cold_row_get(const struct fragment *fragment, struct slice key,
                                   uint64_t oldest_snapshot, struct arena *arena,
                                   struct lsm_history *history_out);
+/* Loads a cold row whose live intents the caller has found. It returns as fragment_load. */
+MUST_USE enum status row_load_with_intents(const struct fragment_key *key,
+                                           const struct row_intents *intents, struct arena *arena);
 /* Asserts that a key without an anchor has no cold row either (L2). */
 void fragment_check_loaded(const struct fragment *fragment, const struct fragment_key *key);
 /* Returns the row of a key that the caller has loaded, or MEMORY_NONE if it has none. */
@@ -286,40 +292,26 @@ bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_evic
 
 /* Makes a writer a candidate for spilling. */
 void writer_spill_open(struct fragments *fragments, uint32_t writer);
-/* Must follow the addition of an entry for this row to such a writer's write set. */
-void writer_spill_charge(struct fragment *fragment, uint32_t writer, uint32_t row);
-/* Must follow the removal of entries from such a writer's write set. */
-void writer_spill_follow(struct fragments *fragments, uint32_t writer);
-void writer_spills_abandon(struct fragments *fragments);
-
-bool row_has_spilled_version(const struct memory *memory, uint32_t row);
-static inline bool row_is_spilled(const struct fragment *fragment, uint32_t row) {
-    return fragment->spilled_count > 0 && row_has_spilled_version(fragment_memory(fragment), row);
+static inline struct writer_spill *writer_spill_of(const struct fragments *fragments,
+                                                   uint32_t writer) {
+    return memory_at(fragments->memory, writer_at(&fragments->writers, writer)->spill);
 }
-/* Where the record of a spilled row is. */
-struct spill_place {
-    uint64_t space;
-    uint32_t number;       /* Its key is this number in 8 big-endian bytes. */
-    struct slice buffered; /* the record, or empty if it is in a file */
-};
-struct spill_place spilled_row_place(const struct fragment *fragment, uint32_t row);
-/* The order in which the caller will need the rows of a write set, for reading ahead. */
-enum spill_access { SPILL_ONE, SPILL_FORWARD, SPILL_BACKWARD };
-/* Finds the record of a spilled row, which is valid until the step ends. Returns OK, NOT_CACHED or
- * DAMAGED. */
-MUST_USE enum status spilled_row_read(const struct fragment *fragment, uint32_t row,
-                                      enum spill_access access, struct arena *scratch,
-                                      struct slice *record_out);
-/* Like version_row for a version in the chain from `newest`, whose row may have this record. */
-struct slice spilled_version_row(const struct memory *memory, const struct version *newest,
-                                 const struct version *wanted, struct slice record);
-/* Replaces *version_io, which is spilled, by a complete copy in `arena`. It may fail likewise. */
-MUST_USE enum status spilled_version_read(const struct fragment *fragment, uint32_t row,
-                                          enum spill_access access, struct arena *arena,
-                                          const struct version **version_io);
-/* Brings the bytes of a spilled row back. It fails as spilled_row_read, or with FULL. */
-MUST_USE enum status spilled_row_load(struct fragment *fragment, uint32_t row,
-                                      enum spill_access access, enum memory_need need);
+/* Drops the intents, none of which may be live. */
+void writer_spill_close(struct writer_spill *spill);
+void writer_spills_abandon(struct fragments *fragments);
+/* These two precede and follow the undo of a large writer's write set. The second works until
+ * fragments_search_work reaches work_end, and returns true when it is done. */
+void writer_spill_begin_undo(struct writer_spill *spill, uint32_t statement);
+MUST_USE bool writer_spill_undo(struct writer_spill *spill, uint64_t work_end);
+
+/* ---- fragment_commit.c: rows whose pending versions have left the write set ---- */
+
+/* Stamps the row, unless its newest version has an entry. Returns OK or FULL. */
+MUST_USE enum status row_commit_spilled(struct fragment *fragment, uint32_t row);
+/* Removes the writer's versions from this statement on. The row may disappear. */
+void row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer, uint32_t statement);
+/* Returns what row_live would return without the row's pending versions. */
+int32_t row_committed_live(const struct fragment *fragment, uint32_t row);
 
 /* ---- fragment_row.c: allocation of rows and versions ---- */
 
@@ -340,7 +332,6 @@ struct version_make {
     struct slice bytes;
     bool is_tombstone;
     enum memory_need need;
-    bool is_spilled; /* whether `bytes` are a reference (fragment_spill.c) */
 };
 /* Allocates a version for the row, inside the row's own allocation if there is room. The version is
  * not linked into the row's version chain yet, and its timestamp and position are 0. */
@@ -384,6 +375,9 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
 /* Removes the index entries of an already unlinked version that no version in the chain needs. An
  * entry may be gone already, if another unlinked version had the same key. */
 void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t version);
+/* Returns whether two versions have the same keys in a secondary index. A tombstone has none. */
+bool index_keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
+                      const struct version *b);
 /* Returns true if the VERSION_SAME_KEYS flags prove that all versions of the row have the same
  * secondary keys. It gives up on long chains. */
 bool row_keys_are_same(const struct fragment *fragment, uint32_t row);
@@ -449,9 +443,6 @@ bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct 
 
 /* ---- fragment_reclaim.c: the space of dropped columns and of sparse pages ---- */
 
-/* Makes all index entries of `row` lead to `moved`, which has the same key. An index that is being
- * built or dropped may lack some. Returns the number of entries. */
-uint32_t row_indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved);
 /* Removes the dropped columns from a row that the background scan had to skip, unless it is still
  * in use. The row may move or disappear. Returns the work done, in rows. */
 uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);

@@ -52,7 +52,9 @@ static size_t row_bytes_used(const struct memory *memory, uint32_t row) {
            memory_class_bytes(version_bytes(version_at(memory, anchor->newest)));
 }
 
-uint32_t row_indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved) {
+/* Makes all index entries of `row` lead to `moved`, which has the same key. An index that is being
+ * built or dropped may lack some. Returns the number of entries. */
+static uint32_t row_indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved) {
     const struct memory *memory = fragment_memory(fragment);
     const struct row_anchor *anchor = row_at(memory, row);
     struct buffer *entry = &fragment->owner->key;

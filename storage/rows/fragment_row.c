@@ -182,8 +182,8 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
         version_set_flag(version, VERSION_TOMBSTONE);
         return STATUS_OK;
     }
-    if (!make->is_spilled && row_is_part(make->bytes)) row_set_flag(anchor, ROW_IS_PART);
-    version->size = (uint32_t)size | (make->is_spilled ? VERSION_SIZE_SPILLED : 0);
+    if (row_is_part(make->bytes)) row_set_flag(anchor, ROW_IS_PART);
+    version->size = (uint32_t)size;
     if (size > 0) memcpy(version->bytes, make->bytes.data, size);
     return STATUS_OK;
 }

@@ -270,7 +270,6 @@ static struct slice resident_row_at(const struct fragment *fragment, uint32_t pl
         return SLICE_EMPTY;
     const struct row_anchor *row = row_at(memory, ordered_row(&cursor));
     if (anchor_is_part(row) || row->newest == MEMORY_NONE) return SLICE_EMPTY;
-    if (row_is_spilled(fragment, ordered_row(&cursor))) return SLICE_EMPTY;
     return version_row(version_at(memory, row->newest));
 }
 

@@ -123,8 +123,6 @@ static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
  * make a locking scan wait for the row. */
 static bool open_row_may_have(const struct fragment_scan *scan, const struct ordered_cursor *cursor,
                               uint32_t row) {
-    /* A spilled row has no older versions (FRAGMENT-SPILL-2). */
-    if (row_is_spilled(scan->fragment, row)) return true;
     const struct memory *memory = fragment_memory(scan->fragment);
     uint32_t at = row_at(memory, row)->newest;
     for (uint32_t count = 0; at != MEMORY_NONE; count++) {
@@ -174,19 +172,8 @@ struct last_read {
     struct version_read read;
 };
 
-/* Gives the visible version of a spilled row its bytes, for this call only (L11). */
-__attribute__((noinline)) static enum status scan_read_spilled(const struct fragment_scan *scan,
-                                                               struct fragment_batch *batch,
-                                                               struct last_read *last) {
-    enum spill_access access = scan->direction == SCAN_FORWARD ? SPILL_FORWARD : SPILL_BACKWARD;
-    if (scan->index > 0 || !scan->is_long) access = SPILL_ONE;
-    batch->chain_work++;
-    return spilled_version_read(scan->fragment, last->row, access, batch->arena,
-                                &last->read.version);
-}
-
 /* Examines one index entry and adds its row to the batch if it qualifies. Returns BUSY if the scan
- * must wait for the row's writer, and otherwise as spilled_row_read. */
+ * must wait for the row's writer. */
 static enum status scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
                               const struct ordered_cursor *cursor, uint32_t row,
                               struct last_read *last) {
@@ -220,11 +207,6 @@ static enum status scan_visit(const struct fragment_scan *scan, struct fragment_
     case VERSION_ABSENT: return STATUS_OK;
     case VERSION_MUST_WAIT: batch->writer = last->read.writer; return STATUS_BUSY;
     case VERSION_VISIBLE: break;
-    }
-    if (version_is_spilled(last->read.version)) {
-        if (PLANTED(SKIP_SPILLED_ROW)) return STATUS_OK;
-        const enum status status = scan_read_spilled(scan, batch, last);
-        if (status != STATUS_OK) return status;
     }
     if (PLANTED(INDEX_ONLY_NEWEST) && !version_is_pending(newest) &&
         !version_is_tombstone(newest) && !scan_entry_is_of(scan, cursor, row, newest))
@@ -354,6 +336,7 @@ static const struct lsm_version *cold_version_find(const struct lsm_history *row
 struct cold_row {
     struct slice key;
     struct lsm_version version;
+    uint32_t writer; /* the transaction to wait for, after BUSY */
 };
 
 /* Follows a secondary entry from the files to its row. Returns NOT_FOUND if the view does not see a
@@ -385,23 +368,93 @@ static enum status cold_entry_follow(const struct fragment_scan *scan,
     return matches ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
-static enum status cold_row_find(const struct fragment_scan *scan,
+/* ---- cold rows with write intents (L11) ---- */
+
+/* A locking scan needs the intents of all transactions, because they are locks. */
+static const struct version_view *scan_intent_view(const struct fragment_scan *scan) {
+    return scan->want == SCAN_CANDIDATES && !PLANTED(PASS_SPILLED_LOCK) ? NULL : &scan->view;
+}
+
+/* Finds the primary key and the intents of the cold row to which the cursor's entry leads. */
+static enum status entry_intents(const struct fragment_scan *scan,
                                  const struct merge_cursor *cursor, struct arena *arena,
-                                 struct cold_row *row_out) {
+                                 struct slice *key_out, struct row_intents *intents_out) {
+    const struct lsm_history *history = &cursor->history;
+    *intents_out = cursor->intents;
+    *key_out = scan->index == 0 ? history->key.bytes : cursor->intent_key;
+    for (uint32_t i = 0; key_out->size == 0 && i < history->version_count; i++)
+        if (!history->versions[i].is_tombstone)
+            *key_out = merge_cursor_primary_key(cursor, &history->versions[i]);
+    if (scan->index == 0 || key_out->size == 0 ||
+        fragment_row_find(scan->fragment, *key_out, key_hash(*key_out)) != MEMORY_NONE)
+        return STATUS_OK;
+    return row_intents_get(scan->fragment, *key_out, scan_intent_view(scan), arena, intents_out);
+}
+
+static bool row_has_entry(const struct merge_cursor *cursor, struct slice row,
+                          struct arena *arena) {
+    return row.size > 0 &&
+           (cursor->index == 0 || fragment_entry_matches(cursor->fragment, cursor->index, row,
+                                                         cursor->history.key.bytes, arena));
+}
+
+/* Does for a row with intents what scan_visit does for a resident one. Returns END if the committed
+ * versions decide. */
+static enum status intent_row_find(const struct fragment_scan *scan,
+                                   const struct merge_cursor *cursor,
+                                   const struct row_intents *intents, struct arena *arena,
+                                   struct cold_row *row_io) {
+    if (intent_has(&intents->versions[0], INTENT_IS_PART) && !scan->has_parts)
+        return STATUS_NOT_FOUND;
+    row_io->writer = intents->table->spill->writer;
+    if (scan->want == SCAN_CANDIDATES && row_io->writer != scan->view.writer) {
+        for (uint32_t i = 0; i < intents->count; i++)
+            if (row_has_entry(cursor, intents->versions[i].value, arena)) return STATUS_OK;
+        return cursor->history.versions[0].is_tombstone ? STATUS_NOT_FOUND : STATUS_OK;
+    }
+    const enum status status = row_intents_find(intents, &scan->view, &row_io->version);
+    if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_END : status;
+    return row_has_entry(cursor, row_io->version.value, arena) ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+/* ---- the merged scan ---- */
+
+static enum status committed_row_find(const struct fragment_scan *scan,
+                                      const struct merge_cursor *cursor, struct arena *arena,
+                                      struct cold_row *row_out) {
     if (scan->index > 0) return cold_entry_follow(scan, cursor, arena, row_out);
     const struct lsm_version *version = cold_version_find(&cursor->history, &scan->view);
     if (version == NULL || (row_is_part(version->value) && !scan->has_parts))
         return STATUS_NOT_FOUND;
-    *row_out = (struct cold_row){cursor->history.key.bytes, *version};
+    *row_out = (struct cold_row){.key = cursor->history.key.bytes, .version = *version};
     return STATUS_OK;
+}
+
+static enum status cold_row_find(const struct fragment_scan *scan,
+                                 const struct merge_cursor *cursor, struct arena *arena,
+                                 struct cold_row *row_out) {
+    if (cursor->source_count == 0) return committed_row_find(scan, cursor, arena, row_out);
+    struct row_intents intents;
+    *row_out = (struct cold_row){0};
+    enum status status = entry_intents(scan, cursor, arena, &row_out->key, &intents);
+    if (status != STATUS_OK) return status;
+    if (intents.count == 0) return committed_row_find(scan, cursor, arena, row_out);
+    if (PLANTED(SKIP_SPILLED_ROW)) return STATUS_NOT_FOUND;
+    status = intent_row_find(scan, cursor, &intents, arena, row_out);
+    if (status != STATUS_END) return status;
+    struct fragment_scan clean = *scan;
+    clean.view.is_dirty = false; /* VERSION-6 */
+    return committed_row_find(&clean, cursor, arena, row_out);
 }
 
 /* Examines an entry from the files, and adds its row to the batch if it qualifies. */
 static enum status cold_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
                               const struct merge_cursor *cursor) {
     struct cold_row cold;
+    cold.writer = WRITER_NONE;
     batch->chain_work += cursor->history.version_count / STORED_VERSIONS_PER_WORK_ROW;
     const enum status status = cold_row_find(scan, cursor, batch->arena, &cold);
+    if (status == STATUS_BUSY) batch->writer = cold.writer;
     if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     struct fragment_row *row = &batch->rows[batch->row_count++];
     *row = (struct fragment_row){.key = arena_copy(batch->arena, cold.key),
@@ -428,7 +481,7 @@ static void cold_rows_prefetch(const struct fragment_scan *scan, struct fragment
         if (merge_cursor_next(cursor) != STATUS_OK) return;
         batch->chain_work++;
         if (cursor->row == MEMORY_NONE &&
-            cold_entry_follow(scan, cursor, batch->arena, &row) == STATUS_DAMAGED)
+            cold_row_find(scan, cursor, batch->arena, &row) == STATUS_DAMAGED)
             return;
     }
 }
@@ -455,6 +508,7 @@ static enum scan_result scan_merged(const struct fragment_scan *scan, const stru
                                     struct fragment_batch *batch) {
     struct merge_cursor cursor;
     merge_cursor_open(&cursor, scan->fragment, scan->index, range, batch->arena);
+    merge_cursor_add_intents(&cursor, scan_intent_view(scan));
     struct last_read last_read = {.row = MEMORY_NONE};
     enum status moved = STATUS_OK, visited = STATUS_OK;
     uint32_t deleted_count = 0;
@@ -469,7 +523,8 @@ static enum scan_result scan_merged(const struct fragment_scan *scan, const stru
         if (visited != STATUS_OK) break;
         batch->examined++;
         deleted_count += batch->row_count == row_count && cursor.row == MEMORY_NONE &&
-                         cursor.history.versions[0].is_tombstone;
+                         cursor.history.versions[0].is_tombstone &&
+                         cursor.history.versions[0].timestamp > 0;
     }
     const struct buffer *last = visited == STATUS_OK ? &cursor.key : &cursor.previous_key;
     batch->resume = arena_copy(batch->arena, last->size > 0 ? buffer_slice(last) : scan->resume);

@@ -1,45 +1,69 @@
-/* storage/rows/fragment_spill.h: moves the rows of large open transactions to disk (L11).
+/* storage/rows/fragment_spill.h: moves the writes of large open transactions to disk (L11).
  *
- * A row with a pending version cannot be evicted. Spilling moves only the bytes of its versions to
- * the shard's LSM tree. The anchor, the version headers, the index entries and the lock stay in
- * memory, so every decision about visibility and conflicts is made as before.
+ * An entry of a write set keeps its row in memory. Spilling turns the oldest pending versions into
+ * write intents (intent.h), and then frees their entries and their row locks. Such a row is evicted
+ * and loaded like any other, together with its pending versions.
  *
- * fragment_load brings the bytes back, and scans read them in place. No function here waits.
- * NOT_CACHED and DAMAGED have the meanings of fragment_cache.h.
+ * No function here waits. NOT_CACHED and DAMAGED have the meanings of fragment_cache.h.
  */
 #ifndef STORAGE_ROWS_FRAGMENT_SPILL_H
 #define STORAGE_ROWS_FRAGMENT_SPILL_H
 
 #include "storage/rows/fragment.h"
 
-struct fragment_spilling {
-    uint64_t held_bytes_max; /* A transaction whose unspilled rows take no more is left alone. */
-    uint32_t budget;         /* in rows; each call subtracts its work */
-    uint64_t spilled_count;  /* Each call adds the rows that it has spilled. */
-    /* These are set if rows remain that wait for room in the write buffer, or for a flush. */
-    bool needs_room, needs_flush;
-};
-/* Spills the oldest writes of the largest undecided transaction. It must not run during a
- * request. */
-void fragments_spill(struct fragments *fragments, struct fragment_spilling *spilling);
-bool fragments_have_spilled(const struct fragments *fragments);
-bool fragment_has_spilled(const struct fragment *fragment);
-bool writer_has_spilled(const struct fragments *fragments, uint32_t writer);
-/* Estimates the memory that a transaction's writes would keep if all their rows were spilled. The
- * writes before it became large do not count. */
-uint64_t writer_kept_bytes(const struct fragments *fragments, uint32_t writer);
+struct lock_table;
 
-/* Loads the row that fragment_commit or fragment_undo would process next. Those functions stop at a
- * row that they cannot load. Returns OK, NOT_CACHED, DAMAGED or FULL. */
-MUST_USE enum status writer_load_next(struct fragments *fragments, uint32_t writer);
-/* Loads all rows of a transaction in one call, so it suits only small ones. */
-MUST_USE enum status writer_load_all(struct fragments *fragments, uint32_t writer);
-/* Completes a result of fragment_written_next whose row is spilled, and leaves that row on disk.
- * The bytes are valid until the step ends. Returns OK, NOT_CACHED or DAMAGED. */
-MUST_USE enum status fragment_written_read(struct fragment_written *written, struct arena *scratch);
-/* Reads a part of a before-image (S3) in the same way, even if the part is cold or its row's writer
- * has deleted it. The part of a dropped column may be gone, and is then empty. */
-MUST_USE enum status fragment_read_part(const struct fragment *fragment, struct slice key,
-                                        struct arena *scratch, struct slice *part_out);
+bool fragments_have_spilled(const struct fragments *fragments);
+bool writer_has_spilled(const struct fragments *fragments, uint32_t writer);
+/* Returns an upper bound for the keys and rows of the transaction that are on disk. */
+uint64_t writer_spilled_bytes(const struct fragments *fragments, uint32_t writer);
+
+/* ---- spilling, which proceeds in batches and must not run during a request ---- */
+
+/* Returns the large writer after this one. WRITER_NONE precedes the first and follows the last. */
+uint32_t large_writer_next(const struct fragments *fragments, uint32_t writer);
+/* Estimates the memory that a batch up to this statement would make evictable. It is 0 if the
+ * large writer has no such writes, or is busy with a batch or a rollback. */
+uint64_t writer_spillable_bytes(const struct fragments *fragments, uint32_t writer,
+                                uint32_t statement);
+/* Begins that batch. Its statements must make no further write, and can only be undone whole. */
+void writer_spill_begin(struct fragments *fragments, uint32_t writer, uint32_t statement);
+
+struct fragment_spilling {
+    struct lock_table *locks;
+    uint32_t budget;     /* in rows; each call subtracts its work */
+    uint64_t generation; /* out: the last flush that a batch waits for, or 0 */
+    bool needs_room;     /* out: whether one waits for room in the write buffer */
+};
+/* Continues the batch of a large writer, if it has one. The writer must be undecided, and no
+ * cursor over its writes or its locks may be open. */
+void writer_spill_advance(struct fragments *fragments, uint32_t writer,
+                          struct fragment_spilling *spilling);
+/* Must precede fragment_undo of an ACTIVE writer. Spilled versions stand for their locks, so this
+ * locks the key ranges in which some will be undone. Returns FULL if there is no memory. */
+MUST_USE enum status writer_keep_undone_locks(struct fragments *fragments, struct lock_table *locks,
+                                              uint32_t writer, uint32_t statement);
+
+/* ---- the passes over a transaction's intents (intent_pass.c) ---- */
+
+struct written_visitor {
+    /* Any result other than OK ends the call, and the next call repeats the row. */
+    enum status (*take)(void *context, const struct fragment_written *written);
+    void *context;
+    bool needs_before; /* whether it calls fragment_written_before */
+};
+/* Visits the next rows that fragment_written_next omits because their last write is spilled.
+ * Returns OK if none is left, END if it must be called again, NOT_CACHED, DAMAGED, or the result
+ * of the visitor. */
+MUST_USE enum status writer_log_spilled(struct fragments *fragments, uint32_t writer,
+                                        const struct written_visitor *visitor);
+/* Stamps the next spilled rows of a COMMITTED writer, and at least one. fragment_commit does the
+ * same, but does not tell why it has stopped. Returns OK, NOT_CACHED, DAMAGED or FULL. */
+MUST_USE enum status writer_stamp_spilled(struct fragments *fragments, uint32_t writer,
+                                          uint32_t budget);
+/* Copies the next spilled versions into memory for fragment_pending_of, so it suits only small
+ * transactions. It returns as writer_log_spilled. A new batch or a rollback frees the copies. */
+MUST_USE enum status writer_copy_spilled(struct fragments *fragments, uint32_t writer);
+bool writer_has_copied(const struct fragments *fragments, uint32_t writer);
 
 #endif

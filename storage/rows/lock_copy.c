@@ -50,6 +50,13 @@ struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t owner
     return copies;
 }
 
+struct lock_copy lock_copy_of_implicit(struct lock_name name) {
+    /* The lock may have begun as that of a search, which outlasts the undo of an insert. */
+    const struct lock_holding holding = {.origin = HOLDING_REQUESTED, .was_shared = true};
+    return (struct lock_copy){
+        .name = name, .mode = LOCK_EXCLUSIVE, .history = history_of(&holding)};
+}
+
 enum status range_copy_restore(struct lock_table *table, uint32_t owner,
                                const struct range_copy *copy) {
     const struct range_request wanted = {.place = copy->held.place,

@@ -36,5 +36,7 @@ MUST_USE enum status range_copy_restore(struct lock_table *table, uint32_t owner
                                         const struct range_copy *copy);
 MUST_USE enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
                                        const struct lock_copy *copy);
+/* Describes the lock for which a spilled version stands (L11). */
+struct lock_copy lock_copy_of_implicit(struct lock_name name);
 
 #endif

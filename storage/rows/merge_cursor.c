@@ -65,6 +65,93 @@ void merge_cursor_open_pass(struct merge_cursor *cursor, const struct fragment *
     merge_cursor_open(cursor, fragment, 0, &rest, arena);
 }
 
+/* ---- the key spaces of the index ---- */
+
+struct merge_source {
+    struct table_intents *table; /* It is NULL for the committed entries. */
+    uint64_t space;
+    struct lsm_cursor *cursor; /* It is NULL after its end. */
+    struct lsm_history history;
+    bool is_taken; /* whether the merge has returned `history` */
+};
+
+void merge_cursor_add_intents(struct merge_cursor *cursor, const struct version_view *view) {
+    const struct fragment *fragment = cursor->fragment;
+    uint32_t count = 1;
+    for (struct table_intents *table = fragment->intents; table != NULL; table = table->next)
+        count += table_intents_concern(table, view);
+    if (count == 1 || fragment->residency != RESIDENCY_PARTIAL) return;
+    cursor->sources = arena_array(cursor->key.arena, struct merge_source, count);
+    cursor->sources[cursor->source_count++] = (struct merge_source){.space = cursor->range.space};
+    for (struct table_intents *table = fragment->intents; table != NULL; table = table->next)
+        if (table_intents_concern(table, view))
+            cursor->sources[cursor->source_count++] =
+                (struct merge_source){table, .space = table_intents_space(table, cursor->index)};
+    cursor->files_state = MERGE_FILES_CLOSED;
+}
+
+static void sources_open(struct merge_cursor *cursor, struct lsm_range range) {
+    struct lsm_tree *tree = cursor->fragment->owner->tree;
+    if (cursor->source_count == 0) cursor->files = lsm_cursor_open(tree, &range, cursor->key.arena);
+    for (uint32_t i = 0; i < cursor->source_count; i++) {
+        struct merge_source *source = &cursor->sources[i];
+        range.space = source->space;
+        source->cursor = range.space == 0 ? NULL : lsm_cursor_open(tree, &range, cursor->key.arena);
+        source->is_taken = true;
+        /* The files have neither filters for prefixes nor expiries for intents. */
+        range.prefix = SLICE_EMPTY;
+        range.expired = (struct lsm_expiry){0};
+    }
+}
+
+/* Finds the next key. It goes on after a miss, so that all sources request their blocks. */
+static enum status sources_advance(struct merge_cursor *cursor, struct lsm_key *key_out) {
+    enum status result = STATUS_END;
+    for (uint32_t i = 0; i < cursor->source_count; i++) {
+        struct merge_source *source = &cursor->sources[i];
+        if (source->cursor == NULL) continue;
+        const enum status status =
+            source->is_taken ? lsm_cursor_next(source->cursor, &source->history) : STATUS_OK;
+        if (status == STATUS_DAMAGED) return status;
+        if (status == STATUS_END) source->cursor = NULL;
+        if (status == STATUS_NOT_CACHED) result = status;
+        if (status != STATUS_OK || result == STATUS_NOT_CACHED) continue;
+        if (result == STATUS_END || (slice_compare(source->history.key.bytes, key_out->bytes) >
+                                     0) == cursor->range.is_backward)
+            *key_out = source->history.key;
+        result = STATUS_OK;
+    }
+    return result;
+}
+
+static enum status sources_merge(struct merge_cursor *cursor) {
+    static const struct lsm_version never = {.is_tombstone = true};
+    struct lsm_key key = {0};
+    const enum status status = sources_advance(cursor, &key);
+    if (status != STATUS_OK) return status;
+    cursor->history = (struct lsm_history){key, &never, 1};
+    cursor->intents = (struct row_intents){0};
+    cursor->intent_key = SLICE_EMPTY;
+    for (uint32_t i = 0; i < cursor->source_count; i++) {
+        struct merge_source *source = &cursor->sources[i];
+        source->is_taken =
+            source->cursor != NULL && slice_equal(source->history.key.bytes, key.bytes);
+        if (!source->is_taken) continue;
+        if (source->table == NULL)
+            cursor->history = source->history;
+        else if (cursor->index > 0)
+            cursor->intent_key = source->history.versions[0].value;
+        else if (cursor->intents.count == 0) /* INTENT-2 */
+            cursor->intents = row_intents_of(source->table, &source->history, cursor->key.arena);
+    }
+    return STATUS_OK;
+}
+
+static inline enum status sources_next(struct merge_cursor *cursor) {
+    if (cursor->source_count > 0) return sources_merge(cursor);
+    return lsm_cursor_next(cursor->files, &cursor->history);
+}
+
 /* ---- the files ---- */
 
 /* Compares the key from the files with another one, in the direction of the scan. */
@@ -77,16 +164,14 @@ static int files_compare(const struct merge_cursor *cursor, const struct buffer 
 static enum status files_reach(struct merge_cursor *cursor) {
     for (uint32_t i = 0; cursor->files_state == MERGE_FILES_BEHIND && i < SKIPPED_KEYS_MAX; i++) {
         if (files_compare(cursor, &cursor->key) > 0) return STATUS_OK;
-        const enum status status = lsm_cursor_next(cursor->files, &cursor->history);
+        const enum status status = sources_next(cursor);
         if (status != STATUS_OK) return status;
     }
     if (cursor->files_state != MERGE_FILES_LEVEL) {
-        struct arena *arena = cursor->key.arena;
-        const struct lsm_range rest =
-            merge_range_after(cursor->range, arena_copy(arena, buffer_slice(&cursor->key)));
-        cursor->files = lsm_cursor_open(cursor->fragment->owner->tree, &rest, arena);
+        const struct slice key = arena_copy(cursor->key.arena, buffer_slice(&cursor->key));
+        sources_open(cursor, merge_range_after(cursor->range, key));
     }
-    return lsm_cursor_next(cursor->files, &cursor->history);
+    return sources_next(cursor);
 }
 
 /* Returns OK if the next entry comes from the files, and END if they have none in this gap. */

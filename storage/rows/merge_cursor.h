@@ -6,12 +6,16 @@
  *
  * The cursor reads the files only within gaps. It returns their keys even if they have only
  * tombstones, so that the caller can bound its work. It is valid until the step ends.
+ *
+ * On request, the files include the write intents of open transactions (L11). A key that only
+ * they have gets the history of a row that never existed, which is a tombstone at timestamp 0.
  */
 #ifndef STORAGE_ROWS_MERGE_CURSOR_H
 #define STORAGE_ROWS_MERGE_CURSOR_H
 
 #include "storage/lsm/cursor.h"
 #include "storage/rows/fragment.h"
+#include "storage/rows/intent.h"
 
 /* Where the cursor of the files stands, relative to the current entry. */
 enum merge_files {
@@ -28,6 +32,8 @@ struct merge_cursor {
     struct buffer key;
     uint32_t row;
     struct lsm_history history;
+    struct row_intents intents; /* of a primary key from the files */
+    struct slice intent_key;    /* the primary key to which a secondary intent leads, or empty */
     struct ordered_cursor resident;
     struct buffer previous_key; /* It is empty at the first entry. */
 
@@ -40,6 +46,9 @@ struct merge_cursor {
     bool has_passed_resident;   /* whether `resident` has yet to advance */
     enum merge_files files_state;
     struct lsm_cursor *files;
+    /* With intents, these replace `files`. The first has the committed entries. */
+    struct merge_source *sources;
+    uint32_t source_count;
 };
 
 /* Opens a cursor before the first entry. It ignores range->space, and borrows the range's keys. */
@@ -48,6 +57,8 @@ void merge_cursor_open(struct merge_cursor *cursor, const struct fragment *fragm
 /* Opens a cursor for a long pass over the primary keys after `resume`, which may be empty. */
 void merge_cursor_open_pass(struct merge_cursor *cursor, const struct fragment *fragment,
                             struct slice resume, struct arena *arena);
+/* Adds the intents that concern a view, or all for NULL. It must precede the first move. */
+void merge_cursor_add_intents(struct merge_cursor *cursor, const struct version_view *view);
 /* Moves to the next entry. After END, NOT_CACHED or DAMAGED, only the keys stay valid. */
 MUST_USE enum status merge_cursor_next(struct merge_cursor *cursor);
 /* Finds the cursor's place again, after the caller has added or removed entries. */

@@ -17,6 +17,8 @@ sources = files(
     'fragment_scan.c',
     'fragment_spill.c',
     'hash_index.c',
+    'intent.c',
+    'intent_pass.c',
     'lock.c',
     'lock_copy.c',
     'lock_queue.c',

@@ -20,9 +20,10 @@
  * Header bits:  committed  low = timestamp 56 | position's low 8
  *                          high = flags 4 | older 32 | position's next 28
  *               pending    low = writer 32 | statement 32
- *                          high = flags 4 | older 32 | added entries 28
+ *                          high = flags 4 | older 32 | has intent 1 | added entries 27
  *
- *   - A write set has one entry for each pending version, in the order of the writes.
+ *   - A write set has one entry for each pending version that is not spilled (L11), in the order
+ *     of the writes.
  *   - The write set is a doubly linked list of chunks. Rollback starts at the newest entry. Commit
  *     starts at the oldest and frees the chunks as it goes.
  */
@@ -37,11 +38,12 @@ enum {
     POSITION_HIGH_BITS = POSITION_BITS - POSITION_LOW_BITS,
 };
 static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 56 + 36 + 32 + 4");
-static_assert(VERSION_ADDED_BITS == POSITION_HIGH_BITS,
+static_assert(VERSION_ADDED_BITS + 1 == POSITION_HIGH_BITS,
               "the added flags reuse the high position bits");
 static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk fits the 1024-byte size class");
 
 static const uint64_t position_high_mask = ((uint64_t)1 << POSITION_HIGH_BITS) - 1;
+static const uint64_t added_mask = ((uint64_t)1 << VERSION_ADDED_BITS) - 1;
 static const uint64_t position_low_mask = ((uint64_t)1 << POSITION_LOW_BITS) - 1;
 
 /* ---- header bits ---- */
@@ -70,12 +72,12 @@ uint32_t version_statement(const struct version *version) {
 
 uint32_t version_added(const struct version *version) {
     CHECK(version_is_pending(version));
-    return (uint32_t)(version->high & position_high_mask);
+    return (uint32_t)(version->high & added_mask);
 }
 
 void version_set_added(struct version *version, uint32_t marks) {
-    CHECK(version_is_pending(version) && marks <= position_high_mask);
-    version->high = (version->high & ~position_high_mask) | marks;
+    CHECK(version_is_pending(version) && marks <= added_mask);
+    version->high = (version->high & ~added_mask) | marks;
 }
 
 void version_set_committed(struct version *version, uint64_t timestamp, uint64_t position) {
@@ -113,12 +115,8 @@ void version_clear_flag(struct version *version, enum version_flags flag) {
 
 /* ---- visibility ---- */
 
-enum pending_answer { PENDING_SEEN, PENDING_PASSED, PENDING_AWAITED };
-
-/* Decides from a writer's state whether a reader sees, skips or waits for its pending versions
- * (VERSION-4). The caller handles the reader's own versions. */
-static enum pending_answer view_judge_writer(const struct version_view *view,
-                                             const struct writer_slot *writer) {
+enum pending_answer view_judge_writer(const struct version_view *view,
+                                      const struct writer_slot *writer) {
     if (view->snapshot == SNAPSHOT_DECIDED)
         return writer->state == WRITER_COMMITTED ? PENDING_SEEN : PENDING_PASSED;
     bool in_time = writer->timestamp <= view->snapshot; /* always true for SNAPSHOT_NEWEST */
@@ -153,7 +151,7 @@ static const struct version *version_find_dirty(const struct writers *writers, u
             if (writer_at(writers, version_writer(version))->state == WRITER_ABORTED) continue;
         }
         if (view->snapshot > TIMESTAMP_MAX) return version; /* This read fetches no parts. */
-        return !version_is_spilled(version) && row_is_stub(version_row(version)) ? NULL : version;
+        return row_is_stub(version_row(version)) ? NULL : version;
     }
     return NULL;
 }
@@ -277,7 +275,7 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
 void writer_decide_abort(struct writers *writers, uint32_t slot) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_PREPARED);
-    CHECK((writer->write_count == 0) == (writer->chunk_last == MEMORY_NONE));
+    CHECK((writer->write_count == writer->spilled_count) == (writer->chunk_last == MEMORY_NONE));
     writer_move(writers, writer, WRITER_ABORTED);
 }
 
@@ -329,9 +327,10 @@ void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes) {
 /* Accounts for one write leaving the write set. Entries do not record their size, so it subtracts
  * the average. */
 static void writer_uncharge(struct writer_slot *writer) {
-    CHECK(writer->write_count > 0);
-    uint64_t share = writer->bytes / writer->write_count--;
-    writer->bytes -= share;
+    CHECK(writer->write_count > writer->spilled_count);
+    const uint64_t count = writer->write_count-- - writer->spilled_count;
+    writer->bytes -= writer->bytes / count;
+    writer->replaced_bytes -= writer->replaced_bytes / count;
 }
 
 const struct writer_entry *writer_newest(const struct writers *writers, uint32_t slot) {
@@ -365,6 +364,8 @@ enum status writer_pop_entry(struct writers *writers, uint32_t slot,
     struct writer_chunk *chunk = chunk_at(writers, writer->chunk_last);
     chunk->count--;
     writer_uncharge(writer);
+    if (writer->chunk_last == writer->chunk_first && chunk->count == writer->taken_count)
+        chunk->count = writer->taken_count = 0;
     if (chunk->count == 0) writer_drop_chunk(writers, writer);
     return STATUS_OK;
 }
@@ -376,7 +377,7 @@ struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t s
     if (*chunk_io == MEMORY_NONE) {
         if (writer->chunk_first == MEMORY_NONE) return NULL;
         *chunk_io = writer->chunk_first;
-        *index_io = 0;
+        *index_io = writer->taken_count;
     }
     struct writer_chunk *chunk = chunk_at(writers, *chunk_io);
     if (*index_io == chunk->count) {
@@ -392,7 +393,6 @@ struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t s
 enum status writer_take_oldest(struct writers *writers, uint32_t slot,
                                struct writer_entry *entry_out) {
     struct writer_slot *writer = writer_at(writers, slot);
-    CHECK(writer->state == WRITER_COMMITTED);
     if (writer->chunk_first == MEMORY_NONE) return STATUS_NOT_FOUND;
     uint32_t handle = writer->chunk_first;
     struct writer_chunk *chunk = chunk_at(writers, handle);
@@ -408,6 +408,17 @@ enum status writer_take_oldest(struct writers *writers, uint32_t slot,
         writer->chunk_last = MEMORY_NONE;
     memory_give(writers->memory, handle, writer_chunk_bytes(chunk->room));
     return STATUS_OK;
+}
+
+struct writer_entry writer_spill_oldest(struct writers *writers, uint32_t slot) {
+    struct writer_slot *writer = writer_at(writers, slot);
+    struct writer_entry entry;
+    const enum status status = writer_take_oldest(writers, slot, &entry);
+    CHECK(status == STATUS_OK);
+    writer->write_count++;
+    writer->spilled_count++;
+    writer->spilled_statement = entry.statement;
+    return entry;
 }
 
 void writers_abandon(struct writers *writers) {

@@ -14,7 +14,7 @@
  *       numbers decrease from newest to oldest.
  *   (VERSION-3) A version's bytes never change. A slice of them is valid until the current step
  *       (the handling of one event) ends, or until fragment_collect, fragment_compact,
- *       fragment_undo, fragment_commit or fragments_spill runs, whichever comes first.
+ *       fragment_undo or fragment_commit runs, whichever comes first.
  *   (VERSION-4) The writer's state decides whether a pending version is visible. A transaction sees
  *       its own versions. Readers skip those of ACTIVE and ABORTED writers. They wait for a
  *       PREPARED writer if its timestamp is at or below their snapshot, or if they have no snapshot
@@ -80,12 +80,16 @@ struct writer_slot {
     uint64_t write_count; /* writes that commit or rollback has not processed yet */
     uint32_t chunk_first; /* handle of the write set's oldest chunk */
     uint32_t chunk_last;
-    uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that commit has processed */
-    uint64_t bytes;       /* memory of its writes; shrinks as commit or rollback processes them */
+    uint32_t taken_count; /* entries of the oldest chunk that were committed or spilled */
+    uint64_t bytes;       /* memory of the writes in its write set */
     uint32_t next_free;
     uint32_t spill;          /* handle of a large writer's state in fragment_spill.c */
     bool has_replicated;     /* whether it has written to a fully replicated table (E9) */
     uint64_t replaced_bytes; /* the versions beneath its writes, which cannot be evicted */
+    /* The writes up to this statement have left the write set (L11). spilled_count is their share
+     * of write_count, and stays the same until all of them are stamped or undone. */
+    uint32_t spilled_statement;
+    uint64_t spilled_count;
 };
 
 /* The table of a shard's transactions that may write or lock rows. The shard changes their states.
@@ -150,15 +154,13 @@ enum version_flags {
 
 /* One version of a row. The 128 bits in `low` and `high` hold these fields, with widths in bits:
  *   committed: timestamp 56 | position 36 | older 32 | flags 4
- *   pending:   writer 32, statement 32    | added entries 28 | older 32 | flags 4
+ *   pending:   writer 32, statement 32    | has intent 1, added entries 27 | older 32 | flags 4
  */
 struct version {
     uint64_t low, high;
     uint32_t size; /* length of `bytes` */
     uint8_t bytes[];
 };
-/* This bit of `size` means that `bytes` only refer to the row, which is on disk (L11). */
-#define VERSION_SIZE_SPILLED 0x80000000u
 #define VERSION_HEADER_BYTES 20
 static_assert(offsetof(struct version, bytes) == VERSION_HEADER_BYTES, "bytes follow the size");
 #define VERSION_TOMBSTONE_BYTES 16 /* omits `size`, because deletes must fit when memory is full */
@@ -203,22 +205,17 @@ uint32_t version_writer(const struct version *version);
 uint32_t version_statement(const struct version *version);
 /* A pending version has this many bits to mark the indexes to which it added an entry
  * (FRAGMENT-INDEX-3). */
-#define VERSION_ADDED_BITS 28
+#define VERSION_ADDED_BITS 27
 uint32_t version_added(const struct version *version);
 void version_set_added(struct version *version, uint32_t marks);
-static inline bool version_is_spilled(const struct version *v) {
-    return !version_is_tombstone(v) && (v->size & VERSION_SIZE_SPILLED) != 0;
-}
 static inline struct slice version_row(const struct version *v) {
     if (version_is_tombstone(v)) return SLICE_EMPTY;
-    CHECK((v->size & VERSION_SIZE_SPILLED) == 0); /* L2 */
     return (struct slice){v->bytes, v->size};
 }
 /* Returns the size of the version in bytes, including its header. */
 static inline size_t version_bytes(const struct version *v) {
-    return version_is_tombstone(v)
-               ? VERSION_TOMBSTONE_BYTES
-               : VERSION_HEADER_BYTES + (size_t)(v->size & ~VERSION_SIZE_SPILLED);
+    return version_is_tombstone(v) ? VERSION_TOMBSTONE_BYTES
+                                   : VERSION_HEADER_BYTES + (size_t)v->size;
 }
 
 void version_set_committed(struct version *version, uint64_t timestamp, uint64_t position);

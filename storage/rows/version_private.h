@@ -30,12 +30,33 @@ static_assert(sizeof(struct writer_entry) == 16, "63 entries and a header are 10
  * *chunk_io and *index_io to 0 before the first call. */
 struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
                                        uint32_t *chunk_io, uint32_t *index_io);
-/* Moves the oldest entry of a COMMITTED writer's write set into entry_out. Returns NOT_FOUND if the
+/* Moves the oldest entry of the write set into entry_out. Returns NOT_FOUND if the
  * set is empty. */
 MUST_USE enum status writer_take_oldest(struct writers *writers, uint32_t slot,
                                         struct writer_entry *entry_out);
+/* Removes the oldest entry of an undecided writer, whose version stays pending (L11). */
+struct writer_entry writer_spill_oldest(struct writers *writers, uint32_t slot);
 /* Frees the write sets of all writers without touching their rows. It is used when the whole shard
  * is closed. */
 void writers_abandon(struct writers *writers);
+
+/* A pending version has this mark once it is appended to the LSM tree (intent.h). */
+static inline bool version_has_intent(const struct version *version) {
+    return (version->high >> VERSION_ADDED_BITS & 1) != 0;
+}
+static inline void version_note_intent(struct version *version) {
+    version->high |= (uint64_t)1 << VERSION_ADDED_BITS;
+}
+static inline bool version_is_in_write_set(const struct writers *writers, const struct version *v) {
+    if (!version_is_pending(v)) return false;
+    return !version_has_intent(v) ||
+           version_statement(v) > writer_at(writers, version_writer(v))->spilled_statement;
+}
+
+enum pending_answer { PENDING_SEEN, PENDING_PASSED, PENDING_AWAITED };
+/* Decides from a writer's state whether a reader sees, skips or waits for its pending versions
+ * (VERSION-4). The caller handles the reader's own versions. */
+enum pending_answer view_judge_writer(const struct version_view *view,
+                                      const struct writer_slot *writer);
 
 #endif

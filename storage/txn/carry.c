@@ -21,6 +21,7 @@
 #include "storage/txn/carry.h"
 
 #include "base/grow.h"
+#include "base/hash.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
@@ -55,10 +56,9 @@ static struct carry_size txn_size(const struct shard *shard, const struct shard_
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
     uint64_t items = 1 + writer->write_count + lock_count_of(shard->locks, txn->slot) +
                      txn->statement_count + txn->table_count;
-    /* Spilled rows are loaded together with the versions that they replace. */
-    const uint64_t loaded_bytes =
-        writer_has_spilled(shard->fragments, txn->slot) ? writer->replaced_bytes : 0;
-    return (struct carry_size){writer->bytes + loaded_bytes + ITEM_BYTES * items, items};
+    items += writer->spilled_count; /* Their locks are carried too. */
+    const uint64_t bytes = writer->bytes + writer_spilled_bytes(shard->fragments, txn->slot);
+    return (struct carry_size){bytes + ITEM_BYTES * items, items};
 }
 
 static void size_add(struct carry_size *sum, struct carry_size size) {
@@ -95,7 +95,7 @@ static bool txn_has_queued_roll_back(const struct shard_txn *txn) {
 
 /* Returns whether the transaction will be carried, but has rows on disk. */
 static bool txn_must_load(const struct shard *shard, const struct shard_txn *txn) {
-    return txn->machine.state == TXN_ACTIVE && writer_has_spilled(shard->fragments, txn->slot) &&
+    return txn->machine.state == TXN_ACTIVE && !writer_has_copied(shard->fragments, txn->slot) &&
            carry_fits(txn_size(shard, txn));
 }
 
@@ -103,9 +103,10 @@ void carry_load_spilled(struct shard *shard) {
     if (!fragments_have_spilled(shard->fragments)) return;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn_must_load(shard, txn) &&
-            writer_load_all(shard->fragments, txn->slot) == STATUS_NOT_CACHED)
-            (void)shard_take_ticket(shard);
+        if (!txn_must_load(shard, txn)) continue;
+        const enum status status = writer_copy_spilled(shard->fragments, txn->slot);
+        if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
+        if (status == STATUS_END) store_want_turn_end(shard->store);
     }
 }
 
@@ -171,7 +172,41 @@ static void put_entry(struct buffer *out, enum entry_kind kind, uint32_t number)
     pack_u32(out, number);
 }
 
-static void put_locks(struct buffer *out, const struct shard *shard, const struct shard_txn *txn) {
+struct carried_versions {
+    const struct fragment_pending *list;
+    uint64_t count;
+};
+
+static void put_lock(struct buffer *out, const struct lock_copy *lock) {
+    put_entry(out, ENTRY_LOCK, lock->lock_round);
+    pack_u32(out, lock->name.table_id);
+    pack_u64(out, lock->name.key_hash);
+    buffer_append_byte(out, (uint8_t)lock->mode);
+    pack_u16(out, lock->history);
+}
+
+/* A spilled row gets its exclusive lock back, in place of any that was requested later. */
+static void put_row_locks(struct buffer *out, const struct lock_copies *copies,
+                          struct carried_versions versions) {
+    struct map spilled;
+    map_open(&spilled, out->arena->source);
+    for (uint64_t i = 0; i < versions.count; i++) {
+        if (!versions.list[i].is_lock) continue;
+        const struct lock_name name = {versions.list[i].table_id, key_hash(versions.list[i].key)};
+        const struct lock_copy lock = lock_copy_of_implicit(name);
+        put_lock(out, &lock);
+        map_put(&spilled, hash_pair(name.table_id, name.key_hash), out);
+    }
+    for (uint32_t i = 0; i < copies->lock_count; i++) {
+        const struct lock_name name = copies->locks[i].name;
+        if (map_find(&spilled, hash_pair(name.table_id, name.key_hash)) == NULL)
+            put_lock(out, &copies->locks[i]);
+    }
+    map_close(&spilled);
+}
+
+static void put_locks(struct buffer *out, const struct shard *shard, const struct shard_txn *txn,
+                      struct carried_versions versions) {
     const struct lock_copies copies = lock_copies_of(shard->locks, txn->slot, out->arena);
     for (uint32_t i = 0; i < copies.range_count; i++) {
         const struct range_held *held = &copies.ranges[i].held;
@@ -184,22 +219,12 @@ static void put_locks(struct buffer *out, const struct shard *shard, const struc
         buffer_append_byte(out, (uint8_t)held->upper.side);
         put_bytes(out, held->upper.key);
     }
-    for (uint32_t i = 0; i < copies.lock_count; i++) {
-        const struct lock_copy *lock = &copies.locks[i];
-        put_entry(out, ENTRY_LOCK, lock->lock_round);
-        pack_u32(out, lock->name.table_id);
-        pack_u64(out, lock->name.key_hash);
-        buffer_append_byte(out, (uint8_t)lock->mode);
-        pack_u16(out, lock->history);
-    }
+    put_row_locks(out, &copies, versions);
     put_entry(out, ENTRY_ROUND, copies.lock_round);
 }
 
-static void put_versions(struct buffer *out, const struct shard *shard,
-                         const struct shard_txn *txn) {
-    uint64_t count = writer_at(shard->writers, txn->slot)->write_count;
-    const struct fragment_pending *versions =
-        fragment_pending_of(shard->fragments, txn->slot, out->arena);
+static void put_versions(struct buffer *out, const struct fragment_pending *versions,
+                         uint64_t count) {
     for (uint64_t i = 0; i < count; i++) {
         put_entry(out, ENTRY_VERSION, versions[i].statement);
         pack_u32(out, versions[i].table_id);
@@ -223,9 +248,10 @@ static void put_transaction(struct buffer *out, const struct shard *shard,
         pack_u32(out, txn->statements[i].first_request);
     }
     for (uint32_t i = 0; i < txn->table_count; i++) put_entry(out, ENTRY_TABLE, txn->tables[i]);
-    if (!PLANTED(FORGET_CARRIED_LOCKS) || writer_at(shard->writers, txn->slot)->write_count > 0)
-        put_locks(out, shard, txn);
-    if (!PLANTED(FORGET_CARRIED_ROWS)) put_versions(out, shard, txn);
+    struct carried_versions versions;
+    versions.list = fragment_pending_of(shard->fragments, txn->slot, out->arena, &versions.count);
+    if (!PLANTED(FORGET_CARRIED_LOCKS) || versions.count > 0) put_locks(out, shard, txn, versions);
+    if (!PLANTED(FORGET_CARRIED_ROWS)) put_versions(out, versions.list, versions.count);
 }
 
 /* Lists the transactions that ended without a log record, so that a delayed request cannot restart

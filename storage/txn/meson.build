@@ -29,6 +29,7 @@ sources = files(
     'participant_replica.c',
     'participant_scan.c',
     'participant_scope.c',
+    'participant_spill.c',
     'participant_write.c',
     'transaction.c',
     'wait_list.c',

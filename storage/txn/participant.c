@@ -447,15 +447,15 @@ static bool roll_back_some(struct shard *shard, struct shard_txn *txn) {
     return is_done;
 }
 
-/* Continues an unfinished undo. If it needs a row that is lost, only an abort keeps the half-undone
- * statement from being committed. */
-static struct run_end roll_back_continue(struct run *run) {
-    const enum status status = writer_load_next(run->shard->fragments, run->txn->slot);
-    if (status == STATUS_OK) return run_yielded();
-    if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
-    participant_answer_done(run, run->txn->id, STATUS_ABORTED, 0);
-    participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
-    return run_done();
+/* Without memory for those locks, only an abort keeps the statement from being committed. */
+static enum status roll_back_keep_locks(struct run *run) {
+    struct shard *shard = run->shard;
+    struct shard_txn *txn = run->txn;
+    if (txn->undo_from == 0 || writer_keep_undone_locks(shard->fragments, shard->locks, txn->slot,
+                                                        txn->undo_from) == STATUS_OK)
+        return STATUS_OK;
+    participant_end(shard, txn, STATUS_ABORTED, run->out);
+    return STATUS_ABORTED;
 }
 
 static struct run_end on_roll_back(struct run *run) {
@@ -474,7 +474,8 @@ static struct run_end on_roll_back(struct run *run) {
     if (status == STATUS_OK && txn->suspended != NULL)
         return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
     if (status == STATUS_OK && run_must_yield(run)) return run_yielded();
-    if (status == STATUS_OK && !roll_back_some(run->shard, txn)) return roll_back_continue(run);
+    if (status == STATUS_OK) status = roll_back_keep_locks(run);
+    if (status == STATUS_OK && !roll_back_some(run->shard, txn)) return run_yielded();
     participant_answer_done(run, id, status, 0);
     return run_done();
 }
@@ -701,7 +702,7 @@ void participant_continue(struct shard *shard, struct request *request, struct e
     if (!list_is_empty(&participants->requests.ready)) store_want_turn_end(shard->store);
 }
 
-/* Lets the commits and aborts that wait for spilled rows use their blocks (LSM-CURSOR-2). */
+/* Lets the commits that wait for spilled rows use their blocks (LSM-CURSOR-2). */
 static void participant_load_spilled(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     participant_leave(shard);
@@ -731,14 +732,17 @@ void participant_on_tree(struct shard *shard, struct effects *out) {
     if (fragments_have_spilled(shard->fragments)) participant_load_spilled(shard, out);
 }
 
-/* Returns whether the cleanup of a spilled transaction pauses until eviction has caught up. It
- * could otherwise load its rows faster than flushes let them leave. */
+/* Returns whether the commit of a spilled transaction pauses until eviction has caught up. It could
+ * otherwise load its rows faster than flushes let them leave. If a late checkpoint waits for it, it
+ * may take as much memory as small requests, which thus cannot starve it. */
 static bool txn_awaits_eviction(struct shard *shard, const struct shard_txn *txn) {
     struct store_common *store = shard->store;
     const struct memory_eviction *eviction = &store->memory.eviction;
     if (txn->slot == WRITER_NONE || !writer_has_spilled(shard->fragments, txn->slot) ||
-        !memory_is_short(&store->memory) || eviction->futile_turn + 1 == eviction->turn ||
-        checkpoint_is_late(store->checkpoint))
+        writer_at(shard->writers, txn->slot)->state != WRITER_COMMITTED ||
+        !memory_is_short(&store->memory) || eviction->futile_turn + 1 == eviction->turn)
+        return false;
+    if (checkpoint_is_late(store->checkpoint) && memory_has_pages(&store->memory, 1, MEMORY_GROW))
         return false;
     /* Eviction rests if a compaction could free enough pages, but pending rows may prevent that. */
     (void)memory_want_room(&store->memory);

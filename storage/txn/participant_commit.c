@@ -33,6 +33,7 @@
 #include "base/hash.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
+#include "storage/lsm/cursor.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
@@ -157,27 +158,49 @@ static enum status txn_add_before(const struct shard *shard, struct shard_txn *t
     return status;
 }
 
-/* Adds the transaction's writes that are not logged yet. It may fail as fragment_written_read. */
+struct write_logging {
+    struct shard *shard;
+    struct shard_txn *txn;
+    struct part_ops *part;
+};
+
+static enum status txn_add_write(void *context, const struct fragment_written *written) {
+    const struct write_logging *logging = context;
+    struct shard *shard = logging->shard;
+    struct shard_txn *txn = logging->txn;
+    struct record_op op = {.table_id = written->table_id,
+                           .kind = written->is_delete ? RECORD_OP_DELETE : RECORD_OP_PUT,
+                           .key = written->key,
+                           .row = written->row};
+    enum status status =
+        shard_has_binlog(shard) ? txn_add_before(shard, txn, written, logging->part) : STATUS_OK;
+    if (status == STATUS_OK) status = part_ops_add(logging->part, &op);
+    if (status != STATUS_OK) return status;
+    branch_charge_op(shard, txn, &op);
+    txn->is_before_logged = false;
+    txn->before_parts_logged = 0;
+    if (txn->is_for_prepare)
+        lock_note_written(shard->locks, (struct lock_name){op.table_id, hash_bytes(op.key)},
+                          txn->slot);
+    return STATUS_OK;
+}
+
+/* Adds the transaction's writes that are not logged yet. It may fail as writer_log_spilled. */
 static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
+    struct write_logging logging = {shard, txn, part};
+    if (writer_has_spilled(shard->fragments, txn->slot)) {
+        const struct written_visitor visitor = {txn_add_write, &logging, shard_has_binlog(shard)};
+        lsm_set_class(shard->store->lsm, WORK_LONG);
+        const enum status status = writer_log_spilled(shard->fragments, txn->slot, &visitor);
+        if (status != STATUS_OK) return part->count > 0 ? STATUS_END : status;
+    }
     struct fragment_written_cursor cursor = txn->logged;
     struct fragment_written written;
     while (fragment_written_next(shard->fragments, txn->slot, &cursor, &written)) {
-        enum status status = fragment_written_read(&written, part->ops.arena);
-        if (status != STATUS_OK) return part->count > 0 ? STATUS_END : status;
-        struct record_op op = {.table_id = written.table_id,
-                               .kind = written.is_delete ? RECORD_OP_DELETE : RECORD_OP_PUT,
-                               .key = written.key,
-                               .row = written.row};
-        if (shard_has_binlog(shard)) status = txn_add_before(shard, txn, &written, part);
-        if (status == STATUS_OK) status = part_ops_add(part, &op);
+        const enum status status = txn_add_write(&logging, &written);
         if (status != STATUS_OK) return status;
-        branch_charge_op(shard, txn, &op);
         txn->logged = cursor;
-        txn->is_before_logged = false;
-        txn->before_parts_logged = 0;
-        struct lock_name name = {written.table_id, hash_bytes(written.key)};
-        if (txn->is_for_prepare) lock_note_written(shard->locks, name, txn->slot);
     }
     return STATUS_OK;
 }

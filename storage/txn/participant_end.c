@@ -108,12 +108,13 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
     return is_done;
 }
 
-/* Loads the next row of a decided transaction, or arranges another attempt (L11). */
-static bool slot_load_next(struct shard *shard, uint32_t slot) {
+/* Stamps the next spilled row of a commit, or arranges another attempt (L11). */
+static bool slot_stamp_next(struct shard *shard, uint32_t slot) {
     struct participants *participants = shard->participants;
     struct shard_txn *txn = participants->by_slot[slot];
     if (txn != NULL && txn->awaits_retry && shard_leads(shard)) return false;
-    const enum status status = writer_load_next(shard->fragments, slot);
+    lsm_set_class(shard->store->lsm, WORK_LONG);
+    const enum status status = writer_stamp_spilled(shard->fragments, slot, 1);
     if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
     if (status == STATUS_OK && txn != NULL) txn->damaged_file = 0;
     /* No event announces the end of DAMAGED or FULL, so both are retried after a pause. */
@@ -162,7 +163,6 @@ void participant_retry_damaged(struct shard *shard, struct effects *out) {
 
 bool slot_may_stamp(struct shard *shard, uint32_t slot) {
     if (slot == WRITER_NONE) return true;
-    if (fragments_have_spilled(shard->fragments) && !slot_load_next(shard, slot)) return false;
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     if (writer->state != WRITER_COMMITTED || writer->write_count == 0) return true;
     /* A large commit leaves the rest of the write buffer to small ones. They cannot starve it,
@@ -170,7 +170,8 @@ bool slot_may_stamp(struct shard *shard, uint32_t slot) {
     enum lsm_pressure limit = LSM_STALLED;
     if (writer->write_count > shard->store->options.step_rows)
         limit = checkpoint_is_late(shard->store->checkpoint) ? LSM_PRESSED : LSM_SHARED;
-    return fragments_await_room(shard->fragments, limit) == STATUS_OK;
+    if (fragments_await_room(shard->fragments, limit) != STATUS_OK) return false;
+    return writer->spilled_count == 0 || slot_stamp_next(shard, slot);
 }
 
 bool participant_has_stamped(const struct shard *shard, uint64_t position) {

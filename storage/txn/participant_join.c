@@ -83,10 +83,7 @@ static enum status search_read_point(struct participant_join *join, struct index
         search->result = SCAN_MUST_WAIT;
         search->writer = read.writer;
         break;
-    case VERSION_VISIBLE:
-        if (version_is_spilled(read.version)) return search_read_batch(join, search, 1);
-        search->rows[search->row_count++].row = version_row(read.version);
-        break;
+    case VERSION_VISIBLE: search->rows[search->row_count++].row = version_row(read.version); break;
     }
     return join_spend(join, 1) ? STATUS_OK : STATUS_BUSY;
 }

@@ -107,7 +107,6 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
 
 bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t request_number,
                      uint32_t budget) {
-    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
     bool is_done = false;
     const uint64_t work_end = fragments_search_work(shard->fragments) + budget;
     for (uint32_t count = 0; !is_done && count + fragments_search_work(shard->fragments) < work_end;
@@ -115,9 +114,7 @@ bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t reques
         struct lock_name name;
         bool unlocks = fragment_undo_unlocks(shard->fragments, txn->slot, request_number,
                                              &name.table_id, &name.key_hash);
-        const uint64_t write_count = writer->write_count;
         is_done = fragment_undo(shard->fragments, txn->slot, request_number, 1);
-        if (writer->write_count == write_count) break; /* It is done, or the next row is spilled. */
         if (unlocks) lock_release_undone(shard->locks, name, txn->slot);
     }
     return is_done;

@@ -15,8 +15,7 @@ enum {
 
 uint64_t participant_kept_bytes(const struct shard *shard, const struct shard_txn *txn) {
     if (txn->slot == WRITER_NONE) return 0;
-    return writer_kept_bytes(shard->fragments, txn->slot) +
-           (uint64_t)lock_count_of(shard->locks, txn->slot) * LOCK_BYTES;
+    return (uint64_t)lock_count_of(shard->locks, txn->slot) * LOCK_BYTES;
 }
 
 enum status txn_check_limit(struct run *run) {

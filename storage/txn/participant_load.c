@@ -15,8 +15,10 @@
  *       one which has waited longest without progress, so no request starves. A long read gives up
  *       its place whenever it has saved some rows.
  */
+#include "row/format/stub.h"
 #include "storage/lsm/cursor.h"
 #include "storage/state/rows.h"
+#include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
 
 /* A cold row behind a secondary index needs up to six reads, one after the other. */
@@ -130,6 +132,8 @@ enum status run_load_ops(struct run *run, const struct shard_table *table, uint3
         if (op.key.size == 0 || op.key.size > KEY_ENCODED_BYTES_MAX)
             continue; /* It is refused later. */
         enum status status = fragment_load(table->fragment, &key, MEMORY_SHRINK);
+        if (status == STATUS_OK && row_is_part(op.row))
+            status = parts_load_stub(run, table, op.key);
         if (status == STATUS_OK && op.kind != WRITE_INSERT)
             status = fragment_load_parts(table->fragment, &key, MEMORY_SHRINK);
         /* The request waits or fails at a duplicate (PARTICIPANT-KEY-2). Its later keys may have
@@ -158,7 +162,8 @@ void run_pin_rows(const struct run *run, struct request *request) {
     if (table == NULL) return;
     struct reader ops = reader_of(message->write.ops);
     for (struct pack_op op; unpack_op(&ops, &op);)
-        fragment_pin(table->fragment, op.key, &request->pins);
+        fragment_pin(table->fragment, row_is_part(op.row) ? stub_row_key(op.key) : op.key,
+                     &request->pins);
 }
 
 /* ---- scans ---- */

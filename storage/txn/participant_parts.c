@@ -16,6 +16,7 @@
 #include "storage/txn/participant_parts.h"
 
 #include "row/format/stub.h"
+#include "storage/rows/fragment_spill.h"
 
 static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
               "a row that stays whole fits into a record");
@@ -30,10 +31,16 @@ static struct slice own_stub(const struct shard_table *table, struct slice part_
     if (key.bytes.size == 0 || key.bytes.size > KEY_ENCODED_BYTES_MAX) return SLICE_EMPTY;
     if (!fragment_is_resident(table->fragment, &key)) return SLICE_EMPTY; /* It is not pending. */
     if (fragment_read(table->fragment, &key, view, &read) != VERSION_VISIBLE) return SLICE_EMPTY;
-    if (version_is_spilled(read.version)) return SLICE_EMPTY; /* A stub is never spilled. */
     bool is_own = version_is_pending(read.version) && version_writer(read.version) == view->writer;
     const struct slice row = version_row(read.version);
     return is_own && row_is_stub(row) ? row : SLICE_EMPTY;
+}
+
+enum status parts_load_stub(const struct run *run, const struct shard_table *table,
+                            struct slice part_key) {
+    const struct fragment_key key = fragment_key_of(stub_row_key(part_key));
+    if (!fragments_have_spilled(run->shard->fragments)) return STATUS_OK;
+    return fragment_load(table->fragment, &key, MEMORY_APPLY);
 }
 
 enum status parts_admit(const struct run *run, const struct shard_table *table,
@@ -69,10 +76,13 @@ enum status parts_follow(struct run *run, struct shard_table *table,
     return STATUS_OK;
 }
 
-void parts_view(const struct shard_table *table, struct slice points,
-                struct version_view *view_io) {
+enum status parts_view(const struct run *run, const struct shard_table *table, struct slice points,
+                       struct version_view *view_io) {
     struct reader reader = reader_of(points);
     struct slice key;
-    if (unpack_point(&reader, &key) && own_stub(table, key, view_io).size > 0)
+    if (view_io->writer == WRITER_NONE || !unpack_point(&reader, &key)) return STATUS_OK;
+    const enum status status = parts_load_stub(run, table, key);
+    if (status == STATUS_OK && own_stub(table, key, view_io).size > 0)
         view_io->snapshot = SNAPSHOT_NEWEST;
+    return status;
 }

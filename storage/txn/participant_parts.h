@@ -18,7 +18,11 @@ MUST_USE enum status parts_follow(struct run *run, struct shard_table *table,
                                   const struct fragment_write *write, struct slice replaced);
 /* Adjusts the view for a read of the separately stored parts of a long row. If the transaction has
  * written that row itself, it must see the newest parts and not those of its snapshot
- * (PARTICIPANT-PARTS-3). */
-void parts_view(const struct shard_table *table, struct slice points, struct version_view *view_io);
+ * (PARTICIPANT-PARTS-3). It returns as fragment_load. */
+MUST_USE enum status parts_view(const struct run *run, const struct shard_table *table,
+                                struct slice points, struct version_view *view_io);
+/* Loads the row of a part if that may have a spilled version (L11). It returns likewise. */
+MUST_USE enum status parts_load_stub(const struct run *run, const struct shard_table *table,
+                                     struct slice part_key);
 
 #endif

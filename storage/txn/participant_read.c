@@ -577,7 +577,10 @@ static struct run_end read_step(struct run *run) {
     struct run_end end;
     if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
         return end;
-    if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
+    if (read->flags & READ_PART) {
+        scan.status = parts_view(run, scan.table, read->positions, &scan.view);
+        if (scan.status != STATUS_OK) return read_wait_or_fail(run, &scan);
+    }
     /* An aggregating or top-n program applies the row limit to its own output, so the scan has
      * none. */
     if (rows.is_collected) scan.row_limit = 0;

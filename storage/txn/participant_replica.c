@@ -273,7 +273,8 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                                    .kind = op->kind == RECORD_OP_DELETE ? WRITE_DELETE : WRITE_PUT,
                                    .row = op->row,
                                    .writer = txn->slot,
-                                   .statement = 1,
+                                   .statement =
+                                       txn->restored_count + 1, /* Each record can spill. */
                                    .need = MEMORY_APPLY};
     status = fragment_write(table->fragment, &write);
     if (status == STATUS_OK) branch_charge_op(shard, txn, op);
@@ -344,6 +345,17 @@ enum status txn_make_room(struct shard *shard) {
     return shard->store->make_room(shard);
 }
 
+/* Lets eviction catch up with a large transaction that is being restored. If nothing can be
+ * evicted, the transaction goes on with the memory beyond the limit. */
+static enum status txn_await_eviction(struct shard *shard, const struct shard_txn *txn) {
+    if (txn->slot == WRITER_NONE) return STATUS_OK;
+    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
+    const struct memory *memory = &shard->store->memory;
+    if (writer->spill == MEMORY_NONE || memory_has_pages(memory, 1, MEMORY_GROW)) return STATUS_OK;
+    const enum status status = txn_make_room(shard);
+    return status == STATUS_FULL ? STATUS_OK : status;
+}
+
 enum status participant_take_over(struct shard *shard) {
     CHECK(shard->role.state == SHARD_RESTORING);
     const struct memory *memory = &shard->store->memory;
@@ -355,7 +367,8 @@ enum status participant_take_over(struct shard *shard) {
         if (txn->machine.state != TXN_PREPARED) continue;
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
-            enum status status = txn_restore_part(shard, txn);
+            enum status status = txn_await_eviction(shard, txn);
+            if (status == STATUS_OK) status = txn_restore_part(shard, txn);
             if (status == STATUS_FULL) status = txn_make_room(shard);
             /* If memory ran out, give up the partly restored row versions and locks, so that the
              * other shards can use that memory until the next attempt. */

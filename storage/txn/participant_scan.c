@@ -25,7 +25,6 @@
 #include "base/planted.h"
 #include "base/work_budget.h"
 #include "row/format/stub.h"
-#include "storage/rows/fragment_spill.h"
 #include "storage/rows/lock_view.h"
 #include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
@@ -376,8 +375,7 @@ static bool scan_passes_live(const struct position_scan *scan, struct slice key_
     case VERSION_ABSENT: return true;
     case VERSION_VISIBLE: break;
     }
-    return !version_is_spilled(read.version) &&
-           scan_expiry_rejects(scan, version_row(read.version));
+    return scan_expiry_rejects(scan, version_row(read.version));
 }
 
 /* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
@@ -526,7 +524,7 @@ static enum scan_stop scan_count_rows(struct position_scan *scan,
 static enum scan_stop scan_candidate(struct position_scan *scan, const struct fragment_batch *batch,
                                      uint32_t at) {
     const struct fragment_row *row = &batch->rows[at];
-    const bool loads = batch->cold_count > 0 || fragment_has_spilled(scan->table->fragment);
+    const bool loads = batch->cold_count > 0;
     const enum scan_stop stop = loads ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE) {
         /* The expiry of a spilled row is known only now. */

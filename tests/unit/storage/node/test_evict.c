@@ -106,14 +106,14 @@ Test(evict, a_transaction_spills_rows_that_do_not_fit) {
             cr_assert_eq(write_patiently(world, &write), STATUS_OK);
             cr_assert_leq(memory_page_bytes_used(memory), memory_limit_bytes(memory));
         }
-        cr_assert(fragment_has_spilled(table_of(world)));
+        cr_assert(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
         cr_assert_eq(world_read(world, 1, 0, 0), 1);
         if (commits)
             cr_assert_eq(world_commit(world, 1, 1, write.request), STATUS_OK);
         else
             world_depose(world, 1);
         world_run_for(world, 3000000);
-        cr_assert_not(fragment_has_spilled(table_of(world)));
+        cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
         for (uint32_t id = 0; id < ROW_COUNT / 2; id += 7)
             cr_assert_eq(world_read(world, 1, id, 0), 1 + commits);
         world_close(world);
@@ -138,15 +138,16 @@ Test(evict, a_spilled_commit_ends_although_memory_is_fragmented) {
         while (memory_take(memory, SLOT_BYTES, MEMORY_GROW, &slots[count]) == STATUS_OK) count++;
     }
     for (uint32_t i = 0; i < count; i += 2) memory_give(memory, slots[i], SLOT_BYTES);
-    cr_assert(memory_is_short(memory) && fragment_has_spilled(table_of(world)));
+    cr_assert(memory_is_short(memory) &&
+              fragments_have_spilled(world_shard(world, 0, 1)->fragments));
     cr_assert_eq(world_commit(world, 1, 1, write.request), STATUS_OK);
     world_run_for(world, 10000000);
-    cr_assert_not(fragment_has_spilled(table_of(world)));
+    cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
     for (uint32_t i = 1; i < count; i += 2) memory_give(memory, slots[i], SLOT_BYTES);
     world_close(world);
 }
 
-/* ROWS-MEMORY-6. Each row gets so many versions that it cannot spill. */
+/* ROWS-MEMORY-6. All versions of one row must fit into memory. */
 Test(evict, a_transaction_that_does_not_fit_fails_and_the_others_go_on) {
     struct shard_world *world = small_world(1);
     for (uint32_t id = 0; id < 300; id++) put(world, id, 1);
@@ -154,7 +155,8 @@ Test(evict, a_transaction_that_does_not_fit_fails_and_the_others_go_on) {
         .shard = 1, .txn = 1, .statement = 1, .kind = WRITE_PUT, .k = 1, .note_bytes = ROW_BYTES};
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
-        write.id = 1000 + write.request++ / 16;
+        write.id = 1000;
+        write.request++;
         status = write_patiently(world, &write);
     }
     cr_assert_eq(status, STATUS_FULL);

@@ -12,6 +12,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/lock.h"
 #include "tests/unit/storage/lsm/tree_world.h"
 #include "tests/unit/storage/test_table.h"
 
@@ -21,6 +22,9 @@ struct model_version {
     uint64_t timestamp;
     struct slice row; /* It is empty for a deletion. */
     struct model_version *older;
+    /* A pending version has a statement, and may replace another one. */
+    uint32_t statement, logged_count;
+    struct model_version *replaced;
 };
 
 struct model {
@@ -33,6 +37,7 @@ struct model {
     struct model_version *committed[ROWS_MAX], *pending[ROWS_MAX];
     uint32_t writer; /* the open transaction, or WRITER_NONE */
     uint32_t statement;
+    struct lock_table *locks;
     uint64_t spilled_count;
     bool is_inverted;
 };
@@ -83,6 +88,7 @@ static struct model *model_open(uint32_t seed, uint32_t id_count, uint64_t cache
     arena_open(&model->table.scratch, &world->source, 0);
     arena_open(&model->action_arena, &world->source, 0);
     table_open(model);
+    model->locks = lock_table_open(&model->table.arena, &model->table.region.memory, 4);
     for (uint32_t id = 0; id < id_count; id++)
         model->keys[id] =
             fragment_key_of(arena_copy(&model->table.arena, test_key(&model->table, id).bytes));
@@ -92,6 +98,7 @@ static struct model *model_open(uint32_t seed, uint32_t id_count, uint64_t cache
 static void model_close(struct model *model) {
     tree_world_run(model->world, 0);
     fragments_close(model->table.fragments);
+    lock_table_close(model->locks);
     EXPECT(model, model->table.region.memory.allocation_count == 0);
     arena_close(&model->action_arena);
     arena_close(&model->table.scratch);
@@ -139,16 +146,20 @@ static struct model_version *version_draw(struct model *model, uint32_t id) {
 
 static struct slice row_seen(const struct model *model, uint32_t id,
                              const struct version_view *view) {
-    if (model->pending[id] != NULL && (view->is_dirty || view->writer == model->writer))
-        return model->pending[id]->row;
-    const struct model_version *version = model->committed[id];
-    while (version != NULL && !view->is_dirty && version->timestamp > view->snapshot)
+    const struct model_version *version = model->pending[id];
+    const bool is_own = version != NULL && view->writer == model->writer;
+    while (is_own && version != NULL && version->statement >= view->statement_below)
+        version = version->replaced;
+    if (version != NULL && (view->is_dirty || is_own)) return version->row;
+    version = model->committed[id];
+    while (version != NULL && (is_own || !view->is_dirty) && version->timestamp > view->snapshot)
         version = version->older;
     return version == NULL ? SLICE_EMPTY : version->row;
 }
 
 static bool row_exists(const struct model *model, uint32_t id) {
-    return row_seen(model, id, &(struct version_view){.is_dirty = true}).size > 0;
+    return row_seen(model, id, &(struct version_view){.writer = WRITER_NONE, .is_dirty = true})
+               .size > 0;
 }
 
 static void apply(struct model *model, uint32_t id, struct model_version *version) {
@@ -169,7 +180,7 @@ static void act_apply(struct model *model) {
 
 static void act_write(struct model *model) {
     const uint32_t id = draw(model, model->id_count);
-    if (model->writer == WRITER_NONE) model->writer = test_writer(&model->table, model->now);
+    if (model->writer == WRITER_NONE) model->writer = test_writer(&model->table, 2 * model->now);
     struct model_version *version = version_draw(model, id);
     struct fragment_write write = {
         .key = model->keys[id], .row = version->row, .writer = model->writer};
@@ -181,38 +192,117 @@ static void act_write(struct model *model) {
     load(model, id);
     const enum status status = fragment_write(model->table.fragment, &write);
     EXPECT(model, (status == STATUS_OK) == (row_exists(model, id) != (write.kind == WRITE_INSERT)));
-    if (status == STATUS_OK) model->pending[id] = version;
+    if (status != STATUS_OK) return;
+    version->statement = write.statement;
+    version->replaced = model->pending[id];
+    if (version->replaced != NULL && version->replaced->statement == write.statement)
+        version->replaced = version->replaced->replaced;
+    model->pending[id] = version;
+}
+
+static void act_disturb(struct model *model);
+static void act_read(struct model *model);
+
+static void act_roll_back(struct model *model) {
+    if (model->writer == WRITER_NONE) return;
+    const uint32_t writer = model->writer, last = ++model->statement;
+    const uint32_t first = last - draw(model, MIN(last, 5u));
+    model->writer = WRITER_NONE; /* It must not spill meanwhile. */
+    while (!fragment_undo(model->table.fragments, writer, first, 1)) act_disturb(model);
+    model->writer = writer;
+    for (uint32_t id = 0; id < model->id_count; id++)
+        while (model->pending[id] != NULL && model->pending[id]->statement >= first)
+            model->pending[id] = model->pending[id]->replaced;
+}
+
+static uint32_t id_of(const struct model *model, struct slice key) {
+    uint32_t id = 0;
+    while (!slice_equal(model->keys[id].bytes, key)) id++;
+    return id;
+}
+
+/* Checks the versions that a hand-over would carry. */
+static void act_carry(struct model *model) {
+    if (model->writer == WRITER_NONE) return;
+    struct fragments *fragments = model->table.fragments;
+    while (!writer_has_copied(fragments, model->writer))
+        (void)has_waited(model, writer_copy_spilled(fragments, model->writer));
+    struct model_version *next[ROWS_MAX];
+    memcpy(next, model->pending, sizeof next);
+    uint64_t count;
+    const struct fragment_pending *list =
+        fragment_pending_of(fragments, model->writer, &model->action_arena, &count);
+    while (count-- > 0) {
+        struct model_version **version = &next[id_of(model, list[count].key)];
+        EXPECT(model, count == 0 || list[count - 1].statement <= list[count].statement);
+        EXPECT(model, *version != NULL && (*version)->statement == list[count].statement);
+        EXPECT(model, slice_equal((*version)->row, list[count].row));
+        *version = (*version)->replaced;
+    }
+    for (uint32_t id = 0; id < model->id_count; id++) EXPECT(model, next[id] == NULL);
+}
+
+static struct slice committed_row(const struct model *model, uint32_t id) {
+    return model->committed[id] == NULL ? SLICE_EMPTY : model->committed[id]->row;
+}
+
+static enum status written_take(void *context, const struct fragment_written *written) {
+    struct model *model = context;
+    const uint32_t id = id_of(model, written->key);
+    EXPECT(model, slice_equal(written->row, model->pending[id]->row));
+    EXPECT(model, slice_equal(fragment_written_before(written), committed_row(model, id)));
+    model->pending[id]->logged_count++;
+    return STATUS_OK;
 }
 
 /* Checks the rows that a commit would log, with the rows that they replace. */
 static void written_check(struct model *model) {
+    struct fragments *fragments = model->table.fragments;
+    const struct written_visitor visitor = {written_take, model, .needs_before = true};
+    while (writer_has_spilled(fragments, model->writer) &&
+           has_waited(model, writer_log_spilled(fragments, model->writer, &visitor))) {}
     struct fragment_written_cursor cursor = {0};
-    struct fragment_written written;
-    while (fragment_written_next(model->table.fragments, model->writer, &cursor, &written)) {
-        while (has_waited(model, fragment_written_read(&written, &model->action_arena))) {}
-        uint32_t id = 0;
-        while (!slice_equal(model->keys[id].bytes, written.key)) id++;
-        const struct model_version *before = model->committed[id];
-        EXPECT(model, slice_equal(written.row, model->pending[id]->row));
-        EXPECT(model, slice_equal(fragment_written_before(&written),
-                                  before == NULL ? SLICE_EMPTY : before->row));
+    for (struct fragment_written row;
+         fragment_written_next(fragments, model->writer, &cursor, &row);)
+        written_take(model, &row);
+    for (uint32_t id = 0; id < model->id_count; id++) {
+        const struct model_version *version = model->pending[id];
+        if (version == NULL) continue;
+        EXPECT(model,
+               version->logged_count == (version->row.size + committed_row(model, id).size > 0));
     }
 }
 
-static void act_end_transaction(struct model *model) {
-    if (model->writer == WRITER_NONE) return;
+static void table_check(struct model *model);
+
+/* Readers must see the outcome at once, however far the cleanup has got. */
+static void writer_clean_up(struct model *model, uint32_t writer) {
     struct fragments *fragments = model->table.fragments;
+    const bool commits = writer_at(fragments_writers(fragments), writer)->state == WRITER_COMMITTED;
+    do {
+        act_disturb(model);
+        if (writer_has_spilled(fragments, writer)) table_check(model);
+        while (commits && writer_has_spilled(fragments, writer) &&
+               has_waited(model, writer_stamp_spilled(fragments, writer, 1))) {}
+        act_read(model);
+    } while (!(commits ? fragment_commit(fragments, writer, 3)
+                       : fragment_undo(fragments, writer, 0, 3)));
+    EXPECT(model, lock_release_all(model->locks, writer, UINT32_MAX));
+    writer_close(fragments_writers(fragments), writer);
+}
+
+static void act_end_transaction(struct model *model) {
+    const uint32_t writer = model->writer;
+    if (writer == WRITER_NONE) return;
+    struct writers *writers = fragments_writers(model->table.fragments);
     const bool commits = draw(model, 4) > 0;
     written_check(model);
+    model->spilled_count += writer_at(writers, writer)->spilled_count;
     model->now++;
     if (commits)
-        writer_decide_commit(fragments_writers(fragments), model->writer, model->now, model->now);
+        writer_decide_commit(writers, writer, model->now, model->now);
     else
-        writer_decide_abort(fragments_writers(fragments), model->writer);
-    while (!(commits ? fragment_commit(fragments, model->writer, 3)
-                     : fragment_undo(fragments, model->writer, 0, 3)))
-        while (has_waited(model, writer_load_next(fragments, model->writer))) {}
-    writer_close(fragments_writers(fragments), model->writer);
+        writer_decide_abort(writers, writer);
     for (uint32_t id = 0; id < model->id_count && commits; id++) {
         if (model->pending[id] == NULL) continue;
         model->committed[id] = model->pending[id];
@@ -220,6 +310,7 @@ static void act_end_transaction(struct model *model) {
     }
     memset(model->pending, 0, sizeof model->pending);
     model->writer = WRITER_NONE;
+    writer_clean_up(model, writer);
 }
 
 /* ---- work that changes no answer ---- */
@@ -252,10 +343,18 @@ static void evict_some(struct model *model) {
 }
 
 static void spill_some(struct model *model) {
-    struct fragment_spilling some = {.budget = 1 + draw(model, 20)};
-    fragments_spill(model->table.fragments, &some);
-    model->spilled_count += some.spilled_count;
-    if (some.spilled_count > 0 && draw(model, 2)) flush(model);
+    struct fragments *fragments = model->table.fragments;
+    if (model->writer == WRITER_NONE || large_writer_next(fragments, WRITER_NONE) == WRITER_NONE)
+        return;
+    model->statement += draw(model, 2);
+    if (writer_spillable_bytes(fragments, model->writer, model->statement) > 0)
+        writer_spill_begin(fragments, model->writer, model->statement);
+    do {
+        struct fragment_spilling some = {.locks = model->locks, .budget = 1 + draw(model, 20)};
+        writer_spill_advance(fragments, model->writer, &some);
+        if (some.generation != 0 && draw(model, 4) > 0) flush(model);
+    } while (draw(model, 3) > 0);
+    if (draw(model, 2)) evict_all(model);
 }
 
 static void act_disturb(struct model *model) {
@@ -372,6 +471,7 @@ static struct version_view view_draw(struct model *model) {
     struct version_view view = version_view_snapshot(recent_timestamp(model));
     if (model->world->snapshot != 0 && draw(model, 3) == 0) view.snapshot = model->world->snapshot;
     if (draw(model, 3) == 0) view.writer = model->writer;
+    if (draw(model, 3) == 0) view.statement_below = model->statement - draw(model, 4);
     view.is_dirty = draw(model, 6) == 0;
     return view;
 }
@@ -506,9 +606,21 @@ static void act_scan(struct model *model) {
     while (draw(model, 3) == 0);
 }
 
+static void table_check(struct model *model) {
+    struct fragment_scan scan = {.fragment = model->table.fragment,
+                                 .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
+                                 .is_long = true,
+                                 .view = view_draw(model)};
+    scan.index = draw(model, 2);
+    scan_check(model, scan, CALM);
+}
+
 static void act_verify(struct model *model) {
     uint64_t count = 0;
-    for (uint32_t id = 0; id < model->id_count; id++) count += row_exists(model, id);
+    for (uint32_t id = 0; id < model->id_count; id++) /* FRAGMENT-EVICT-4 */
+        count += fragment_is_resident(model->table.fragment, &model->keys[id])
+                     ? row_exists(model, id)
+                     : committed_row(model, id).size > 0;
     EXPECT(model, fragment_row_count(model->table.fragment) == count);
     inspect_fragment_verify(model->table.fragment, &model->table.scratch);
     const char *difference =
@@ -523,7 +635,9 @@ static const struct {
     uint32_t per_mille;
 } actions[] = {{act_apply, 150},
                {act_write, 150},
-               {act_end_transaction, 60},
+               {act_end_transaction, 20},
+               {act_roll_back, 20},
+               {act_carry, 20},
                {act_disturb, 330},
                {act_advance_horizon, 80},
                {act_read, 80},

@@ -5,6 +5,7 @@
 
 #include "storage/lsm/cursor.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_spill.h"
 #include "tests/unit/storage/txn/two_shards.h"
 
 #define SECOND_US ((uint64_t)1000000)
@@ -355,8 +356,8 @@ Test(participant_load, a_damaged_block_fails_only_its_keys_and_names_its_file) {
     world_close(world);
 }
 
-/* PARTICIPANT-END-4 */
-Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and_no_others) {
+/* Returns a world in which Bob has inserted and spilled all rows, and the number of his requests. */
+static struct shard_world *world_with_spilled_rows(uint32_t *request_count_out) {
     struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     evict_always(world, 0);
@@ -364,11 +365,26 @@ Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and
     for (write.request = 1; write.id < ID_END; write.id += 200, write.request++)
         ask_ok(world, write_many(world, write, 100, 2));
     world_run_for(world, SECOND_US);
+    cr_assert(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
+    *request_count_out = write.request - 1;
+    return world;
+}
+
+/* FRAGMENT-SPILL-3 */
+Test(participant_load, a_transaction_with_damaged_intents_aborts_and_releases_its_locks) {
+    uint32_t request_count;
+    struct shard_world *world = world_with_spilled_rows(&request_count);
     damage_files(world, 0);
-    struct message *abort = world_request(world, MESSAGE_ABORT, 1);
-    abort->abort = (struct abort){.incarnation = WORLD_INCARNATION, .txn_number = BOB};
-    ask_ok(world, abort);
-    for (uint64_t txn = 10; txn < 12; txn++) {
+    cr_assert_eq(world_commit(world, 1, BOB, request_count), STATUS_ABORTED);
+    world_run_for(world, SECOND_US);
+    ask_ok(world, locking_read(world, 10, ID_END - 2));
+    cr_assert_eq(fragment_row_count(fragment_on(world, 0)), 0);
+    world_close(world);
+}
+
+/* PARTICIPANT-END-4 */
+Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and_no_others) {
+    XXX for (uint64_t txn = 10; txn < 12; txn++) {
         struct message *waiter = locking_read(world, txn, ID_END - 2);
         world_send(world, waiter);
         world_run_for(world, 3 * SECOND_US / 2);

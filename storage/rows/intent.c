@@ -1,0 +1,210 @@
+/* intent.c: writes and looks up write intents. intent.h has their layout and invariants. */
+#include "storage/rows/intent.h"
+
+#include "base/grow.h"
+#include "base/planted.h"
+#include "row/format/stub.h"
+#include "storage/rows/fragment_private.h"
+
+static const struct writer_slot *writer_of(const struct table_intents *table) {
+    return writer_at(&table->fragment->owner->writers, table->spill->writer);
+}
+
+/* ---- key spaces ---- */
+
+struct table_intents *table_intents_find(const struct fragment *fragment, uint32_t writer) {
+    struct table_intents *table = fragment->intents;
+    while (table != NULL && table->spill->writer != writer) table = table->next;
+    return table;
+}
+
+struct table_intents *table_intents_open(struct writer_spill *spill, struct fragment *fragment) {
+    struct arena *arena = &spill->spill_arena;
+    struct table_intents *table = arena_new(arena, struct table_intents);
+    *table = (struct table_intents){.next = fragment->intents,
+                                    .spill = spill,
+                                    .fragment = fragment,
+                                    .number = spill->table_count,
+                                    .first_statement = UINT32_MAX,
+                                    .first_key = buffer_of(arena),
+                                    .last_key = buffer_of(arena)};
+    spill->tables = array_grow(arena, spill->tables, spill->table_count, &spill->table_capacity,
+                               sizeof(struct table_intents *));
+    spill->tables[spill->table_count++] = fragment->intents = table;
+    fragment->pending_count++;
+    fragment->owner->intent_table_count++;
+    return table;
+}
+
+void table_intents_close(struct table_intents *table) {
+    struct fragment *fragment = table->fragment;
+    for (uint32_t i = 0; i < table->space_count; i++)
+        lsm_space_drop(fragment->owner->tree, table->spaces[i].space);
+    struct table_intents **link = &fragment->intents;
+    while (*link != table) link = &(*link)->next;
+    *link = table->next;
+    fragment->pending_count--;
+    fragment->owner->intent_table_count--;
+}
+
+uint64_t table_intents_space(const struct table_intents *table, uint32_t index) {
+    for (uint32_t i = 0; i < table->space_count; i++)
+        if (table->spaces[i].index_id == table->fragment->indexes[index].id)
+            return table->spaces[i].space;
+    return 0;
+}
+
+static uint64_t space_take(struct table_intents *table, uint32_t index) {
+    uint64_t space = table_intents_space(table, index);
+    if (space != 0) return space;
+    space = lsm_space_create(table->fragment->owner->tree);
+    table->spaces = array_grow(&table->spill->spill_arena, table->spaces, table->space_count,
+                               &table->space_capacity, sizeof *table->spaces);
+    table->spaces[table->space_count++] =
+        (struct intent_space){table->fragment->indexes[index].id, space};
+    return space;
+}
+
+/* ---- writing ---- */
+
+static void space_append(struct table_intents *table, uint32_t index, struct slice key,
+                         struct lsm_version version) {
+    struct fragments *owner = table->fragment->owner;
+    const struct lsm_entry entry = {{space_take(table, index), key, (uint16_t)key.size}, version};
+    lsm_append(owner->tree, &entry);
+    owner->copy_work += 1 + (key.size + version.value.size) / BYTES_PER_WORK_ROW;
+}
+
+void intent_append_entries(struct table_intents *table, uint32_t index, struct slice key,
+                           struct slice row) {
+    if (row.size == 0 || row_is_part(row) || PLANTED(OMIT_INTENT_ENTRY)) return;
+    struct fragment_entries entries = {
+        .fragment = table->fragment, .index = index, .key = key, .row = row};
+    struct buffer *entry = &table->fragment->owner->key;
+    const struct lsm_version version = {.timestamp = LSM_TIMESTAMP_PENDING, .value = key};
+    while (fragment_entries_next(&entries, entry))
+        if (entry->size <= ORDERED_KEY_BYTES_MAX) /* FRAGMENT-INDEX-4 */
+            space_append(table, index, buffer_slice(entry), version);
+}
+
+static void bounds_extend(struct table_intents *table, struct slice key, uint32_t statement) {
+    struct writer_spill *spill = table->spill;
+    if (table->first_key.size == 0 || slice_compare(key, buffer_slice(&table->first_key)) < 0)
+        buffer_replace(&table->first_key, key);
+    if (slice_compare(key, buffer_slice(&table->last_key)) > 0)
+        buffer_replace(&table->last_key, key);
+    table->first_statement = MIN(table->first_statement, statement);
+    table->last_statement = MAX(table->last_statement, statement);
+    spill->first_statement = MIN(spill->first_statement, statement);
+    spill->last_statement = MAX(spill->last_statement, statement);
+}
+
+void intent_append(struct table_intents *table, uint32_t row, const struct version *version) {
+    const struct fragment *fragment = table->fragment;
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, row);
+    const uint32_t older = version_older(version);
+    const bool replaces = older != MEMORY_NONE && !version_is_tombstone(version_at(memory, older));
+    const struct lsm_version intent = {
+        .timestamp = LSM_TIMESTAMP_PENDING + version_statement(version),
+        .position = (version_flags_of(version) & VERSION_RESTATES ? INTENT_RESTATES : 0u) |
+                    (anchor_is_part(anchor) ? INTENT_IS_PART : 0u) |
+                    (replaces ? INTENT_REPLACES : 0u),
+        .value = version_row(version)};
+    space_append(table, 0, row_key(anchor), intent);
+    bounds_extend(table, row_key(anchor), version_statement(version));
+    table->spill->appended_bytes += anchor->key_size + intent.value.size;
+    if (anchor_is_part(anchor)) return;
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        if (!replaces || !index_keys_equal(fragment, i, version, version_at(memory, older)))
+            intent_append_entries(table, i, row_key(anchor), intent.value); /* INTENT-3 */
+}
+
+/* ---- reading ---- */
+
+bool table_intents_concern(const struct table_intents *table, const struct version_view *view) {
+    const struct writer_slot *writer = writer_of(table);
+    if (writer->state == WRITER_ABORTED || writer->spilled_statement < table->first_statement ||
+        table->number < table->spill->stamped.table)
+        return false;
+    if (view == NULL || view->is_dirty) return true;
+    if (view->writer == table->spill->writer) return table->first_statement < view->statement_below;
+    return view_judge_writer(view, writer) != PENDING_PASSED;
+}
+
+static bool statement_is_undone(const struct writer_spill *spill, uint32_t statement) {
+    uint32_t low = 0, high = spill->undone_count;
+    while (low < high) {
+        const uint32_t middle = (low + high) / 2;
+        if (spill->undone[middle].last < statement)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < spill->undone_count && spill->undone[low].first <= statement;
+}
+
+static bool key_is_stamped(const struct table_intents *table, struct slice key) {
+    const struct intent_position *stamped = &table->spill->stamped;
+    return table->number == stamped->table && slice_compare(key, buffer_slice(&stamped->key)) <= 0;
+}
+
+struct row_intents row_intents_of(struct table_intents *table, const struct lsm_history *history,
+                                  struct arena *arena) {
+    if (key_is_stamped(table, history->key.bytes)) return (struct row_intents){0};
+    struct lsm_version *live = arena_alloc(arena, history->version_count * sizeof *live);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < history->version_count; i++) {
+        const uint32_t statement = intent_statement(&history->versions[i]);
+        if (statement <= writer_of(table)->spilled_statement &&
+            !statement_is_undone(table->spill, statement))
+            live[count++] = history->versions[i];
+    }
+    return (struct row_intents){table, live, count};
+}
+
+static bool table_may_have(const struct table_intents *table, struct slice key) {
+    return slice_compare(key, buffer_slice(&table->last_key)) <= 0 &&
+           slice_compare(key, buffer_slice(&table->first_key)) >= 0 && !key_is_stamped(table, key);
+}
+
+enum status row_intents_get(const struct fragment *fragment, struct slice key,
+                            const struct version_view *view, struct arena *arena,
+                            struct row_intents *intents_out) {
+    enum status result = STATUS_OK;
+    *intents_out = (struct row_intents){0};
+    for (struct table_intents *table = fragment->intents; table != NULL; table = table->next) {
+        if (!table_intents_concern(table, view) || !table_may_have(table, key)) continue;
+        const struct lsm_key stored = {table_intents_space(table, 0), key, (uint16_t)key.size};
+        struct lsm_history history;
+        const enum status status = lsm_get(fragment->owner->tree, &stored, 0, arena, &history);
+        if (status == STATUS_DAMAGED) return status;
+        if (status == STATUS_NOT_CACHED) result = status;
+        if (status == STATUS_OK) *intents_out = row_intents_of(table, &history, arena);
+        if (intents_out->count > 0) return STATUS_OK; /* INTENT-2 */
+    }
+    return result;
+}
+
+enum status row_intents_find(const struct row_intents *intents, const struct version_view *view,
+                             struct lsm_version *version_out) {
+    const struct writer_slot *writer = writer_of(intents->table);
+    if (view->writer == intents->table->spill->writer) {
+        for (uint32_t i = 0; i < intents->count; i++) {
+            *version_out = (struct lsm_version){.value = intents->versions[i].value};
+            if (intent_statement(&intents->versions[i]) < view->statement_below) return STATUS_OK;
+        }
+        return STATUS_NOT_FOUND;
+    }
+    *version_out = (struct lsm_version){.value = intents->versions[0].value};
+    if (view->is_dirty && (view->snapshot > TIMESTAMP_MAX || !row_is_stub(version_out->value)))
+        return STATUS_OK; /* VERSION-6 */
+    switch (view_judge_writer(view, writer)) {
+    case PENDING_PASSED: return STATUS_NOT_FOUND;
+    case PENDING_AWAITED: return STATUS_BUSY;
+    case PENDING_SEEN: break;
+    }
+    version_out->timestamp = writer->timestamp;
+    version_out->position = writer->position;
+    return STATUS_OK;
+}
