@@ -70,7 +70,9 @@ struct store_options {
     /* The work that a filter or expression pushed down by a SQL daemon may do in one step
      * (base/work_budget.h). */
     uint32_t step_work;
-    uint32_t step_rows;          /* rows that a shard may process in one step */
+    uint32_t
+        row_lock_count; /* limit of a transaction's locks on unwritten rows in a shard (X12a) */
+    uint32_t step_rows; /* rows that a shard may process in one step */
     uint64_t write_buffer_bytes; /* size of each of the two write buffers of the LSM trees */
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */

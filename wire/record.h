@@ -300,6 +300,8 @@ enum record_op_kind {
     /* `row` is the next piece of the transaction's annotation (wire/annotation.h), and `key` is
      * empty. The pieces precede all writes and locks. Replicas skip them. */
     RECORD_OP_ANNOTATION = 9,
+    /* Like RECORD_OP_SHARED_RANGE, for exclusive locks. It needs FORMAT_LEVEL_0_10. */
+    RECORD_OP_EXCLUSIVE_RANGE = 10,
 };
 #define RECORD_RANGE_HEAD_BYTES 6
 #define RECORD_RANGE_SIDE_MAX   2
@@ -311,10 +313,12 @@ struct record_op {
 
 /* Returns whether the operation changes no row, as is the case for locks and XA branch names. */
 static inline bool record_op_is_lock(const struct record_op *op) {
-    return op->kind >= RECORD_OP_SHARE && op->kind <= RECORD_OP_SHARED_RANGE;
+    return (op->kind >= RECORD_OP_SHARE && op->kind <= RECORD_OP_SHARED_RANGE) ||
+           op->kind == RECORD_OP_EXCLUSIVE_RANGE;
 }
 static inline bool record_op_is_range(const struct record_op *op) {
-    return op->kind == RECORD_OP_RANGE || op->kind == RECORD_OP_SHARED_RANGE;
+    return op->kind == RECORD_OP_RANGE || op->kind == RECORD_OP_SHARED_RANGE ||
+           op->kind == RECORD_OP_EXCLUSIVE_RANGE;
 }
 size_t record_op_size(const struct record_op *op);
 void record_op_append(struct buffer *ops, const struct record_op *op);

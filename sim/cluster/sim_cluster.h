@@ -87,6 +87,7 @@ struct sim_cluster_options {
     /* The most rows that a storage node handles in one step. It is also used as `batch_rows` in
      * struct cluster_options. */
     uint32_t step_rows;
+    uint32_t row_lock_count; /* As in the options of a store. */
     /* About how many rows the key-value workload loads at the start (struct workload_options). */
     uint32_t first_rows;
     /* The size above which a row's long values are stored outside it, and the size of the parts in

@@ -86,6 +86,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .long_read_pause_us = sim_cluster->long_read_pause_us,
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,
+        .row_lock_count = sim_cluster->row_lock_count,
         .seed = sim_cluster->seed + node->node,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node)};
     node->charged = (struct inspect_store){0};

@@ -189,27 +189,34 @@ struct span_sums {
     int64_t count, keys, values;
 };
 
-struct shared_scan {
+struct watched_scan {
     struct span span;
-    bool is_by_primary_key;
+    bool is_by_primary_key, is_exclusive;
+    bool lists_keys;       /* Whether it names each key instead of the range. */
     struct span_sums sums; /* The sums that the locking scan returned. */
 };
 
-static bool sum_span(struct sql_client_answer *answer, const struct shared_scan *scan,
+static bool sum_span(struct sql_client_answer *answer, const struct watched_scan *scan,
                      const char *lock, struct span_sums *sums_out) {
-    if (!sql_run(answer,
-                 "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
-                 "FORCE INDEX %s BETWEEN %u AND %u %s",
-                 scan->is_by_primary_key ? "(PRIMARY) WHERE id" : "(by_place) WHERE place",
-                 scan->span.low, scan->span.high, lock))
-        return false;
+    struct buffer text = buffer_of(&answer->sql_client->arena);
+    buffer_printf(
+        &text,
+        "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
+        "FORCE INDEX %s %s",
+        scan->is_by_primary_key ? "(PRIMARY) WHERE id" : "(by_place) WHERE place",
+        scan->lists_keys ? "IN (" : "BETWEEN ");
+    for (uint32_t key = scan->span.low; scan->lists_keys && key < scan->span.high; key++)
+        buffer_printf(&text, "%u, ", key);
+    if (!scan->lists_keys) buffer_printf(&text, "%u AND ", scan->span.low);
+    buffer_printf(&text, "%u%s %s", scan->span.high, scan->lists_keys ? ")" : "", lock);
+    if (!sql_run_text(answer, buffer_slice(&text))) return false;
     *sums_out = (struct span_sums){answer->numbers[0], answer->numbers[1], answer->numbers[2]};
     return true;
 }
 
-/* Reads the rows of a shared scan again, and checks that they have not changed (ORDER-CLIENT-2).
+/* Reads the rows of a locking scan again, and checks that they have not changed (ORDER-CLIENT-2).
  * Returns false if the read failed. */
-static bool check_unchanged(struct sql_client_answer *answer, const struct shared_scan *scan,
+static bool check_unchanged(struct sql_client_answer *answer, const struct watched_scan *scan,
                             const char *lock) {
     struct span_sums now;
     if (!sum_span(answer, scan, lock, &now)) return false;
@@ -221,35 +228,50 @@ static bool check_unchanged(struct sql_client_answer *answer, const struct share
     return true;
 }
 
+/* Checks that another transaction gets no conflicting lock on the scanned rows (ORDER-CLIENT-2). */
+static void check_locked(struct sql_client_answer *answer, struct watched_scan scan) {
+    const char *lock = scan.is_exclusive ? "FOR SHARE SKIP LOCKED" : "FOR UPDATE SKIP LOCKED";
+    struct span_sums locked;
+    scan.is_by_primary_key = random_chance(&answer->sql_client->random, 0.5);
+    scan.lists_keys = false;
+    if (sum_span(answer, &scan, lock, &locked) && locked.count > 0)
+        history_violation(answer->sql_client->options.common.history, FOUND_SHARED_LOCK,
+                          "%s got %ld of the locked keys %u to %u", lock, (long)locked.count,
+                          scan.span.low, scan.span.high);
+}
+
 /* Keeps checking the scanned rows while the XA branch is prepared. XA PREPARE has detached the
  * session from the branch, so its non-locking reads see every later commit. */
-static void watch_prepared(struct order_client *client, const struct shared_scan *scan) {
+static void watch_prepared(struct order_client *client, const struct watched_scan *scan) {
     struct sql_client *sql_client = &client->sql_client;
     struct sql_client_answer answer = sql_answer_new(sql_client);
     uint64_t until_us = sql_client->waiter.now_us + random_below(&sql_client->random, WATCH_US_MAX);
     client->history->prepared_count++;
     while (sql_client->waiter.now_us < until_us && !session_must_close(sql_client->session)) {
         sql_client_sleep(sql_client, WATCH_REST_US);
-        (void)check_unchanged(&answer, scan, "");
+        if (check_unchanged(&answer, scan, "")) check_locked(&answer, *scan);
     }
 }
 
-/* Runs a shared scan inside an XA branch, and prepares the branch. The branch also updates a row
+/* Runs a locking scan inside an XA branch, and prepares the branch. The branch also updates a row
  * above the scan, because only a transaction that writes logs its locks. */
 static void scan_in_branch(struct order_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct random *random = &sql_client->random;
     struct sql_client_answer answer = sql_answer_new(sql_client);
     uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
-    struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
-                               .is_by_primary_key = random_chance(random, 0.6)};
+    struct watched_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
+                                .is_by_primary_key = random_chance(random, 0.6)};
     if (random_chance(random, 0.4)) scan.span.high = KEY_END - 2; /* Its locks may escalate. */
+    scan.is_exclusive = random_chance(random, 0.4);
+    scan.lists_keys = random_chance(random, 0.3);
+    const char *lock = scan.is_exclusive ? "FOR UPDATE" : "FOR SHARE";
     uint32_t branch = ORDER_BRANCH_FIRST + client->history->branch_count++;
     if (!sql_run(&answer, "XA START '%u', '', %u", branch, branch)) return;
     client->history->watched_branches[client->sql_node] = branch;
-    bool is_whole = sum_span(&answer, &scan, "FOR SHARE", &scan.sums);
+    bool is_whole = sum_span(&answer, &scan, lock, &scan.sums);
     sql_client_sleep(sql_client, random_below(random, 4 * HOLD_US_MAX));
-    is_whole = is_whole && check_unchanged(&answer, &scan, "FOR SHARE") &&
+    is_whole = is_whole && check_unchanged(&answer, &scan, lock) &&
                sql_run(&answer, "UPDATE ladder SET value = value + 1 WHERE id = %u",
                        (scan.span.high + 2) & ~1u);
     is_whole = sql_run(&answer, "XA END '%u', '', %u", branch, branch) && is_whole;

@@ -1,5 +1,5 @@
 /* sim/workload/order_client.h: simulated clients that lock rows in key order. They check rules X15
- * and X16, and lock escalation (X12).
+ * and X16, and lock escalation (X12a).
  *
  * All clients use one table, whose rows are spread over the shards. Rows with an even key always
  * exist, and rows with an odd key are inserted and deleted. Each statement of a transaction locks
@@ -7,8 +7,8 @@
  *
  *   (ORDER-CLIENT-1) No request for the table ends in a deadlock. SQL reports both a deadlock and a
  *       failover as ER_LOCK_DEADLOCK (1213), so the checker looks at the shards' replies.
- *   (ORDER-CLIENT-2) The rows that a shared scan has read do not change, and no row is added among
- *       them, until its transaction ends. For a prepared transaction, this also holds across a
+ *   (ORDER-CLIENT-2) The rows that a locking scan has read do not change, and no row is added among
+ *       them, until its transaction ends. No other transaction gets a conflicting lock on them. For a prepared transaction, this also holds across a
  *       failover. Steps are scaled down, so that a scan escalates its locks after a few rows
  *       (RANGE-LOCK-6).
  *   (ORDER-CLIENT-3) If the table has runs of ids, ranges of the primary key go only to some shards
@@ -22,7 +22,7 @@
 struct effects;
 struct message;
 
-/* The number of these clients in each SQL daemon. The first one runs scans with shared locks, and
+/* The number of these clients in each SQL daemon. The first one runs long locking scans, and
  * the others lock rows in key order. */
 #define ORDER_CLIENT_COUNT 3
 #define ORDER_BRANCH_FIRST                                                                         \
@@ -41,7 +41,7 @@ struct order_history {
     uint32_t watched_branches[ORDER_SQL_NODES_MAX];
     uint64_t commit_count;
     uint64_t retract_count; /* UNLOCK messages that released locks which were taken out of order. */
-    /* The number of FOR SHARE scans whose rows were rechecked while their XA branch was prepared.
+    /* The number of locking scans whose rows were rechecked while their XA branch was prepared.
      */
     uint64_t prepared_count;
     bool is_audited;

@@ -383,6 +383,14 @@ bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragme
     return row == MEMORY_NONE || version_is_absent_row(memory, row_at(memory, row)->newest);
 }
 
+uint32_t fragment_key_writer(const struct fragment *fragment, const struct fragment_key *key) {
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row = fragment_loaded_row(fragment, key);
+    if (row == MEMORY_NONE) return WRITER_NONE;
+    const struct version *newest = version_at(memory, row_at(memory, row)->newest);
+    return version_is_pending(newest) ? version_writer(newest) : WRITER_NONE;
+}
+
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     if (fragment->hash.group_count > 0) hash_index_fetch(&fragment->hash, key->hash);

@@ -32,6 +32,7 @@ enum {
     BUCKETS_MOVED_PER_ACQUIRE = 2,
     BUCKETS_COMPACTED_BYTES_MAX = 1 << 20, /* a larger array would take too long to move */
     RELEASES_AHEAD = 8,
+    REPLACED_COUNT_MAX = 1 << 30, /* so that its sum with the held locks has 32 bits */
 };
 static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_ALLOCATION_BYTES_MAX,
               "the bucket array is one allocation");
@@ -203,28 +204,29 @@ static void holding_remove(struct lock_table *table, uint32_t allocation) {
         holding_at(table, holding->previous)->next = holding->next;
     else
         owner->first = holding->next;
+    if (owner->final_first == allocation) owner->final_first = holding->next;
+    if (owner->retract_next == allocation) owner->retract_next = holding->next;
     owner->count--;
 }
 
-/* Creates a lock whose only holder is the requester. That holder is stored inside the lock
- * (inline), which saves an allocation. */
-static enum status lock_make(struct lock_table *table, const struct lock_request *wanted,
-                             uint32_t *lock_out) {
+/* The holder is stored inside the lock (inline), which saves an allocation. */
+enum status lock_make(struct lock_table *table, const struct lock_request *wanted) {
+    uint32_t lock;
     struct lock_name name = wanted->name;
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
-    enum status status = lock_allocate(table, wanted, lock_out);
+    enum status status = lock_allocate(table, wanted, &lock);
     if (status != STATUS_OK) return status;
     buckets_grow(table);
     uint32_t *bucket = bucket_of(table, name);
-    *lock_at(table, *lock_out) = (struct lock){
+    *lock_at(table, lock) = (struct lock){
         .key_hash = name.key_hash,
         .table_id = name.table_id,
         .next = *bucket,
         .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode, .is_inline = true}};
-    *bucket = *lock_out;
+    *bucket = lock;
     table->lock_count++;
-    holding_insert(table, *lock_out);
-    CHECK(lock_find(table, name) == *lock_out);
+    holding_insert(table, lock);
+    CHECK(lock_find(table, name) == lock);
     return STATUS_OK;
 }
 
@@ -336,7 +338,7 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
 static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     struct lock_owner *owner = owner_at(table, holding->owner);
-    if (owner->lock_round == 0 || owner->final_count == 0) return;
+    if (owner->lock_round == 0 || owner->final_first == MEMORY_NONE) return;
     /* A lock that was first taken in this round needs nothing, because lock_retract releases it
      * entirely. round_tag is only a hash of the round. If it matches by collision, the lock just
      * stays exclusive, which is safe. */
@@ -344,7 +346,6 @@ static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
     holding_remove(table, held);
     holding_insert(table, held);
     holding->origin = HOLDING_UPGRADED;
-    owner->final_count--;
 }
 
 static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock, uint32_t held,
@@ -379,7 +380,7 @@ enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_reque
     CHECK(owner_at(table, wanted->owner)->waiting == MEMORY_NONE);
     uint32_t lock = lock_find(table, wanted->name), entry;
     if (lock == MEMORY_NONE)
-        return lock_make(table, wanted, &lock) == STATUS_OK ? LOCK_GRANTED : LOCK_FULL;
+        return lock_make(table, wanted) == STATUS_OK ? LOCK_GRANTED : LOCK_FULL;
     uint32_t held = granted_find(table, lock, wanted->owner);
     if (held != MEMORY_NONE) return acquire_upgrade(table, lock, held, wanted);
     if (is_refused_at_once(table, lock, wanted)) return LOCK_REFUSED;
@@ -525,26 +526,52 @@ void lock_downgrade(struct lock_table *table, struct lock_name name, uint32_t ow
     if (!holding->is_inline) lock_advance(table, lock);
 }
 
+/* Releases a lock for which something else will stand. A lock with waiters stays, because they do
+ * not look for ranges again when they get it. */
+static bool holding_replace(struct lock_table *table, uint32_t lock, uint32_t held) {
+    const struct lock_holding *holding = holding_at(table, held);
+    if (!holding->is_inline && lock_at(table, lock)->waiting_first != MEMORY_NONE) return false;
+    struct lock_owner *owner = owner_at(table, holding->owner);
+    owner->replaced_count += owner->replaced_count < REPLACED_COUNT_MAX;
+    release_held(table, held);
+    return true;
+}
+
+enum lock_mode lock_release_for_range(struct lock_table *table, struct lock_name name,
+                                      uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held == MEMORY_NONE || holding_at(table, held)->origin != HOLDING_NEW) return LOCK_NONE;
+    const enum lock_mode mode = (enum lock_mode)holding_at(table, held)->mode;
+    return holding_replace(table, lock, held) ? mode : LOCK_NONE;
+}
+
+void lock_make_implicit(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    CHECK(lock_may_be_implicit(table, name.table_id, owner));
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held != MEMORY_NONE) (void)holding_replace(table, lock, held);
+}
+
 void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t lock_round) {
     struct lock_owner *owner = owner_at(table, owner_number);
     if (owner->lock_round == lock_round) return;
+    if (owner->range_count > 0) range_end_round(table, owner_number);
     owner->lock_round = lock_round;
-    owner->final_count = owner->count;
-    owner->retract_next = MEMORY_NONE;
+    owner->final_first = owner->first;
+    owner->is_retracting = false;
 }
 
 /* Gives back one lock of a retracted attempt to lock a batch of rows. The lock is released, or
  * downgraded to shared if the attempt had upgraded it. The exception is the transaction's gate
  * lock, on which writers wait for its range locks. It stays, because the remaining ranges still
  * need it. */
-static void holding_retract(struct lock_table *table, struct lock_owner *owner, uint32_t held) {
+static void holding_retract(struct lock_table *table, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
-    if (range_is_gate_of(table, holding->owner, holding_name(table, held))) {
-        owner->final_count++;
-    } else if (holding->origin == HOLDING_UPGRADED) {
+    if (range_is_gate_of(table, holding->owner, holding_name(table, held))) return;
+    if (holding->origin == HOLDING_UPGRADED) {
         holding->mode = LOCK_SHARED;
         holding->origin = HOLDING_REQUESTED;
-        owner->final_count++;
         if (!holding->is_inline) lock_advance(table, lock_entry_at(table, held)->lock);
     } else {
         release_held(table, held);
@@ -556,12 +583,13 @@ bool lock_retract(struct lock_table *table, uint32_t number, uint32_t lock_round
     struct lock_owner *owner = owner_at(table, number);
     if (owner->lock_round != lock_round) return true;
     if (!range_retract(table, number, budget_io)) return false;
-    if (owner->retract_next == MEMORY_NONE) owner->retract_next = owner->first;
-    for (; owner->count > owner->final_count; --*budget_io) {
+    if (!owner->is_retracting) owner->retract_next = owner->first;
+    owner->is_retracting = true;
+    for (; owner->retract_next != owner->final_first; --*budget_io) {
         if (*budget_io == 0) return false;
         uint32_t held = owner->retract_next;
         owner->retract_next = holding_at(table, held)->next;
-        holding_retract(table, owner, held);
+        holding_retract(table, held);
     }
     lock_enter_round(table, number, 0);
     range_reopen_gate(table, number);
@@ -580,7 +608,7 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
     struct lock_owner *owner = owner_at(table, number);
     CHECK(budget > 0);
     if (owner->waiting != MEMORY_NONE || owner->has_grant) lock_cancel(table, number);
-    if (owner->range_count > 0 && !range_release(table, number, &budget)) return false;
+    if (owner->gate != 0 && !range_release(table, number, &budget)) return false;
     /* `ahead` is the lock to prefetch. It stays ahead of the releases in the list, so it never
      * points to a freed lock. */
     uint32_t ahead = owner->first;
@@ -590,7 +618,7 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
         release_held(table, owner->first);
     }
     CHECK((owner->first == MEMORY_NONE) == (owner->count == 0));
-    if (owner->first == MEMORY_NONE) owner->gate = owner->lock_round = 0;
+    if (owner->first == MEMORY_NONE) owner->gate = owner->lock_round = owner->replaced_count = 0;
     return owner->first == MEMORY_NONE;
 }
 
@@ -600,6 +628,14 @@ uint64_t lock_count_of(const struct lock_table *table, uint32_t owner_number) {
     const struct lock_owner *owner = owner_at(table, owner_number);
     CHECK((owner->count == 0) == (owner->first == MEMORY_NONE));
     return owner->count + owner->range_count + (owner->waiting != MEMORY_NONE ? 1u : 0u);
+}
+
+struct lock_usage lock_usage_of(const struct lock_table *table, uint32_t owner_number) {
+    const struct lock_owner *owner = owner_at(table, owner_number);
+    return (struct lock_usage){.held_count = owner->count,
+                               .replaced_count = owner->replaced_count,
+                               .covering_count =
+                                   owner->range_count - owner->mode_counts[LOCK_NONE]};
 }
 
 uint64_t lock_count(const struct lock_table *table) { return table->lock_count; }

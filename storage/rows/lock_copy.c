@@ -35,13 +35,14 @@ struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t owner
     struct lock_copies copies = {.lock_round = holder->lock_round};
     list_ranges(table, owner, arena, &copies);
     struct lock_copy *locks = arena_array(arena, struct lock_copy, holder->count + 1);
-    uint32_t cursor = 0, first = holder->count, rank = holder->count;
-    for (struct lock_held held; lock_held_next(table, owner, &cursor, &held); rank--) {
+    uint32_t cursor = 0, first = holder->count, lock_round = holder->lock_round;
+    for (struct lock_held held; lock_held_next(table, owner, &cursor, &held);) {
+        if (cursor == holder->final_first) lock_round = 0;
         if (lock_is_gate(&held.name)) continue;
         locks[--first] = (struct lock_copy){
             .name = held.name,
             .mode = held.mode,
-            .lock_round = rank > holder->final_count ? holder->lock_round : 0,
+            .lock_round = lock_round,
             .history = history_of(holding_at(table, cursor)),
         };
     }
@@ -64,11 +65,8 @@ enum status range_copy_restore(struct lock_table *table, uint32_t owner,
                                          .upper = copy->held.upper,
                                          .owner = owner,
                                          .need = MEMORY_APPLY,
-                                         .covers_rows = copy->held.covers_rows};
-    lock_enter_round(table, owner, copy->lock_round);
-    enum status status = range_lock(table, &wanted);
-    lock_enter_round(table, owner, 0);
-    return status;
+                                         .row_mode = copy->held.row_mode};
+    return range_lock_in_round(table, &wanted, copy->lock_round);
 }
 
 enum status lock_copy_restore(struct lock_table *table, uint32_t owner,

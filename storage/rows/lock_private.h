@@ -4,10 +4,11 @@
 #define STORAGE_ROWS_LOCK_PRIVATE_H
 
 #include "base/deadline.h"
-#include "storage/rows/lock.h"
+#include "storage/rows/range_lock.h"
 
 #define OWNER_NONE  UINT32_MAX
 #define RANGE_LISTS 64
+#define RANGE_MODES (LOCK_EXCLUSIVE + 1)
 
 /* How the owner acquired a lock. This decides whether the lock may be released early. */
 enum holding_origin {
@@ -88,17 +89,21 @@ struct lock_owner {
     uint32_t grant_next, grant_previous;
     bool has_grant;
     struct deadline deadline;
-    /* The owner's newest range lock, its number of ranges, and the count above which they are
-     * merged (range_lock.c). */
-    uint32_t range_first, range_count, range_max;
+    /* The list of the owner's ranges, which begins with the tentative ones, and its length. */
+    uint32_t range_first, range_last, range_count;
+    /* For each row mode, the number of its ranges, and the number above which they are merged. */
+    uint32_t mode_counts[RANGE_MODES], mode_counts_max[RANGE_MODES];
+    uint64_t implicit_lists; /* a bit for each hash list of tables where it has implicit locks */
+    uint32_t replaced_count; /* its row locks that ranges or pending versions have replaced */
     /* The number of this transaction's gate lock, or 0 if it has none. The gate is an exclusive
      * lock that stands for all its range locks, and writers that a range blocks wait on it
      * (RANGE-LOCK-2). */
     uint64_t gate;
-    /* While lock_round is not 0, all held locks except the oldest final_count are tentative:
-     * lock_retract may release them before the transaction ends (X15). */
-    uint32_t lock_round, final_count;
-    uint32_t retract_next; /* the lock at which lock_retract continues, or MEMORY_NONE */
+    /* While lock_round is not 0, the held locks before final_first are tentative: lock_retract may
+     * release them before the transaction ends (X15). */
+    uint32_t lock_round, final_first;
+    bool is_retracting;
+    uint32_t retract_next; /* the lock at which an unfinished lock_retract continues */
 };
 
 struct lock_buckets {
@@ -124,6 +129,8 @@ struct lock_table {
     uint64_t visit_count;
     struct deadline_heap deadlines;
     uint32_t range_sets[RANGE_LISTS]; /* lists of range sets, hashed by table id (range_lock.c) */
+    /* For each of those lists, the covering ranges and the owners of implicit locks. */
+    uint32_t cover_counts[RANGE_LISTS];
     uint64_t gate_last;
 };
 
@@ -192,6 +199,9 @@ static inline uint32_t granted_find(const struct lock_table *table, uint32_t loc
 
 /* ---- lock.c ---- */
 
+/* Creates a lock that does not exist, with the requester as its holder. Unlike in lock_acquire, the
+ * requester may be waiting for another lock. */
+MUST_USE enum status lock_make(struct lock_table *table, const struct lock_request *wanted);
 /* Adds the entry to its lock's holders and to its owner's held locks. */
 void lock_add_holder(struct lock_table *table, uint32_t entry);
 /* Grants waiting entries in order as long as they are compatible with the holders (LOCK-5), and
@@ -216,6 +226,11 @@ bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);
 /* Like range_release, but only for the ranges that the transaction locked in its current lock
  * round, the attempt to lock a batch of rows that is being taken back. */
 bool range_retract(struct lock_table *table, uint32_t owner, uint32_t *budget);
+/* Makes the ranges of the owner's current lock round final. */
+void range_end_round(struct lock_table *table, uint32_t owner);
+/* Like range_lock, for a range of this lock round, or for a final one if that is 0. */
+MUST_USE enum status range_lock_in_round(struct lock_table *table,
+                                         const struct range_request *request, uint32_t lock_round);
 /* Returns whether `name` is the gate lock on which other transactions wait for this owner's ranges.
  */
 bool range_is_gate_of(const struct lock_table *table, uint32_t owner, struct lock_name name);

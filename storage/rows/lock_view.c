@@ -10,10 +10,10 @@ struct lock_totals lock_totals_of(const struct lock_table *table, uint32_t owner
     const uint32_t lock_count = owner->count + (owner->waiting != MEMORY_NONE ? 1u : 0u);
     const bool holds_gate = owner->gate != 0 && lock_held(table, range_gate_of(table, owner_number),
                                                           owner_number) != LOCK_NONE;
-    return (struct lock_totals){.row_lock_count = lock_count - (holds_gate ? 1u : 0u),
-                                .range_count = owner->range_count,
-                                .bytes = lock_count * sizeof(struct lock) +
-                                         owner->range_count * sizeof(struct range)};
+    return (struct lock_totals){
+        .row_lock_count = lock_count + owner->replaced_count - (holds_gate ? 1u : 0u),
+        .range_count = owner->range_count,
+        .bytes = lock_count * sizeof(struct lock) + owner->range_count * sizeof(struct range)};
 }
 
 uint32_t lock_cursor_at(const struct lock_table *table, struct lock_name name, uint32_t owner) {

@@ -5,7 +5,7 @@
 #include "storage/rows/range_lock.h"
 
 struct lock_totals {
-    uint32_t row_lock_count; /* row locks that are held or awaited */
+    uint32_t row_lock_count; /* row locks that are held, awaited or replaced */
     uint32_t range_count;
     uint64_t bytes; /* the locks' memory, without the keys of the ranges */
 };
@@ -41,7 +41,7 @@ void lock_conflicts_of(const struct lock_table *table, uint32_t waiter,
 uint32_t lock_cycle_of(const struct lock_table *table, uint32_t requester, struct arena *arena,
                        uint32_t **owners_out);
 
-/* Finds a range of entry->owner that contains the entry's key. It looks at only a few ranges, so it
+/* Finds a range of entry->owner that would block another owner's entry. It looks at only a few ranges, so it
  * may miss one if many transactions have locked that key. It is defined in range_lock.c. */
 bool range_held_at(const struct lock_table *table, const struct range_entry *entry,
                    struct range_held *held_out);

@@ -34,12 +34,6 @@ int range_end_compare(const struct range_end *a, const struct range_end *b) {
     return order != 0 ? order : end_symbol(a, size) - end_symbol(b, size);
 }
 
-/* Returns the position just after `key`. An interval contains the key if it starts before this
- * position and does not end before it. */
-static struct range_end after_key(struct slice key) {
-    return (struct range_end){key, ORDERED_AFTER};
-}
-
 static bool range_begins_before(const struct memory *memory, uint32_t range,
                                 const struct range_end *place) {
     struct range_end lower = range_lower(range_at(memory, range));
@@ -184,13 +178,11 @@ static uint32_t subtree_first(const struct memory *memory, uint32_t range,
     return MEMORY_NONE;
 }
 
-uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct slice key) {
-    struct range_end place = after_key(key);
+uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct range_end place) {
     return subtree_first(memory, root, &place);
 }
 
-uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct slice key) {
-    struct range_end place = after_key(key);
+uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct range_end place) {
     while (range != MEMORY_NONE) {
         uint32_t right = range_at(memory, range)->right;
         if (subtree_reaches(memory, right, &place)) return subtree_first(memory, right, &place);

@@ -33,7 +33,7 @@ struct range {
      * it back. It is 0 if the range is held until the transaction ends. */
     uint32_t lock_round;
     uint16_t lower_size, upper_size;
-    uint8_t covers_rows;            /* it also locks its rows in shared mode (RANGE-LOCK-6) */
+    uint8_t row_mode;               /* the enum lock_mode of its rows (RANGE-LOCK-6) */
     uint8_t lower_side, upper_side; /* enum ordered_side */
     uint8_t bytes[];                /* the lower key, followed by the upper key */
 };
@@ -57,9 +57,10 @@ void range_tree_remove(const struct memory *memory, uint32_t *root, uint32_t ran
 /* Returns the owner's interval that starts exactly at `lower`, or MEMORY_NONE. */
 uint32_t range_tree_find(const struct memory *memory, uint32_t root, const struct range_end *lower,
                          uint32_t owner);
-/* These iterate over the intervals that contain `key`, ordered by their start. They return
- * MEMORY_NONE at the end. */
-uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct slice key);
-uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct slice key);
+/* These iterate over the intervals that start before `place` and do not end before it, ordered by
+ * their start. They return MEMORY_NONE at the end. The intervals that contain a key are those of
+ * the place just after it. */
+uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct range_end place);
+uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct range_end place);
 
 #endif

@@ -34,7 +34,7 @@ static uint32_t first_waiter(const struct lock_table *table, uint32_t lock) {
 }
 
 static uint32_t owner_weight(const struct lock_owner *owner) {
-    return owner->weight + owner->count / LOCKS_PER_WEIGHT;
+    return owner->weight + (owner->count + owner->replaced_count) / LOCKS_PER_WEIGHT;
 }
 
 bool lock_wait_of(const struct lock_table *table, uint32_t number, struct lock_waiting *wait_out) {

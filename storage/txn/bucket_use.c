@@ -20,19 +20,17 @@ struct bucket_use {
 
 /* ---- starting and stopping the tracking ---- */
 
-/* Returns whether the transaction holds or awaits a row lock, or has escalated some to a range. */
+/* Returns whether the transaction holds or awaits a row lock, or anything that stands for one. */
 static bool txn_has_row_locks(const struct shard *shard, const struct shard_txn *txn) {
     uint32_t cursor = 0;
     struct lock_held lock;
-    struct range_held range;
     if (txn->dictionary != NULL) return false;
     if (txn->suspended != NULL || writer_at(shard->writers, txn->slot)->write_count > 0)
         return true;
     while (lock_held_next(shard->locks, txn->slot, &cursor, &lock))
         if (!lock_is_gate(&lock.name)) return true;
-    for (cursor = 0; range_held_next(shard->locks, txn->slot, &cursor, &range);)
-        if (range.covers_rows) return true;
-    return false;
+    const struct lock_usage usage = lock_usage_of(shard->locks, txn->slot);
+    return usage.covering_count > 0 || usage.replaced_count > 0;
 }
 
 void bucket_use_watch(struct shard *shard) {

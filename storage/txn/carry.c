@@ -4,10 +4,10 @@
  * The string is a sequence of entries, each of which begins with a u8 kind. The entries after a
  * TRANSACTION belong to it, and come in the order of this list:
  *
- *     TRANSACTION  u32 incarnation, u64 number, u16 node, u32 requests, u64 locks of lookups
+ *     TRANSACTION  u32 incarnation, u64 number, u16 node, u32 requests, u64 unused
  *     STATEMENT    u32 statement number, u32 its first request
  *     TABLE        u32 id of a table that it has written to
- *     RANGE        u32 round, u32 table, u32 index, u8 covers rows, and twice: u8 side, key
+ *     RANGE        u32 round, u32 table, u32 index, u8 row mode, and twice: u8 side, key
  *     LOCK         u32 round, u32 table, u64 hash, u8 mode, u16 history
  *     ROUND        u32 its current lock round
  *     VERSION      u32 request, u32 table, u8 enum version_flags, key, row
@@ -213,7 +213,7 @@ static void put_locks(struct buffer *out, const struct shard *shard, const struc
         put_entry(out, ENTRY_RANGE, copies.ranges[i].lock_round);
         pack_u32(out, held->place.table_id);
         pack_u32(out, held->place.index_id);
-        buffer_append_byte(out, held->covers_rows);
+        buffer_append_byte(out, (uint8_t)MIN(held->row_mode, shard_range_mode_max(shard)));
         buffer_append_byte(out, (uint8_t)held->lower.side);
         put_bytes(out, held->lower.key);
         buffer_append_byte(out, (uint8_t)held->upper.side);
@@ -242,7 +242,7 @@ static void put_transaction(struct buffer *out, const struct shard *shard,
     put_id(out, ENTRY_TRANSACTION, txn->id);
     pack_u16(out, txn->daemon_node);
     pack_u32(out, txn->request_count - uncounts);
-    pack_u64(out, txn->lookup_lock_count);
+    pack_u64(out, 0);
     for (uint32_t i = 0; i < txn->statement_count; i++) {
         put_entry(out, ENTRY_STATEMENT, txn->statements[i].statement_number);
         pack_u32(out, txn->statements[i].first_request);
@@ -414,7 +414,7 @@ static struct shard_txn *restore_transaction(struct shard *shard, struct reader 
     const struct writer_id id = take_id(in);
     uint16_t daemon_node = reader_u16(in);
     uint32_t request_count = reader_u32(in);
-    uint64_t lookup_lock_count = reader_u64(in);
+    (void)reader_u64(in);
     if (daemon_node < NODE_SQL_FIRST || daemon_node >= NODE_SQL_FIRST + SQL_NODES_MAX ||
         request_count == UINT32_MAX)
         reader_fail(in);
@@ -428,7 +428,6 @@ static struct shard_txn *restore_transaction(struct shard *shard, struct reader 
     }
     txn->daemon_node = daemon_node;
     txn->request_count = request_count;
-    txn->lookup_lock_count = lookup_lock_count;
     return txn;
 }
 
@@ -460,11 +459,13 @@ static enum status restore_range(struct shard *shard, struct shard_txn *txn, uin
     struct range_copy copy = {.lock_round = lock_round};
     copy.held.place.table_id = reader_u32(in);
     copy.held.place.index_id = reader_u32(in);
-    copy.held.covers_rows = reader_u8(in) != 0;
+    copy.held.row_mode = (enum lock_mode)reader_u8(in);
+    if (copy.held.row_mode > LOCK_EXCLUSIVE) reader_fail(in);
     copy.held.lower = take_range_end(in);
     copy.held.upper = take_range_end(in);
     if (txn == NULL || in->failed) return STATUS_OK;
-    txn_note_intention(txn, copy.held.place.table_id, LOCK_SHARED);
+    txn_note_intention(txn, copy.held.place.table_id,
+                       MAX(copy.held.row_mode, (enum lock_mode)LOCK_SHARED));
     return range_copy_restore(shard->locks, txn->slot, &copy);
 }
 

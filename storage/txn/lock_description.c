@@ -202,14 +202,16 @@ bool describe_range_lock(const struct lock_describer *describer, const struct sh
     const struct shard_table *table = schema_find(&describer->shard->schema, held->place.table_id);
     if (table == NULL) return false;
     const struct key_layout *layout = entry_layout_of(table, held->place.index_id);
-    const bool is_supremum = held->upper.key.size == 0 && !held->covers_rows;
+    const bool covers_rows = held->row_mode != LOCK_NONE;
+    const bool is_supremum = held->upper.key.size == 0 && !covers_rows;
     *lock_out = lock_of(describer->shard, txn, table);
     lock_out->index_id = held->place.index_id;
     lock_out->lock_id = bound_hash(held->upper, hash_pair(table->table_id, held->place.index_id));
-    if (!is_supremum) lock_out->lock_id = bound_hash(held->lower, lock_out->lock_id);
+    if (!is_supremum)
+        lock_out->lock_id = bound_hash(held->lower, lock_out->lock_id + held->row_mode);
     lock_out->mode =
-        (uint8_t)(held->covers_rows ? LOCK_SHARED : txn_intention_in(txn, table->table_id));
-    lock_out->extent = is_supremum || held->covers_rows ? LOCK_EXTENT_NEXT_KEY : LOCK_EXTENT_GAP;
+        (uint8_t)(covers_rows ? held->row_mode : txn_intention_in(txn, table->table_id));
+    lock_out->extent = is_supremum || covers_rows ? LOCK_EXTENT_NEXT_KEY : LOCK_EXTENT_GAP;
     if (is_supremum)
         lock_out->data = SLICE_LITERAL("supremum pseudo-record");
     else if (layout != NULL)
@@ -226,8 +228,8 @@ static bool describe_gate_wait(const struct lock_describer *describer,
     const struct shard_table *table = schema_find(&describer->shard->schema, awaited->table_id);
     if (table == NULL) return false;
     *lock_out = lock_of(describer->shard, waiter, table);
-    lock_out->mode = LOCK_EXCLUSIVE;
-    lock_out->extent = awaited->is_new ? LOCK_EXTENT_INSERT : LOCK_EXTENT_RECORD;
+    lock_out->mode = awaited->mode == LOCK_SHARED ? LOCK_SHARED : LOCK_EXCLUSIVE;
+    lock_out->extent = awaited->mode == LOCK_NONE ? LOCK_EXTENT_INSERT : LOCK_EXTENT_RECORD;
     lock_out->index_id = awaited->index_id;
     return true;
 }
@@ -268,12 +270,15 @@ bool describe_wanted_lock(const struct lock_describer *describer, const struct s
  * of the same table stands for it. The holder has a bounded number of ranges (RANGE-LOCK-3). */
 static bool blocking_range_find(const struct shard *shard, const struct awaited_key *awaited,
                                 uint32_t holder, struct range_held *range_out) {
-    const struct range_entry entry = {
-        .place = {awaited->table_id, awaited->index_id}, .key = awaited->key, .owner = holder};
+    const struct range_entry entry = {.place = {awaited->table_id, awaited->index_id},
+                                      .key = awaited->key,
+                                      .owner = holder,
+                                      .mode = awaited->mode};
     if (range_held_at(shard->locks, &entry, range_out)) return true;
     for (uint32_t cursor = 0; range_held_next(shard->locks, holder, &cursor, range_out);) {
-        const bool fits = awaited->is_new ? range_out->place.index_id == awaited->index_id
-                                          : range_out->covers_rows;
+        const bool fits = awaited->mode == LOCK_NONE
+                              ? range_out->place.index_id == awaited->index_id
+                              : range_out->row_mode != LOCK_NONE;
         if (range_out->place.table_id == awaited->table_id && fits) return true;
     }
     return false;
@@ -287,10 +292,13 @@ bool describe_blocking_lock(const struct lock_describer *describer, const struct
     struct range_held range;
     if (blocker == NULL) return false;
     if (conflict.is_waiting) return describe_wanted_lock(describer, blocker, lock_out);
-    if (lock_is_gate(&name))
-        return blocking_range_find(shard, &waiter->awaited_key, blocker->slot, &range) &&
+    const struct awaited_key *awaited = &waiter->awaited_key;
+    if (lock_is_gate(&name) && !awaited->is_pending)
+        return blocking_range_find(shard, awaited, blocker->slot, &range) &&
                describe_range_lock(describer, blocker, &range, lock_out);
-    const struct lock_held held = {name, lock_held(shard->locks, name, blocker->slot), false};
+    struct lock_held held = {name, lock_held(shard->locks, name, blocker->slot), false};
+    if (awaited->is_pending)
+        held.name = (struct lock_name){awaited->table_id, key_hash(awaited->key)};
     if (held.mode == LOCK_NONE || !describe_row_lock(describer, blocker, &held, lock_out))
         return false;
     add_awaited_key(describer, waiter, lock_out);

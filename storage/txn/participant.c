@@ -117,6 +117,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     else if (run->request == NULL || !run->request->is_counted)
         return STATUS_WRONG_ORDER;
     run->txn->gate_since_us = 0;
+    run->txn->gated_row.table_id = 0;
     run->txn->met_range = MET_RANGE_NONE;
     txn_note_statement(run->txn, request);
     lock_enter_round(shard->locks, run->txn->slot, request->lock_round);

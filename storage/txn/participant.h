@@ -85,7 +85,9 @@ struct awaited_lock {
 struct awaited_key {
     uint32_t table_id, index_id;
     struct slice key;
-    bool is_new; /* The request wants to add the key to another transaction's locked range. */
+    /* These two describe a wait for a gate. The mode is LOCK_NONE if the key is to be added. */
+    enum lock_mode mode;
+    bool is_pending; /* The row has an implicit lock (RANGE-LOCK-7). */
 };
 /* The strongest mode that a transaction has requested in a table. It is shown as InnoDB's intention
  * lock, but excludes nothing. */
@@ -173,7 +175,8 @@ struct shard_txn {
     uint64_t gate_since_us; /* when the current request first waited for a range lock */
     /* enum met_range: the kind of range lock that the current request last met */
     uint8_t met_range;
-    uint64_t lookup_lock_count; /* locks taken by its shared lookups of primary keys */
+    /* The row for which the current request has waited at the gate of an open transaction. */
+    struct lock_name gated_row;
     struct awaited_lock awaited;
     struct awaited_key awaited_key;     /* Its key is valid while `suspended` waits for a lock. */
     struct table_intention *intentions; /* the most recently used one is last */

@@ -11,8 +11,7 @@
 void locked_rows_add(struct locked_rows *rows, const struct run *run, struct shard_table *table,
                      const struct fragment_key *key) {
     struct shard_txn *txn = run->txn;
-    const struct lock_name name = {table->table_id, key->hash};
-    struct pack_locked_row locked = {.lock_mode = lock_held(run->shard->locks, name, txn->slot),
+    struct pack_locked_row locked = {.lock_mode = txn_row_lock_mode(run, table, key),
                                      .key = key->bytes};
     if (locked.lock_mode == LOCK_NONE) return;
     struct version_view view = version_view_newest();

@@ -234,6 +234,9 @@ static enum status txn_add_locks(struct shard *shard, struct shard_txn *txn,
 static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     CHECK(txn->is_for_prepare);
+    static const uint8_t kinds[] = {[LOCK_NONE] = RECORD_OP_RANGE,
+                                    [LOCK_SHARED] = RECORD_OP_SHARED_RANGE,
+                                    [LOCK_EXCLUSIVE] = RECORD_OP_EXCLUSIVE_RANGE};
     uint32_t cursor = txn->ranges_logged;
     struct range_held held;
     while (range_held_next(shard->locks, txn->slot, &cursor, &held)) {
@@ -245,7 +248,7 @@ static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
         buffer_append(&key, slice_of(head, sizeof head));
         if (held.lower.key.size > 0) buffer_append(&key, held.lower.key);
         struct record_op op = {.table_id = held.place.table_id,
-                               .kind = held.covers_rows ? RECORD_OP_SHARED_RANGE : RECORD_OP_RANGE,
+                               .kind = kinds[MIN(held.row_mode, shard_range_mode_max(shard))],
                                .key = buffer_slice(&key),
                                .row = held.upper.key};
         enum status status = part_ops_add(part, &op);

@@ -89,7 +89,7 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
     struct txn_lock shared = *exclusive;
     shared.mode = LOCK_SHARED;
     give_back_awaited(run, &shared);
-    if (lock_held(run->shard->locks, shared.name, run->txn->slot) == LOCK_EXCLUSIVE) {
+    if (txn_row_lock_mode(run, table, key) == LOCK_EXCLUSIVE) {
         *outcome_out = LOCK_GRANTED;
         return is_own_duplicate(run, table, key);
     }
@@ -98,7 +98,7 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
      * (X15). The SQL daemon then releases those locks, writes the earlier rows, and sends this row
      * alone. */
     bool is_tentative = run->message->write.lock_round != 0;
-    *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock(run, &shared);
+    *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock_row(run, table, key, &shared);
     if (*outcome_out != LOCK_GRANTED) return true;
     const struct version_view newest = version_view_newest();
     struct version_read read;

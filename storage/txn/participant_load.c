@@ -1,7 +1,8 @@
 /* participant_load.c: loads the cold rows of requests, and lets requests wait for their blocks.
  *
  *   (PARTICIPANT-LOAD-1) A request loads a key before it locks it (L2), so a wait for the disk has
- *       nothing to undo, and no wait policy applies to it.
+ *       nothing to undo, and no wait policy applies to it. A range scan has read its rows already,
+ *       so it loads one only to write it, or to wait for it.
  *   (PARTICIPANT-LOAD-2) A WRITE needs all of its rows in one step, and a CHANGE needs all parts of
  *       a long row. They pin those keys when they first wait, so each attempt gets further (L7).
  *   (PARTICIPANT-LOAD-3) A scan that takes no locks starts again after its first few waits, which

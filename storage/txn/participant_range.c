@@ -1,5 +1,5 @@
 /* participant_range.c: range locks, which prevent phantoms. Scans take them, and writes wait for
- * them (X12).
+ * them (X12). Covering ranges and pending versions also stand for row locks (X12a).
  *
  *     scan:   | begin ........ the row where it stopped | ...... end |   locks only the first part
  *     write:  each new index entry --> in another transaction's range? --> wait for that owner
@@ -11,10 +11,20 @@
  * A writer waits for a range by requesting its owner's gate, which is an ordinary lock that the
  * owner holds until it ends. Timeouts and deadlock detection thus work as for row locks.
  */
+#include "base/format_level.h"
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant_scan.h"
+
+/* A scanned range replaces its row locks when the transaction has taken this many locks for each
+ * row of a step's work budget. */
+#define ESCALATION_STEPS 4
+/* In each shard, a transaction may lock one unwritten row for this many bytes of the store's
+ * memory. The locks thus take about 1% of it, and 1% for each of LOCK_SHARES_MAX shards at most. */
+#define MEMORY_BYTES_PER_LOCK 4096
+#define LOCK_SHARES_MAX       8
 
 /* ---- scans ---- */
 
@@ -38,33 +48,149 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
     return ordinal == 0 ? 0 : definition->indexes[ordinal].id;
 }
 
-enum status position_scan_lock_range(struct position_scan *scan, const struct pack_range *range,
-                                     enum scan_stop stop) {
-    CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
-    /* Lock no range if the scan must wait or has failed, because the request will run again from
-     * its start, or be refused. */
-    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_LOAD ||
-        stop == SCAN_STOP_FAILED)
-        return STATUS_OK;
-    bool is_done = stop == SCAN_STOP_NONE;
-    if (!is_done && scan->entry.size == 0) return STATUS_OK;
-    bool is_descending = (scan->flags & READ_DESCENDING) != 0;
+/* Returns the place just before or just after an entry, in the direction of the scan. */
+static struct range_end scan_place(const struct position_scan *scan, struct slice entry,
+                                   enum ordered_side side) {
+    const bool is_after = (side == ORDERED_AFTER) != ((scan->flags & READ_DESCENDING) != 0);
+    return (struct range_end){entry, is_after ? ORDERED_AFTER : ORDERED_BEFORE};
+}
+
+/* Locks the visited range up to `reached`, or to its end if that is NULL. A covering range begins
+ * after the last skipped row. */
+static enum status scan_lock_up_to(const struct position_scan *scan,
+                                   const struct range_end *reached, enum lock_mode row_mode) {
+    const bool is_descending = (scan->flags & READ_DESCENDING) != 0;
     const struct table_definition *definition =
         fragment_schema_of(scan->table->fragment)->definition;
     struct range_request request = {
         .place = {scan->table->table_id, index_id_of(definition, scan->ordinal)},
-        .lower = range_begin_of(range),
-        .upper = range_end_of(range),
+        .lower = range_begin_of(&scan->visited),
+        .upper = range_end_of(&scan->visited),
         .owner = scan->run->txn->slot,
-        .covers_rows = scan->covers_rows};
-    bool is_entry_passed = stop != SCAN_STOP_LOCKED;
-    const struct range_end reached = {buffer_slice(&scan->entry), is_entry_passed != is_descending
-                                                                      ? ORDERED_AFTER
-                                                                      : ORDERED_BEFORE};
-    if (!is_done) *(is_descending ? &request.lower : &request.upper) = reached;
+        .row_mode = row_mode};
+    if (row_mode != LOCK_NONE && scan->skipped_entry.size > 0)
+        *(is_descending ? &request.upper : &request.lower) =
+            scan_place(scan, scan->skipped_entry, ORDERED_AFTER);
+    if (reached != NULL) *(is_descending ? &request.lower : &request.upper) = *reached;
     if (range_end_compare(&request.lower, &request.upper) >= 0) return STATUS_OK;
     txn_note_intention(scan->run->txn, scan->table->table_id, scan->lock_mode);
     return range_lock(scan->run->shard->locks, &request);
+}
+
+enum status position_scan_lock_range(struct position_scan *scan, enum scan_stop stop) {
+    /* A scan that must wait has passed no row, and will run again from its start. */
+    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_LOAD)
+        return STATUS_OK;
+    if (stop != SCAN_STOP_NONE && scan->entry.size == 0) return STATUS_OK;
+    const struct range_end place =
+        scan_place(scan, buffer_slice(&scan->entry),
+                   stop == SCAN_STOP_LOCKED ? ORDERED_BEFORE : ORDERED_AFTER);
+    const struct range_end *reached = stop == SCAN_STOP_NONE ? NULL : &place;
+    if (scan->escalation == ESCALATION_RANGE)
+        return scan_lock_up_to(scan, reached, scan->lock_mode);
+    const enum status status =
+        scan->has_run ? scan_lock_up_to(scan, reached, scan->lock_mode) : STATUS_OK;
+    /* A failed scan keeps its rows locked, but needs no protection from phantoms. */
+    if (status != STATUS_OK || stop == SCAN_STOP_FAILED || !position_scan_locks_range(scan))
+        return status;
+    return scan_lock_up_to(scan, reached, LOCK_NONE);
+}
+
+/* ---- lock escalation (X12a) ---- */
+
+enum lock_mode shard_range_mode_max(const struct shard *shard) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    const bool has_level =
+        configuration != NULL && configuration->format_level >= FORMAT_LEVEL_0_10;
+    return has_level ? LOCK_EXCLUSIVE : LOCK_SHARED;
+}
+
+static uint64_t store_row_locks_max(const struct store_common *store) {
+    if (store->options.row_lock_count != 0) return store->options.row_lock_count;
+    const uint64_t shard_count = store->options.step_rows / store->even_rows;
+    const uint64_t share = store->options.memory_bytes / MEMORY_BYTES_PER_LOCK * LOCK_SHARES_MAX /
+                           MAX(shard_count, (uint64_t)LOCK_SHARES_MAX);
+    return MAX(share, ESCALATION_STEPS * (uint64_t)store->even_rows);
+}
+
+/* Estimates the transaction's locks on unwritten rows. The others become implicit (L11). */
+static uint64_t txn_unwritten_lock_count(const struct run *run) {
+    const uint64_t count = lock_usage_of(run->shard->locks, run->txn->slot).held_count;
+    const struct writer_slot *writer = writer_at(run->shard->writers, run->txn->slot);
+    return count - MIN(count, writer->write_count - writer->spilled_count);
+}
+
+bool txn_has_too_many_locks(const struct run *run) {
+    return txn_unwritten_lock_count(run) >= store_row_locks_max(run->shard->store);
+}
+
+static enum scan_escalation scan_escalation_of(const struct position_scan *scan) {
+    const struct run *run = scan->run;
+    const struct lock_usage usage = lock_usage_of(run->shard->locks, run->txn->slot);
+    if (usage.held_count + usage.replaced_count < ESCALATION_STEPS * run->shard->store->even_rows ||
+        scan->lock_mode > shard_range_mode_max(run->shard))
+        return ESCALATION_NONE;
+    const bool requests_all_rows = scan->position_kind == POSITION_RANGES && !scan->is_inverted &&
+                                   scan->expiry.kind != EXPIRY_EXPIRED_ROWS &&
+                                   (scan->flags & READ_ONE_OF_EACH) == 0 &&
+                                   (scan->lock_flags & READ_ENTRY_SUFFICES) == 0;
+    const bool is_exact = requests_all_rows && position_scan_locks_range(scan) &&
+                          scan->wait_policy != WAIT_SKIP_LOCKED &&
+                          (scan->flags & READ_RELEASE_FILTERED) == 0;
+    /* Merged ranges would lock further rows, so row locks are better while they fit. */
+    if (is_exact && usage.covering_count < RANGES_OF_OWNER_MAX / 2) return ESCALATION_RANGE;
+    if (!txn_has_too_many_locks(run)) return ESCALATION_NONE;
+    if (is_exact) return ESCALATION_RANGE;
+    return requests_all_rows ? ESCALATION_RUNS : ESCALATION_KEYS;
+}
+
+void position_scan_choose_escalation(struct position_scan *scan) {
+    scan->escalation = scan_escalation_of(scan);
+    scan->skipped_entry = SLICE_EMPTY;
+    scan->has_run = false;
+}
+
+enum status txn_escalate_key(const struct run *run, const struct shard_table *table,
+                             const struct fragment_key *key) {
+    struct lock_table *locks = run->shard->locks;
+    const struct lock_name name = {table->table_id, key->hash};
+    if (lock_held(locks, name, run->txn->slot) > shard_range_mode_max(run->shard)) return STATUS_OK;
+    const struct range_request request = {.place = {table->table_id, 0},
+                                          .lower = {key->bytes, ORDERED_BEFORE},
+                                          .upper = {key->bytes, ORDERED_AFTER},
+                                          .owner = run->txn->slot,
+                                          .row_mode =
+                                              lock_release_for_range(locks, name, run->txn->slot)};
+    if (request.row_mode == LOCK_NONE || PLANTED(DROP_ESCALATED_KEY)) return STATUS_OK;
+    return range_lock(locks, &request);
+}
+
+/* Returns whether a key that is about to be inserted keeps its exclusive lock. A range would let
+ * others lock the key, which makes the insert wait. Some of those inserts never come, so these
+ * locks have a limit too. */
+static bool scan_reserves_key(const struct position_scan *scan, const struct fragment_key *key) {
+    const struct run *run = scan->run;
+    return !scan->is_row_cold && fragment_key_is_vacant(scan->table->fragment, key) &&
+           txn_row_lock_mode(run, scan->table, key) == LOCK_EXCLUSIVE &&
+           txn_unwritten_lock_count(run) < store_row_locks_max(run->shard->store) + STEP_ROWS_MAX;
+}
+
+enum status position_scan_escalate(struct position_scan *scan, const struct fragment_key *key) {
+    const struct run *run = scan->run;
+    if (scan->escalation == ESCALATION_KEYS)
+        return scan_reserves_key(scan, key) ? STATUS_OK : txn_escalate_key(run, scan->table, key);
+    const struct lock_name name = {scan->table->table_id, key->hash};
+    scan->has_run |= lock_release_for_range(run->shard->locks, name, run->txn->slot) != LOCK_NONE;
+    return STATUS_OK;
+}
+
+enum status position_scan_end_run(struct position_scan *scan, struct slice entry) {
+    const struct range_end reached = scan_place(scan, entry, ORDERED_BEFORE);
+    const enum status status =
+        scan->has_run ? scan_lock_up_to(scan, &reached, scan->lock_mode) : STATUS_OK;
+    scan->skipped_entry = entry;
+    scan->has_run = false;
+    return status;
 }
 
 /* ---- writes ---- */
@@ -94,7 +220,7 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     /* The request cannot be granted at once, because the range's owner holds this lock (its gate)
      * exclusively for as long as it has range locks (RANGE-LOCK-2). */
     CHECK(outcome != LOCK_GRANTED);
-    txn_note_intention(txn, key->table_id, LOCK_EXCLUSIVE);
+    txn_note_intention(txn, key->table_id, key->mode == LOCK_SHARED ? LOCK_SHARED : LOCK_EXCLUSIVE);
     txn->awaited_key = *key;
     return outcome;
 }
@@ -115,6 +241,13 @@ static bool entry_is_blocked(const struct run *run, const struct txn_arrival *ar
     return false;
 }
 
+/* Returns whether the transaction has written the primary key before. No other scan has passed
+ * that key since, so it is no phantom. */
+static bool arrival_is_own(const struct run *run, const struct txn_arrival *arrival) {
+    const struct fragment_key key = fragment_key_of(arrival->key);
+    return fragment_key_writer(arrival->table->fragment, &key) == run->txn->slot;
+}
+
 /* Returns whether the write creates an entry of this index inside another transaction's locked
  * range. */
 static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *arrival,
@@ -130,15 +263,15 @@ static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *
     struct buffer key = buffer_of(run->out->arena);
     bool has_old = arrival->old_row.size > 0;
     if (has_old && ordinal == 0) return false;
-    if (!range_is_in(run->shard->locks, entry.place)) return false;
+    if (!range_may_block(run->shard->locks, &entry)) return false;
     while (fragment_entries_next(&entries, &key)) {
         entry.key = buffer_slice(&key);
         bool is_new = entry_is_blocked(run, arrival, &entry, gate_out) &&
                       !(has_old && fragment_entry_matches(fragment, ordinal, arrival->old_row,
                                                           entry.key, run->out->arena));
-        if (!is_new) continue;
+        if (!is_new || (ordinal == 0 && arrival_is_own(run, arrival))) continue;
         *key_out =
-            (struct awaited_key){entry.place.table_id, entry.place.index_id, entry.key, true};
+            (struct awaited_key){entry.place.table_id, entry.place.index_id, .key = entry.key};
         return true;
     }
     return false;
@@ -164,16 +297,16 @@ enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table 
     const struct range_entry entry = {
         .place = {table->table_id, 0}, .key = key->bytes, .owner = run->txn->slot};
     struct lock_name gate;
-    bool is_blocked = range_is_in(locks, entry.place) &&
+    bool is_blocked = range_may_block(locks, &entry) &&
                       fragment_key_is_vacant(table->fragment, key) &&
                       lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE &&
                       entry_is_blocked(run, &arrival, &entry, &gate);
     if (!is_blocked) return LOCK_GRANTED;
-    const struct awaited_key awaited = {table->table_id, 0, key->bytes, true};
+    const struct awaited_key awaited = {table->table_id, .key = key->bytes};
     return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
 }
 
-/* ---- row locks that were escalated to range locks (RANGE-LOCK-6) ---- */
+/* ---- rows that are locked without a row lock (RANGE-LOCK-6, RANGE-LOCK-7) ---- */
 
 /* Finds the row's last committed version. Returns false if there is none. */
 static bool row_last_committed(const struct shard_table *table, const struct fragment_key *key,
@@ -185,35 +318,98 @@ static bool row_last_committed(const struct shard_table *table, const struct fra
     return !row_is_part(*row_out);
 }
 
-bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct shard_table *table,
-                           const struct fragment_key *key, struct lock_name *gate_out) {
+struct row_request {
+    const struct shard_table *table;
+    const struct fragment_key *key;
+    struct slice cold_row; /* the row if it is not loaded, and then no other writer has it */
+    uint32_t owner;        /* may be WRITER_NONE */
+    enum lock_mode mode;
+};
+
+static bool row_is_covered(const struct run *run, const struct row_request *wanted,
+                           struct lock_name *gate_out) {
     const struct lock_table *locks = run->shard->locks;
+    const struct shard_table *table = wanted->table;
     const struct table_definition *definition = fragment_schema_of(table->fragment)->definition;
+    struct slice row = wanted->cold_row;
+    if (PLANTED(PASS_COVERED_COLD) && row.size > 0) return false;
     for (uint32_t i = 0; i < definition->index_count; i++) {
         struct range_entry entry = {.place = {table->table_id, index_id_of(definition, i)},
-                                    .owner = owner,
-                                    .is_existing = true};
-        if (!range_covers_rows_in(locks, entry.place)) continue;
-        struct fragment_entries entries = {
-            .fragment = table->fragment, .index = i, .key = key->bytes};
-        struct buffer bytes = buffer_of(run->out->arena);
-        if (!row_last_committed(table, key, &entries.row)) return false;
-        if (!fragment_entries_next(&entries, &bytes)) continue;
-        entry.key = buffer_slice(&bytes);
+                                    .key = wanted->key->bytes,
+                                    .owner = wanted->owner,
+                                    .mode = wanted->mode};
+        if (!range_may_block(locks, &entry)) continue;
+        if (row.size == 0 && !row_last_committed(table, wanted->key, &row)) return false;
+        if (i > 0) {
+            struct fragment_entries entries = {table->fragment, i, entry.key, .row = row};
+            struct buffer bytes = buffer_of(run->out->arena);
+            if (!fragment_entries_next(&entries, &bytes)) continue;
+            entry.key = buffer_slice(&bytes);
+        }
         if (range_blocks_entry(locks, &entry, gate_out)) return true;
     }
     return false;
 }
 
+/* The lock that decides a request for a row. The last two mean a wait for a gate. */
+enum row_guard { GUARD_ROW_LOCK, GUARD_OWN_VERSION, GUARD_VERSION, GUARD_RANGE };
+
+static enum row_guard row_guard_of(const struct run *run, const struct row_request *wanted,
+                                   struct lock_name *gate_out) {
+    const struct lock_table *locks = run->shard->locks;
+    const struct lock_name name = {wanted->table->table_id, wanted->key->hash};
+    if (!range_may_cover(locks, name.table_id)) return GUARD_ROW_LOCK;
+    const uint32_t writer = wanted->cold_row.size > 0
+                                ? WRITER_NONE
+                                : fragment_key_writer(wanted->table->fragment, wanted->key);
+    if (writer != WRITER_NONE && lock_may_be_implicit(locks, name.table_id, writer)) {
+        *gate_out = range_gate_of(locks, writer);
+        if (writer != wanted->owner) return GUARD_VERSION;
+        return lock_held(locks, name, writer) == LOCK_EXCLUSIVE ? GUARD_ROW_LOCK
+                                                                : GUARD_OWN_VERSION;
+    }
+    if (!row_is_covered(run, wanted, gate_out)) return GUARD_ROW_LOCK;
+    /* The range's owner cannot have passed a row that the requester holds. */
+    const bool is_held =
+        wanted->owner != WRITER_NONE && lock_held(locks, name, wanted->owner) >= wanted->mode;
+    return is_held ? GUARD_ROW_LOCK : GUARD_RANGE;
+}
+
+enum lock_outcome position_scan_probe_row(const struct position_scan *scan,
+                                          const struct fragment_key *key, struct slice cold_row,
+                                          enum lock_mode mode) {
+    const struct row_request wanted = {scan->table, key, cold_row, scan->view.writer, mode};
+    const struct txn_lock lock = {.name = {scan->table->table_id, key->hash}, .mode = mode};
+    struct txn_lock gate = {.mode = LOCK_SHARED};
+    const enum row_guard guard = row_guard_of(scan->run, &wanted, &gate.name);
+    if (guard == GUARD_OWN_VERSION) return LOCK_GRANTED;
+    return txn_probe_lock(scan->run->shard, wanted.owner, guard == GUARD_ROW_LOCK ? &lock : &gate);
+}
+
 enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock) {
-    const struct lock_table *locks = run->shard->locks;
+    struct shard_txn *txn = run->txn;
+    const struct row_request wanted = {table, key, SLICE_EMPTY, txn->slot, lock->mode};
     struct lock_name gate;
-    bool is_covered = lock->mode == LOCK_EXCLUSIVE && range_is_any(locks, table->table_id) &&
-                      txn_finds_row_covered(run, run->txn->slot, table, key, &gate) &&
-                      lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE;
-    if (!is_covered) return txn_lock(run, lock);
-    run->txn->met_range = MET_RANGE_OTHER;
-    const struct awaited_key awaited = {table->table_id, 0, key->bytes, false};
-    return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
+    const enum row_guard guard = row_guard_of(run, &wanted, &gate);
+    if (guard == GUARD_ROW_LOCK) return txn_lock(run, lock);
+    if (guard == GUARD_OWN_VERSION) return LOCK_GRANTED;
+    if (guard == GUARD_RANGE && lock->mode == LOCK_EXCLUSIVE) txn->met_range = MET_RANGE_OTHER;
+    const struct awaited_key awaited = {table->table_id, 0, key->bytes, lock->mode,
+                                        .is_pending = guard == GUARD_VERSION};
+    const enum lock_outcome outcome =
+        txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
+    if (outcome == LOCK_QUEUED && txn->awaited.blocker_stage == BLOCKER_OPEN)
+        txn->gated_row = lock->name;
+    return outcome;
+}
+
+enum lock_mode txn_row_lock_mode(const struct run *run, const struct shard_table *table,
+                                 const struct fragment_key *key) {
+    const struct lock_table *locks = run->shard->locks;
+    const uint32_t writer = range_may_cover(locks, table->table_id)
+                                ? fragment_key_writer(table->fragment, key)
+                                : WRITER_NONE;
+    if (writer != WRITER_NONE) return writer == run->txn->slot ? LOCK_EXCLUSIVE : LOCK_NONE;
+    return lock_held(locks, (struct lock_name){table->table_id, key->hash}, run->txn->slot);
 }

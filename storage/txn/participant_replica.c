@@ -215,6 +215,19 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->awaiting_floor));
 }
 
+/* Restores a lock whose name another prepared transaction holds. Their keys have the same hash, and
+ * one of the locks was implicit. The key may be unknown, so the whole table stands for it. */
+static enum status restore_colliding(struct shard *shard, const struct lock_request *lock) {
+    const struct range_request all = {.place = {lock->name.table_id, 0},
+                                      .lower = {SLICE_EMPTY, ORDERED_BEFORE},
+                                      .upper = {SLICE_EMPTY, ORDERED_AFTER_PREFIX},
+                                      .owner = lock->owner,
+                                      .need = MEMORY_APPLY,
+                                      .row_mode = lock->mode};
+    if (!lock_allow_implicit(shard->locks, lock->name.table_id, lock->owner)) return STATUS_FULL;
+    return range_lock(shard->locks, &all);
+}
+
 static enum status restore_lock(struct shard *shard, struct shard_txn *txn, struct lock_name name,
                                 enum lock_mode mode) {
     struct lock_request lock = {.name = name,
@@ -228,14 +241,16 @@ static enum status restore_lock(struct shard *shard, struct shard_txn *txn, stru
     case LOCK_GRANTED: return STATUS_OK;
     case LOCK_FULL: return STATUS_FULL;
     case LOCK_QUEUED:
-    /* two prepared transactions cannot hold conflicting locks */
-    case LOCK_REFUSED: return STATUS_CORRUPT;
+    case LOCK_REFUSED: return restore_colliding(shard, &lock);
     }
     UNREACHABLE();
 }
 
 static enum status restore_range(struct shard *shard, struct shard_txn *txn,
                                  const struct record_op *op) {
+    const bool is_exclusive =
+        op->kind == RECORD_OP_EXCLUSIVE_RANGE && !PLANTED(RESTORE_RANGE_SHARED);
+    const enum lock_mode mode = is_exclusive ? LOCK_EXCLUSIVE : LOCK_SHARED;
     const struct range_request range = {
         .place = {op->table_id, load_le32(op->key.data)},
         .lower = {slice_part(op->key, RECORD_RANGE_HEAD_BYTES, op->key.size),
@@ -243,8 +258,8 @@ static enum status restore_range(struct shard *shard, struct shard_txn *txn,
         .upper = {op->row, (enum ordered_side)op->key.data[5]},
         .owner = txn->slot,
         .need = MEMORY_APPLY,
-        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE && !PLANTED(FORGET_ESCALATION)};
-    txn_note_intention(txn, op->table_id, LOCK_SHARED);
+        .row_mode = op->kind == RECORD_OP_RANGE || PLANTED(FORGET_ESCALATION) ? LOCK_NONE : mode};
+    txn_note_intention(txn, op->table_id, mode);
     return range_lock(shard->locks, &range);
 }
 
@@ -269,6 +284,8 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     enum status status = fragment_load(table->fragment, &key, MEMORY_APPLY);
     if (status == STATUS_OK) status = restore_lock(shard, txn, name, LOCK_EXCLUSIVE);
     if (status != STATUS_OK) return status;
+    const uint32_t writer = fragment_key_writer(table->fragment, &key);
+    if (writer != WRITER_NONE && writer != txn->slot) return STATUS_CORRUPT;
     struct fragment_write write = {.key = key,
                                    .kind = op->kind == RECORD_OP_DELETE ? WRITE_DELETE : WRITE_PUT,
                                    .row = op->row,

@@ -7,7 +7,8 @@
  * (participant_key.c). A lookup in another index scans the entries that begin with the key. A
  * locking scan treats index entries as candidates and rechecks each under the row's lock, so it
  * returns a row once even if the row's entry changes. participant_range.c locks the ranges that a
- * scan has passed.
+ * scan has passed. An escalated scan locks each row like any other, and then lets a range replace
+ * the lock (X12a).
  *
  * An inverted index has several entries for a row, and the scan returns the row at its last
  * matching entry. A locking scan keeps the row's lock from the first entry on, so that the later
@@ -32,13 +33,6 @@
 #define SCAN_BATCH_ROWS 64
 /* After this many entries of a range, a scan reads ahead and leaves cold rows in their blocks. */
 #define LONG_RANGE_ENTRIES 256
-/* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
- * this many locks for each row of a step's work budget (RANGE-LOCK-6). */
-#define ESCALATION_STEPS 4
-/* In each shard, a transaction's shared lookups of primary keys may take one row lock per this many
- * bytes of the store's memory, and then lock the whole table instead. The row locks thus use at
- * most about 1% of the memory. */
-#define MEMORY_BYTES_PER_LOOKUP_LOCK 4096
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
@@ -262,15 +256,13 @@ static inline bool scan_is_probe(const struct position_scan *scan) {
     return (scan->lock_flags & READ_PROBE) != 0;
 }
 
+static inline bool scan_takes_locks(const struct position_scan *scan) {
+    return scan->lock_mode != LOCK_NONE && !scan_is_probe(scan);
+}
+
 static enum scan_stop scan_probe_key(struct position_scan *scan, const struct txn_lock *lock,
                                      const struct fragment_key *key, bool *skip_out) {
-    const struct shard *shard = scan->run->shard;
-    const uint32_t owner = scan->view.writer;
-    struct txn_lock gate = {.mode = LOCK_SHARED};
-    bool is_covered = lock->mode == LOCK_EXCLUSIVE &&
-                      range_is_any(shard->locks, scan->table->table_id) &&
-                      txn_finds_row_covered(scan->run, owner, scan->table, key, &gate.name);
-    enum lock_outcome outcome = txn_probe_lock(shard, owner, is_covered ? &gate : lock);
+    const enum lock_outcome outcome = position_scan_probe_row(scan, key, SLICE_EMPTY, lock->mode);
     *skip_out = outcome == LOCK_REFUSED &&
                 (scan->wait_policy == WAIT_SKIP_LOCKED || scan_passes_held(scan, key));
     return outcome == LOCK_GRANTED || *skip_out ? SCAN_STOP_NONE : SCAN_STOP_LOCKED;
@@ -296,10 +288,16 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
         *skip_out = lock.mode == LOCK_NONE;
         if (*skip_out) return SCAN_STOP_NONE;
     }
-    if (scan_is_probe(scan)) return scan_probe_key(scan, &lock, key, skip_out);
-    if (scan->covers_rows && txn_probe_lock(shard, scan->view.writer, &lock) == LOCK_GRANTED)
-        return SCAN_STOP_NONE;
-    enum lock_outcome outcome = txn_lock_row(scan->run, scan->table, key, &lock);
+    if (scan_is_probe(scan))
+        return scan->is_row_cold ? SCAN_STOP_NONE : scan_probe_key(scan, &lock, key, skip_out);
+    enum lock_outcome outcome = scan->is_row_cold
+                                    ? txn_lock(scan->run, &lock)
+                                    : txn_lock_row(scan->run, scan->table, key, &lock);
+    /* A wait at a gate counts as a request, so that the row stays locked like any awaited one. */
+    const struct lock_name *gated = &scan->run->txn->gated_row;
+    if (outcome == LOCK_GRANTED && gated->table_id == name->table_id &&
+        gated->key_hash == name->key_hash)
+        outcome = txn_lock(scan->run, &lock);
     bool is_held = outcome != LOCK_GRANTED && outcome != LOCK_FULL;
     if (!is_held || !scan_passes_held(scan, key))
         return position_scan_locked(scan, outcome, skip_out);
@@ -322,9 +320,11 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     return fragment_row_recurs(scan->table->fragment, scan->ordinal, row, &ranges);
 }
 
-/* Returns whether the scan locks the entries of a secondary index instead of their rows. */
+/* Returns whether the scan locks the entries of a secondary index instead of their rows. No
+ * range can stand for such locks, so an escalated scan locks the rows. */
 static bool scan_locks_entries(const struct position_scan *scan) {
     return (scan->lock_flags & READ_ENTRY_SUFFICES) != 0 && scan->ordinal != 0 &&
+           scan->escalation == ESCALATION_NONE &&
            fragment_schema_of(scan->table->fragment)->definition->foreign_key_count > 0;
 }
 
@@ -341,9 +341,9 @@ static enum scan_stop scan_lock_entry(struct position_scan *scan, const struct f
  * leaves this entry unchanged. */
 static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_key *key,
                               struct slice entry) {
-    const struct txn_lock lock = {.name = {scan->table->table_id, key->hash},
-                                  .mode = scan->lock_mode};
-    if (txn_probe_lock(scan->run->shard, scan->view.writer, &lock) != LOCK_REFUSED) return false;
+    if (scan->is_row_cold ||
+        position_scan_probe_row(scan, key, SLICE_EMPTY, scan->lock_mode) != LOCK_REFUSED)
+        return false;
     struct version_view views[] = {scan->view, scan->view};
     views[1].is_dirty = true;
     for (uint32_t i = 0; i < ARRAY_COUNT(views); i++) {
@@ -378,53 +378,74 @@ static bool scan_passes_live(const struct position_scan *scan, struct slice key_
     return scan_expiry_rejects(scan, version_row(read.version));
 }
 
-/* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
- * key lookup, `entry` is empty. */
-static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
-                                      struct slice entry) {
-    CHECK(key_bytes.size > 0);
-    if (scan_is_held(scan, key_bytes))
-        return scan->has_progress ? SCAN_STOP_FULL : SCAN_STOP_BUCKET;
-    struct fragment_key key = fragment_key_of(key_bytes);
-    struct lock_name name = {scan->table->table_id, key.hash};
-    bool skip = false;
-    const bool locks_entry = scan_locks_entries(scan);
-    enum scan_stop stop = locks_entry && scan_trusts_entry(scan, &key, entry)
-                              ? SCAN_STOP_NONE
-                              : scan_lock_key(scan, &name, &key, &skip);
-    if (stop == SCAN_STOP_LOCK) txn_note_awaited_row(scan->run->txn, key_bytes);
-    if (stop != SCAN_STOP_NONE || skip) return stop;
+/* Reads a loaded row under its lock. *row_out is empty unless the row still has the entry. */
+static enum scan_stop scan_read_locked(struct position_scan *scan, const struct fragment_key *key,
+                                       struct slice entry, struct slice *row_out) {
+    const struct fragment *fragment = scan->table->fragment;
+    const struct lock_name name = {scan->table->table_id, key->hash};
     struct version_read read;
-    bool kept = false;
-    switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
+    *row_out = SLICE_EMPTY;
+    switch (fragment_read(fragment, key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return scan_wait_outcome(scan, read.writer);
     case VERSION_ABSENT:
         if (!scan_is_probe(scan))
             lock_note_vacant(scan->run->shard->locks, name, scan->run->txn->slot);
-        break;
-    case VERSION_VISIBLE:
-        if (row_is_part(version_row(read.version))) break;
-        if (scan->ordinal != 0 &&
-            !fragment_entry_matches(scan->table->fragment, scan->ordinal, version_row(read.version),
-                                    entry, scan->run->out->arena))
-            break;
-        const struct fragment_row row = {
-            .key = key.bytes, .row = version_row(read.version), .entry = entry};
-        if (locks_entry) stop = scan_lock_entry(scan, &key, &skip);
-        if (stop != SCAN_STOP_NONE || skip) break;
+        return SCAN_STOP_NONE;
+    case VERSION_VISIBLE: break;
+    }
+    const struct slice row = version_row(read.version);
+    if (row_is_part(row)) return SCAN_STOP_NONE;
+    if (scan->ordinal == 0 ||
+        fragment_entry_matches(fragment, scan->ordinal, row, entry, scan->run->out->arena))
+        *row_out = row;
+    return SCAN_STOP_NONE;
+}
+
+/* Passes a row that keeps no lock. */
+static enum scan_stop scan_skip_row(struct position_scan *scan, struct slice entry) {
+    if (scan->escalation != ESCALATION_RUNS) return SCAN_STOP_NONE;
+    const enum status status = position_scan_end_run(scan, entry);
+    return status == STATUS_OK ? SCAN_STOP_NONE : scan_fail(scan, status);
+}
+
+/* Locks and reads one row, and filters it if it still has its index entry. A primary key lookup
+ * sets only the key. */
+static enum scan_stop scan_locked_key(struct position_scan *scan, struct fragment_row row) {
+    CHECK(row.key.size > 0);
+    if (scan_is_held(scan, row.key)) return scan->has_progress ? SCAN_STOP_FULL : SCAN_STOP_BUCKET;
+    struct fragment_key key = fragment_key_of(row.key);
+    struct lock_name name = {scan->table->table_id, key.hash};
+    bool skip = false, kept = false;
+    const bool locks_entry = scan_locks_entries(scan);
+    enum scan_stop stop = locks_entry && scan_trusts_entry(scan, &key, row.entry)
+                              ? SCAN_STOP_NONE
+                              : scan_lock_key(scan, &name, &key, &skip);
+    if (stop == SCAN_STOP_LOCK) txn_note_awaited_row(scan->run->txn, row.key);
+    if (skip) return scan_skip_row(scan, row.entry);
+    if (stop == SCAN_STOP_NONE && !scan->is_row_cold)
+        stop = scan_read_locked(scan, &key, row.entry, &row.row);
+    if (stop != SCAN_STOP_NONE) return stop;
+    scan->is_row_written = false;
+    if (row.row.size > 0 && locks_entry) stop = scan_lock_entry(scan, &key, &skip);
+    if (row.row.size > 0 && stop == SCAN_STOP_NONE && !skip) {
         scan->has_met = true;
         kept = scan_leaves_for_later(scan, &row);
-        if (!kept) stop = scan_filter_row(scan, key.bytes, row.row, &kept);
-        break;
+        if (!kept) stop = scan_filter_row(scan, row.key, row.row, &kept);
     }
-    /* Release a lock that is not needed. A row that did not fit into the reply is locked again by
-     * the request that resumes the scan. Under READ COMMITTED, a row that the filter rejects keeps
+    if (scan_is_probe(scan)) return stop;
+    /* Release a lock that is not needed. A row that did not fit into the reply or into memory is
+     * locked again when the scan resumes. Under READ COMMITTED, a row that the filter rejects keeps
      * no lock. An entry's lock replaces that of its row. */
-    bool is_unneeded = stop == SCAN_STOP_FULL || (kept && locks_entry) ||
+    bool is_unneeded = stop == SCAN_STOP_FULL || stop == SCAN_STOP_LOAD || (kept && locks_entry) ||
                        (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
-    if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
-        lock_release_rejected(scan->run->shard->locks, name, scan->run->txn->slot);
-    if (scan->locked_rows.bytes_max > 0 && (stop == SCAN_STOP_NONE || stop == SCAN_STOP_LIMIT))
+    if (is_unneeded) lock_release_rejected(scan->run->shard->locks, name, scan->run->txn->slot);
+    if (stop != SCAN_STOP_NONE && stop != SCAN_STOP_LIMIT) return stop;
+    if (scan->escalation != ESCALATION_NONE && !scan->is_row_written) {
+        if (is_unneeded) return scan_skip_row(scan, row.entry);
+        const enum status status = position_scan_escalate(scan, &key);
+        if (status != STATUS_OK) return scan_fail(scan, status);
+    }
+    if (scan->locked_rows.bytes_max > 0 && !scan->is_row_cold)
         locked_rows_add(&scan->locked_rows, scan->run, scan->table, &key);
     return stop;
 }
@@ -442,7 +463,8 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
         if (stop != SCAN_STOP_NONE) return stop;
     }
     if (scan_passes_live(scan, key_bytes, SLICE_EMPTY)) return SCAN_STOP_NONE;
-    if (scan->lock_mode != LOCK_NONE) return scan_locked_key(scan, key_bytes, SLICE_EMPTY);
+    if (scan->lock_mode != LOCK_NONE)
+        return scan_locked_key(scan, (struct fragment_row){.key = key_bytes});
     struct fragment_key key = fragment_key_of(key_bytes);
     struct version_read read;
     bool kept;
@@ -472,6 +494,7 @@ static void points_read_ahead(const struct position_scan *scan, struct reader re
 
 static enum scan_stop scan_points(struct position_scan *scan) {
     struct slice key;
+    if (scan_takes_locks(scan)) position_scan_choose_escalation(scan);
     for (uint32_t done = 0; scan->position < scan->until.position; done++) {
         struct reader before = scan->reader;
         if (!unpack_point(&scan->reader, &key)) break;
@@ -520,17 +543,27 @@ static enum scan_stop scan_count_rows(struct position_scan *scan,
     return SCAN_STOP_NONE;
 }
 
+/* Returns whether a candidate from the files can be locked at once, and so need not be loaded. */
+static bool scan_leaves_cold(const struct position_scan *scan, const struct fragment_row *row) {
+    const struct fragment_key key = fragment_key_of(row->key);
+    return row->row.size > 0 && !fragment_is_resident(scan->table->fragment, &key) &&
+           position_scan_probe_row(scan, &key, row->row, scan->lock_mode) == LOCK_GRANTED;
+}
+
 /* Locks and filters row `at` of a batch, which may have come from the files. */
 static enum scan_stop scan_candidate(struct position_scan *scan, const struct fragment_batch *batch,
                                      uint32_t at) {
     const struct fragment_row *row = &batch->rows[at];
     const bool loads = batch->cold_count > 0;
-    const enum scan_stop stop = loads ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
+    scan->is_row_cold = loads && scan_leaves_cold(scan, row);
+    enum scan_stop stop =
+        loads && !scan->is_row_cold ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE) {
         /* The expiry of a spilled row is known only now. */
         if (loads && scan_passes_live(scan, row->key, row->row)) return SCAN_STOP_NONE;
-        return scan_locked_key(scan, row->key, row->entry);
+        stop = scan_locked_key(scan, *row);
     }
+    if (!scan->has_missed) return stop;
     uint32_t budget = scan->status == STATUS_NOT_CACHED ? batch->row_count : 0;
     while (++at < batch->row_count)
         shard_prefetch_row(scan->run->shard, scan->table->table_id, batch->rows[at].key, &budget);
@@ -653,7 +686,8 @@ static bool scan_narrow_range(struct position_scan *scan, struct pack_range *ran
     bool is_last = scan->position == until->position;
     if (scan->position > until->position || (is_last && until->entry.size == 0)) return false;
     /* earlier requests locked the range up to here */
-    if (scan->reports_locks && scan->entry.size > 0) {
+    const bool covers = scan->escalation == ESCALATION_RANGE || scan->escalation == ESCALATION_RUNS;
+    if ((scan->reports_locks || covers) && scan->entry.size > 0) {
         const struct slice passed = arena_copy(scan->run->out->arena, buffer_slice(&scan->entry));
         if (is_descending)
             range_set_upper(range, passed, RANGE_UPPER_OPEN);
@@ -680,12 +714,11 @@ static enum scan_stop scan_range(struct position_scan *scan, const struct pack_r
     return SCAN_STOP_NONE;
 }
 
-/* Returns whether the scan must lock the range that it has passed (X12). A lookup of a unique key
- * that found its row needs no range, because no second row can have that key. */
-static bool scan_locks_range(const struct position_scan *scan) {
+/* A lookup of a unique key that found its row needs no range, because no second row can have that
+ * key. */
+bool position_scan_locks_range(const struct position_scan *scan) {
     if (PLANTED(OPEN_RANGES)) return false;
-    bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0 &&
-                    !scan_is_probe(scan);
+    bool is_asked = scan_takes_locks(scan) && (scan->flags & READ_LOCK_RANGES) != 0;
     return is_asked && (scan->position_kind == POSITION_RANGES || !scan->has_met);
 }
 
@@ -712,19 +745,20 @@ static const struct ordered_cursor *scan_next_begin(const struct position_scan *
 
 static enum scan_stop scan_ranges(struct position_scan *scan) {
     CHECK(scan->table->fragment != NULL);
-    struct pack_range range;
+    struct pack_range *range = &scan->visited;
     struct ranges_ahead ahead;
     ahead.taken = ahead.seeks.count = 0;
     const struct ordered_cursor *begin = NULL;
-    for (; scan_next_range(scan, &range); begin = scan_next_begin(scan, &ahead)) {
-        scan->range = range;
+    for (; scan_next_range(scan, range); begin = scan_next_begin(scan, &ahead)) {
+        scan->range = *range;
         bool is_point = scan->position_kind == POSITION_POINTS;
-        if (is_point && range.lower.size == 0) return scan_fail(scan, STATUS_INVALID);
+        if (is_point && range->lower.size == 0) return scan_fail(scan, STATUS_INVALID);
+        if (scan_takes_locks(scan)) position_scan_choose_escalation(scan);
         const bool has_end = scan->until.position != UINT32_MAX;
-        if ((scan->lock_mode != LOCK_NONE || has_end) && !scan_narrow_range(scan, &range)) break;
-        enum scan_stop stop = scan_range(scan, &range, begin);
-        if (scan_locks_range(scan)) {
-            enum status status = position_scan_lock_range(scan, &range, stop);
+        if ((scan->lock_mode != LOCK_NONE || has_end) && !scan_narrow_range(scan, range)) break;
+        enum scan_stop stop = scan_range(scan, range, begin);
+        if (scan_takes_locks(scan)) {
+            enum status status = position_scan_lock_range(scan, stop);
             if (status != STATUS_OK) return scan_fail(scan, status);
         }
         if (stop != SCAN_STOP_NONE) return stop;
@@ -736,42 +770,9 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
     return SCAN_STOP_END;
 }
 
-/* Returns whether a shared scan escalates from row locks to range locks, because its transaction
- * holds many locks. */
-static bool scan_escalates(const struct position_scan *scan) {
-    return scan->lock_mode == LOCK_SHARED && scan->position_kind == POSITION_RANGES &&
-           !scan->is_inverted && scan_locks_range(scan) &&
-           lock_count_of(scan->run->shard->locks, scan->run->txn->slot) >=
-               ESCALATION_STEPS * (uint64_t)scan->run->shard->store->even_rows;
-}
-
-/* Looks primary keys up with shared locks. A join can look up many more keys than there are rows,
- * so past a limit the transaction locks the whole table instead (RANGE-LOCK-6). That keeps all
- * writers out, which is why the limit is far above the one for ranges. */
-static enum scan_stop scan_shared_points(struct position_scan *scan) {
-    const struct shard *shard = scan->run->shard;
-    struct shard_txn *txn = scan->run->txn;
-    uint64_t count_max = MAX(shard->store->options.memory_bytes / MEMORY_BYTES_PER_LOOKUP_LOCK,
-                             ESCALATION_STEPS * (uint64_t)shard->store->even_rows);
-    uint64_t count_before = lock_count_of(shard->locks, txn->slot);
-    /* lookup_lock_count never decreases although locks are also released, so cap it by the number
-     * of locks that the transaction holds now. */
-    scan->covers_rows = MIN(txn->lookup_lock_count, count_before) >= count_max;
-    if (scan->covers_rows) {
-        const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
-        enum status status = position_scan_lock_range(scan, &all, SCAN_STOP_NONE);
-        if (status != STATUS_OK) return scan_fail(scan, status);
-    }
-    enum scan_stop stop = scan_points(scan);
-    uint64_t count_after = lock_count_of(shard->locks, txn->slot);
-    if (count_after > count_before) txn->lookup_lock_count += count_after - count_before;
-    return stop;
-}
-
 static enum scan_stop scan_positions(struct position_scan *scan) {
-    if (scan->position_kind != POSITION_POINTS || scan->ordinal != 0) return scan_ranges(scan);
-    bool may_escalate = scan->lock_mode == LOCK_SHARED && scan_locks_range(scan);
-    return may_escalate ? scan_shared_points(scan) : scan_points(scan);
+    const bool is_lookup = scan->position_kind == POSITION_POINTS && scan->ordinal == 0;
+    return is_lookup ? scan_points(scan) : scan_ranges(scan);
 }
 
 /* Returns whether the scan resumes with a lock that it has waited for and may no longer need. A
@@ -858,9 +859,8 @@ enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
     if (scan->lock_mode != LOCK_NONE && scan->position_kind == POSITION_RANGES)
         scan_limit_short_step(scan);
-    scan->covers_rows = scan_escalates(scan);
     struct lock_name awaited;
-    bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
+    bool has_awaited = scan_take_awaited(scan, &awaited);
     enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
     if (scan->has_missed) scan_prefetch(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;

@@ -28,6 +28,14 @@ enum scan_stop {
     SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 
+/* The ranges that replace the locks on the rows which a scan does not write (X12a). */
+enum scan_escalation {
+    ESCALATION_NONE,
+    ESCALATION_RANGE, /* the scanned range, all of whose rows and gaps the scan locks anyway */
+    ESCALATION_RUNS,  /* its parts between the rows that the scan skips or releases */
+    ESCALATION_KEYS,  /* a range for each primary key */
+};
+
 /* A place in a scan: the number of a key or range in the request, and an index key within that
  * range. wire/request.h describes its encoding. */
 struct position_cursor {
@@ -79,6 +87,7 @@ struct position_scan {
     struct position_cursor until; /* where the scan ends */
     struct reader reader;         /* reads the request's keys or ranges after the current one */
     struct pack_range range;      /* the current range */
+    struct pack_range visited;    /* the part of it that this request may visit */
     bool is_inverted;   /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
     bool has_cold_rows; /* whether keys must be loaded (L2) */
     bool is_resumed;    /* whether an earlier request has begun the scan */
@@ -96,7 +105,13 @@ struct position_scan {
      * version, as in InnoDB's semi-consistent read. */
     bool is_semi_consistent;
     bool reports_locks; /* a locked row ends the scan with LOCKED instead of a wait or an error */
-    bool covers_rows;   /* whether range locks replace shared row locks (RANGE-LOCK-6) */
+    enum scan_escalation escalation; /* for the current range, or for all keys */
+    /* In ESCALATION_RUNS, the last entry of the current range that the scan has left unlocked, and
+     * whether a row after it still needs a range. */
+    struct slice skipped_entry;
+    bool has_run;
+    bool is_row_cold;    /* whether `accept` must load the current row before it writes it */
+    bool is_row_written; /* set by `accept`, so that the row keeps its own lock */
     /* After SCAN_STOP_LOCKED in a semi-consistent read, the row's last committed version. It may be
      * empty. */
     struct slice locked_row;
@@ -120,10 +135,26 @@ enum scan_stop position_scan_run(struct position_scan *scan);
  * scan must continue without the row. */
 enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcome outcome,
                                     bool *skip_out);
-/* Locks the part of `range` that the scan has passed, which is all of it if `stop` is
- * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
-MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
-                                              const struct pack_range *range, enum scan_stop stop);
+/* Returns whether the scan must lock the range that it has passed (X12). */
+bool position_scan_locks_range(const struct position_scan *scan);
+
+/* These five are defined in participant_range.c. Those with a status may return FULL. */
+
+/* Predicts txn_lock_row, like txn_probe_lock. `cold_row` is empty if the key is loaded. */
+enum lock_outcome position_scan_probe_row(const struct position_scan *scan,
+                                          const struct fragment_key *key, struct slice cold_row,
+                                          enum lock_mode mode);
+/* Sets scan->escalation before a locking scan begins its keys or its next range. */
+void position_scan_choose_escalation(struct position_scan *scan);
+/* Lets a range replace the lock of the key that an escalated scan has just passed. */
+MUST_USE enum status position_scan_escalate(struct position_scan *scan,
+                                            const struct fragment_key *key);
+/* Notes in ESCALATION_RUNS that the row of this entry stays unlocked. */
+MUST_USE enum status position_scan_end_run(struct position_scan *scan, struct slice entry);
+/* Takes the range locks for the part of scan->visited that the scan has passed, which is all of it
+ * if `stop` is SCAN_STOP_NONE. */
+MUST_USE enum status position_scan_lock_range(struct position_scan *scan, enum scan_stop stop);
+
 /* These three are defined in participant_load.c. The first loads a row, and the second handles the
  * failure of a load. The third returns whether the scan may still discard work in order to wait. */
 enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_bytes);

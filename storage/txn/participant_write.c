@@ -313,7 +313,9 @@ static enum status write_op(struct run *run, struct shard_table *table, const st
     enum status status = op_verify(run, table, op);
     if (status == STATUS_OK && op_is_upsert(run, next))
         status = op_compare(run, table, next, counts_io);
-    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    if (status == STATUS_END)
+        return txn_has_too_many_locks(run) ? txn_escalate_key(run, table, &next->key) : STATUS_OK;
+    if (status != STATUS_OK) return status;
     struct fragment_write write = {
         .key = next->key,
         .kind = op->kind,
@@ -381,10 +383,8 @@ static enum status deferred_apply(struct run *run, struct shard_table *table) {
     op_walk_open(&walk, write);
     uint32_t count = 0, *left = &run->shard->participants->work_left;
     for (const struct op_ahead *next; (next = op_walk_next(&walk)) != NULL; count++) {
-        const struct lock_name name = {write->table_id, next->key.hash};
         if (next->op.kind != WRITE_UPDATE && next->op.kind != WRITE_DELETE) return STATUS_INVALID;
-        if (lock_held(run->shard->locks, name, run->txn->slot) != LOCK_EXCLUSIVE)
-            return STATUS_INVALID;
+        if (txn_row_lock_mode(run, table, &next->key) != LOCK_EXCLUSIVE) return STATUS_INVALID;
         const enum status status = write_op(run, table, next, &(struct written){0});
         if (status != STATUS_OK) return status;
     }
@@ -583,8 +583,8 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .statement = change->request_number,
     };
     if (scan->is_unfiltered) return change_refuse(scan);
-    enum scan_stop stop =
-        row_is_stub(row) ? change_meet_stub(scan, &write.key, row) : SCAN_STOP_NONE;
+    enum scan_stop stop = scan->is_row_cold ? position_scan_load(scan, key) : SCAN_STOP_NONE;
+    if (stop == SCAN_STOP_NONE && row_is_stub(row)) stop = change_meet_stub(scan, &write.key, row);
     if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
         stop = change_assign(scan, row, &write);
     bool skip = write.kind == WRITE_UPDATE && write.row.size == 0;
@@ -594,6 +594,7 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
     if (skip) return SCAN_STOP_NONE;
     scan->status = write_row(scan->run, scan->table, write);
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
+    scan->is_row_written = true;
     work->changed++;
     return SCAN_STOP_NONE;
 }

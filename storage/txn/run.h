@@ -321,13 +321,19 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
 enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table *table,
                                             const struct fragment_key *key,
                                             const struct txn_lock *lock);
-/* Returns whether another transaction has locked the row with this primary key in shared mode
- * through a range lock, after lock escalation (RANGE-LOCK-6). If so, *gate_out is the lock on which
- * to wait for that transaction. `owner` is the requester's slot, and may be WRITER_NONE. */
-bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct shard_table *table,
-                           const struct fragment_key *key, struct lock_name *gate_out);
-/* Locks the row with this primary key, like txn_lock. A request for an exclusive lock first waits
- * for transactions whose range locks stand for a shared lock on the row (lock escalation). */
+/* Returns the strongest mode of a covering range that the cluster's format level can record. A
+ * stronger range is recorded in that mode, which still keeps its rows from changing. */
+enum lock_mode shard_range_mode_max(const struct shard *shard);
+/* Returns the mode of the transaction's row lock or implicit lock on a loaded key. */
+enum lock_mode txn_row_lock_mode(const struct run *run, const struct shard_table *table,
+                                 const struct fragment_key *key);
+/* Returns whether ranges must replace the transaction's further locks on unwritten rows (X12a). */
+bool txn_has_too_many_locks(const struct run *run);
+/* Replaces the lock that the request has just taken by a range of one key. May return FULL. */
+MUST_USE enum status txn_escalate_key(const struct run *run, const struct shard_table *table,
+                                      const struct fragment_key *key);
+/* Locks the row with this loaded primary key, like txn_lock. It first waits for the transactions
+ * whose covering ranges or pending versions stand for a conflicting lock (X12a). */
 enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock);
 /* Releases the gate lock that the transaction acquired while it waited for a range lock. The owner

@@ -335,7 +335,7 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
                                                   .durability = (uint8_t)world->durability,
                                                   .replicas_wanted = wanted,
                                                   .binlog = world->binlog,
-                                                  .format_level = FORMAT_LEVEL,
+                                                  .format_level = FORMAT_LEVEL_0_10,
                                                   .shard_id_max = world->shard_id_max,
                                                   .node_count = count,
                                                   .shard_count = world->shard_count,

@@ -45,7 +45,7 @@ static void lock_text(struct ranges *ranges, uint32_t owner, const char *lower, 
 static bool barred_in(const struct ranges *ranges, uint32_t owner, uint32_t index_id,
                       struct slice key) {
     struct lock_name gate;
-    struct range_entry entry = {{TABLE, index_id}, key, owner, false};
+    struct range_entry entry = {{TABLE, index_id}, key, owner, LOCK_NONE};
     if (!range_blocks_entry(ranges->table, &entry, &gate)) return false;
     cr_assert(lock_is_gate(&gate));
     cr_assert_eq(lock_held(ranges->table, gate, owner), LOCK_NONE);
@@ -87,12 +87,12 @@ Test(range_lock, a_writer_waits_for_each_overlapping_range_in_turn) {
     for (uint32_t owner = 0; owner < 3; owner++)
         lock_text(&ranges, owner, "a", "z"); /* ranges do not conflict (RANGE-LOCK-1) */
     for (uint32_t holder = 0; holder < 2; holder++) {
-        struct range_entry entry = {{TABLE, 0}, text("m"), 2, false};
+        struct range_entry entry = {{TABLE, 0}, text("m"), 2, LOCK_NONE};
         struct lock_request wait = {.owner = 2, .mode = LOCK_SHARED, .deadline_us = 100};
         cr_assert(range_blocks_entry(ranges.table, &entry, &wait.name));
         cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
         uint32_t first = lock_held(ranges.table, wait.name, 0) == LOCK_EXCLUSIVE ? 0 : 1;
-        struct range_entry other = {{TABLE, 0}, text("m"), first, false};
+        struct range_entry other = {{TABLE, 0}, text("m"), first, LOCK_NONE};
         if (holder == 1) {
             struct lock_request circle = {.owner = first, .mode = LOCK_SHARED};
             cr_assert(range_blocks_entry(ranges.table, &other, &circle.name));
@@ -260,15 +260,15 @@ static void cover(struct ranges *ranges, uint32_t owner, struct slice lower, str
                                           .lower = {lower, ORDERED_BEFORE},
                                           .upper = {upper, ORDERED_AFTER},
                                           .owner = owner,
-                                          .covers_rows = true};
+                                          .row_mode = LOCK_SHARED};
     cr_assert_eq(range_lock(ranges->table, &request), STATUS_OK);
 }
 
 /* Returns whether `owner` has to wait before it locks the existing row exclusively. */
 static bool covered(const struct ranges *ranges, uint32_t owner, struct slice key) {
-    const struct range_entry entry = {primary, key, owner, .is_existing = true};
+    const struct range_entry entry = {primary, key, owner, LOCK_EXCLUSIVE};
     struct lock_name gate;
-    return range_covers_rows_in(ranges->table, primary) &&
+    return range_may_block(ranges->table, &entry) &&
            range_blocks_entry(ranges->table, &entry, &gate);
 }
 
@@ -276,18 +276,18 @@ Test(range_lock, only_a_covering_range_bars_existing_rows) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
     lock_text(&ranges, 0, "a", "z");
-    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    cr_assert_not(range_may_cover(ranges.table, TABLE));
     cover(&ranges, 1, text("f"), text("k"));
     cr_assert(covered(&ranges, 2, text("f")) && covered(&ranges, 2, text("k")));
     cr_assert_not(covered(&ranges, 2, text("e")) || covered(&ranges, 2, text("l")));
     cr_assert_not(covered(&ranges, 1, text("h")), "the owner's own range");
     cr_assert(barred(&ranges, 0, "h"), "it keeps new rows out too");
-    cr_assert_not(range_covers_rows_in(ranges.table, (struct range_place){TABLE, 2}));
+    cr_assert_not(range_may_block(ranges.table, &(struct range_entry){.place = {TABLE, 2}}));
     uint32_t cursor = 0;
     struct range_held held;
-    cr_assert(range_held_next(ranges.table, 1, &cursor, &held) && held.covers_rows);
+    cr_assert(range_held_next(ranges.table, 1, &cursor, &held) && held.row_mode == LOCK_SHARED);
     release(&ranges, 1);
-    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    cr_assert_not(range_may_cover(ranges.table, TABLE));
     ranges_close(&ranges);
 }
 
@@ -305,29 +305,25 @@ Test(range_lock, a_plain_range_neither_contains_nor_replaces_a_covering_one) {
     ranges_close(&ranges);
 }
 
-/* A merged range must still lock the rows that its parts locked (RANGE-LOCK-3). The test covers
- * both a newly built range and an old one that contains all the others. */
-Test(range_lock, joined_ranges_still_cover_their_rows) {
-    for (uint32_t first_end = 1; first_end <= 100000; first_end *= 100000) {
-        struct ranges ranges;
-        ranges_open(&ranges, 8 << 20);
-        const struct slice row = number_key(&ranges, 5);
-        for (uint32_t i = 0; i < RANGES_OF_OWNER_MAX; i++) {
-            const struct slice last = number_key(&ranges, i == 0 ? first_end : 10 * i + 1);
-            const struct range_end lower = {number_key(&ranges, 10 * i), ORDERED_BEFORE};
-            cr_assert_eq(lock_in(&ranges, 0, 0, lower, (struct range_end){last, ORDERED_AFTER}),
-                         STATUS_OK);
-            if (i == 0) cover(&ranges, 0, row, row);
-        }
-        cr_assert_eq(lock_count_of(ranges.table, 0), 2, "one range and the gate");
-        cr_assert(covered(&ranges, 1, row));
-        /* Another transaction's range keeps the index's set of ranges allocated, so that the check
-         * below reads its count of row-locking ranges. */
-        lock_text(&ranges, 1, "a", "b");
-        release(&ranges, 0);
-        cr_assert_not(range_covers_rows_in(ranges.table, primary));
-        ranges_close(&ranges);
-    }
+/* RANGE-LOCK-3 */
+Test(range_lock, a_merge_keeps_the_modes_apart) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    const struct slice row = number_key(&ranges, 5), between = number_key(&ranges, 15);
+    cover(&ranges, 0, row, row);
+    for (uint32_t i = 0; i <= RANGES_OF_OWNER_MAX; i++)
+        cr_assert_eq(lock_number(&ranges, 0, 10 * i), STATUS_OK);
+    cr_assert_eq(lock_count_of(ranges.table, 0), 3, "two ranges and the gate");
+    cr_assert(covered(&ranges, 1, row) && !covered(&ranges, 1, between));
+    lock_enter_round(ranges.table, 0, 1);
+    for (uint32_t i = 1; i <= RANGES_OF_OWNER_MAX; i++)
+        cover(&ranges, 0, number_key(&ranges, 10 * i), number_key(&ranges, 10 * i));
+    cr_assert_eq(lock_count_of(ranges.table, 0), 3);
+    cr_assert(lock_retract(ranges.table, 0, 1, &(uint32_t){UINT32_MAX}));
+    cr_assert(covered(&ranges, 1, row) && covered(&ranges, 1, between), "the result is final");
+    release(&ranges, 0);
+    cr_assert_not(range_is_any(ranges.table, TABLE));
+    ranges_close(&ranges);
 }
 
 /* ---- tentative ranges (X15) ---- */
@@ -341,7 +337,7 @@ Test(range_lock, a_retraction_keeps_final_ranges_and_lets_writers_look_again) {
      * belongs to a lock round that can be taken back. */
     cover(&ranges, 0, text("a"), text("k"));
     lock_text(&ranges, 0, "p", "t");
-    const struct range_entry entry = {primary, text("h"), 1, false};
+    const struct range_entry entry = {primary, text("h"), 1, LOCK_NONE};
     struct lock_request wait = {.owner = 1, .mode = LOCK_SHARED, .deadline_us = 100};
     cr_assert(range_blocks_entry(ranges.table, &entry, &wait.name));
     cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
@@ -353,7 +349,7 @@ Test(range_lock, a_retraction_keeps_final_ranges_and_lets_writers_look_again) {
     cr_assert(lock_grant_next(ranges.table, &grant) && grant.owner == 1);
     cr_assert(barred(&ranges, 2, "c"));
     cr_assert_not(barred(&ranges, 2, "h") || barred(&ranges, 2, "q"));
-    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    cr_assert_not(range_may_cover(ranges.table, TABLE));
     ranges_close(&ranges);
 }
 
