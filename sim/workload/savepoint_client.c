@@ -93,9 +93,11 @@ static void transaction_run(struct sql_client *client) {
     enum { NEARBY = 6 };
     struct long_transaction txn = {.client = client, .answer = sql_answer_new(client)};
     const uint32_t first = draw(client, ROW_COUNT - NEARBY);
+    /* As in InnoDB, a savepoint before the first use of a table would keep no locks. */
     bool is_open = sql_run(&txn.answer, "SET TRANSACTION ISOLATION LEVEL %s",
                            draw(client, 2) == 0 ? "READ COMMITTED" : "REPEATABLE READ") &&
-                   sql_run(&txn.answer, "BEGIN") && sql_run(&txn.answer, "SAVEPOINT s");
+                   sql_run(&txn.answer, "BEGIN") && row_lock(&txn, first) &&
+                   sql_run(&txn.answer, "SAVEPOINT s");
     for (uint32_t left = 1 + draw(client, STEPS_MAX); is_open && left > 0; left--) {
         is_open = transaction_step(&txn, first + draw(client, NEARBY));
         sql_client_sleep(client, draw(client, STEP_PAUSE_US_MAX));

@@ -21,7 +21,7 @@
 #include "storage/rows/intent.h"
 #include "storage/rows/range_lock.h"
 
-static struct writer_slot *writer_of(const struct writer_spill *spill) {
+static struct writer_slot *slot_of(const struct writer_spill *spill) {
     return writer_at(&spill->fragments->writers, spill->writer);
 }
 
@@ -57,7 +57,7 @@ void writer_spill_open(struct fragments *fragments, uint32_t writer) {
 }
 
 void writer_spill_close(struct writer_spill *spill) {
-    struct writer_slot *slot = writer_of(spill);
+    struct writer_slot *slot = slot_of(spill);
     for (uint32_t i = 0; i < spill->table_count; i++) table_intents_close(spill->tables[i]);
     arena_close(&spill->spill_arena);
     arena_close(&spill->copies_arena);
@@ -105,7 +105,7 @@ uint64_t writer_spillable_bytes(const struct fragments *fragments, uint32_t writ
     const struct writer_spill *spill = writer_spill_of(fragments, writer);
     const struct writer_entry *oldest = oldest_entry(spill);
     if (spill->state != SPILL_IDLE || oldest == NULL || oldest->statement > statement) return 0;
-    return MAX(writer_of(spill)->bytes + writer_of(spill)->replaced_bytes, (uint64_t)1);
+    return MAX(slot_of(spill)->bytes + slot_of(spill)->replaced_bytes, (uint64_t)1);
 }
 
 void writer_spill_begin(struct fragments *fragments, uint32_t writer, uint32_t statement) {
@@ -189,7 +189,7 @@ static void batch_release(struct writer_spill *spill, struct fragment_spilling *
     const struct writer_entry *entry;
     copies_free(spill);
     while ((entry = oldest_entry(spill)) != NULL && entry->statement <= spill->batch_statement) {
-        if (spilling->budget == 0 && entry->statement > writer_of(spill)->spilled_statement)
+        if (spilling->budget == 0 && entry->statement > slot_of(spill)->spilled_statement)
             return; /* FRAGMENT-SPILL-2 */
         oldest_release(spill, spilling->locks);
         spilling->budget -= MIN(spilling->budget, 1u);
@@ -242,7 +242,7 @@ static void undone_add(struct writer_spill *spill, uint32_t first) {
 }
 
 void writer_spill_begin_undo(struct writer_spill *spill, uint32_t statement) {
-    struct writer_slot *slot = writer_of(spill);
+    struct writer_slot *slot = slot_of(spill);
     const uint32_t first = MAX(statement, 1u);
     if (first <= spill->batch_statement) {
         spill->batch_statement = first - 1;
@@ -259,7 +259,7 @@ void writer_spill_begin_undo(struct writer_spill *spill, uint32_t statement) {
 /* Undoes the versions in the next leaf of a table. Returns false if no row is left. */
 static bool leaf_undo(struct table_intents *table, struct buffer *resume) {
     struct fragment *fragment = table->fragment;
-    const uint32_t first = writer_of(table->spill)->spilled_statement + 1;
+    const uint32_t first = slot_of(table->spill)->spilled_statement + 1;
     if (table->last_statement < first) return false;
     const struct ordered_point from =
         resume->size > 0 ? ordered_point_of(buffer_slice(resume), ORDERED_AFTER)
@@ -288,7 +288,7 @@ bool writer_spill_undo(struct writer_spill *spill, uint64_t work_end) {
             position_enter(position, position->table + 1);
     }
     if (spill->state == SPILL_UNDOING) spill->state = SPILL_IDLE;
-    if (oldest_entry(spill) == NULL && writer_of(spill)->spilled_statement < spill->first_statement)
+    if (oldest_entry(spill) == NULL && slot_of(spill)->spilled_statement < spill->first_statement)
         writer_spill_close(spill);
     return true;
 }

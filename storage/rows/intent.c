@@ -6,7 +6,7 @@
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
-static const struct writer_slot *writer_of(const struct table_intents *table) {
+static const struct writer_slot *slot_of(const struct table_intents *table) {
     return writer_at(&table->fragment->owner->writers, table->spill->writer);
 }
 
@@ -123,7 +123,7 @@ void intent_append(struct table_intents *table, uint32_t row, const struct versi
 /* ---- reading ---- */
 
 bool table_intents_concern(const struct table_intents *table, const struct version_view *view) {
-    const struct writer_slot *writer = writer_of(table);
+    const struct writer_slot *writer = slot_of(table);
     if (writer->state == WRITER_ABORTED || writer->spilled_statement < table->first_statement ||
         table->number < table->spill->stamped.table)
         return false;
@@ -156,7 +156,7 @@ struct row_intents row_intents_of(struct table_intents *table, const struct lsm_
     uint32_t count = 0;
     for (uint32_t i = 0; i < history->version_count; i++) {
         const uint32_t statement = intent_statement(&history->versions[i]);
-        if (statement <= writer_of(table)->spilled_statement &&
+        if (statement <= slot_of(table)->spilled_statement &&
             !statement_is_undone(table->spill, statement))
             live[count++] = history->versions[i];
     }
@@ -188,7 +188,7 @@ enum status row_intents_get(const struct fragment *fragment, struct slice key,
 
 enum status row_intents_find(const struct row_intents *intents, const struct version_view *view,
                              struct lsm_version *version_out) {
-    const struct writer_slot *writer = writer_of(intents->table);
+    const struct writer_slot *writer = slot_of(intents->table);
     if (view->writer == intents->table->spill->writer) {
         for (uint32_t i = 0; i < intents->count; i++) {
             *version_out = (struct lsm_version){.value = intents->versions[i].value};

@@ -37,6 +37,7 @@
 #include "row/table/dictionary_table.h"
 #include "row/table/row_compare.h"
 #include "storage/rows/fragment_bulk.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
@@ -243,7 +244,9 @@ static bool write_is_admitted(struct run *run, const struct shard_table *table,
     run->exceeds_pins = (table->layout->definition->options & TABLE_STORAGE_MEMORY) &&
                         write->kind != WRITE_DELETE && !write->restates &&
                         memory_pins_exceed(memory, MEMORY_PINS_FULL);
-    return !run->exceeds_pins && memory_admits(memory, writer->bytes + writer->replaced_bytes);
+    const uint64_t bytes = writer->bytes + writer->replaced_bytes +
+                           writer_spilled_bytes(run->shard->fragments, write->writer);
+    return !run->exceeds_pins && memory_admits(memory, bytes);
 }
 
 /* Writes one pending version. If it replaces a long row, the separately stored parts of that row

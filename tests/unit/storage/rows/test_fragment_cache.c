@@ -273,7 +273,7 @@ static void written_check(struct model *model) {
     }
 }
 
-static void table_check(struct model *model);
+static void all_rows_check(struct model *model);
 
 /* Readers must see the outcome at once, however far the cleanup has got. */
 static void writer_clean_up(struct model *model, uint32_t writer) {
@@ -281,7 +281,7 @@ static void writer_clean_up(struct model *model, uint32_t writer) {
     const bool commits = writer_at(fragments_writers(fragments), writer)->state == WRITER_COMMITTED;
     do {
         act_disturb(model);
-        if (writer_has_spilled(fragments, writer)) table_check(model);
+        if (writer_has_spilled(fragments, writer)) all_rows_check(model);
         while (commits && writer_has_spilled(fragments, writer) &&
                has_waited(model, writer_stamp_spilled(fragments, writer, 1))) {}
         act_read(model);
@@ -606,7 +606,7 @@ static void act_scan(struct model *model) {
     while (draw(model, 3) == 0);
 }
 
-static void table_check(struct model *model) {
+static void all_rows_check(struct model *model) {
     struct fragment_scan scan = {.fragment = model->table.fragment,
                                  .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
                                  .is_long = true,

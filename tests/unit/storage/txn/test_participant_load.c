@@ -4,8 +4,10 @@
 #include <criterion/criterion.h>
 
 #include "storage/lsm/cursor.h"
+#include "storage/lsm/view.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/intent.h"
 #include "tests/unit/storage/txn/two_shards.h"
 
 #define SECOND_US ((uint64_t)1000000)
@@ -382,23 +384,44 @@ Test(participant_load, a_transaction_with_damaged_intents_aborts_and_releases_it
     world_close(world);
 }
 
+/* Damages the first block of each file that begins in this key space. */
+static void damage_space(struct shard_world *world, uint64_t space) {
+    const struct lsm_view view = lsm_tree_view(world_shard(world, 0, 1)->tree);
+    struct fake_file *files = world->nodes[0].disk->files;
+    for (const struct sorted_run *run = view.runs; run < view.runs + view.run_count; run++)
+        for (uint32_t i = 0; i < run->count; i++)
+            for (uint32_t k = 0; k < FAKE_FILES_MAX; k++)
+                if (files[k].is_visible && files[k].file.kind == DISK_SORTED &&
+                    files[k].file.number == run->files[i]->number &&
+                    full_key_space(run->files[i]->first_key) == space)
+                    fake_disk_rot(&files[k], 0);
+}
+
 /* PARTICIPANT-END-4 */
 Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and_no_others) {
-    XXX for (uint64_t txn = 10; txn < 12; txn++) {
+    uint32_t request_count;
+    struct shard_world *world = world_with_spilled_rows(&request_count);
+    struct message *prepare = world_prepare_message(world, 1, BOB);
+    prepare->prepare.request_count = request_count;
+    const uint64_t timestamp = world_ask(world, prepare)->prepared.timestamp;
+    damage_space(world, table_intents_space(fragment_on(world, 0)->intents, 0));
+    struct message *complete = world_request(world, MESSAGE_COMPLETE, 1);
+    complete->complete = (struct complete){WORLD_INCARNATION, BOB, timestamp};
+    ask_ok(world, complete);
+    for (uint64_t txn = 10; txn < 12; txn++) {
         struct message *waiter = locking_read(world, txn, ID_END - 2);
         world_send(world, waiter);
         world_run_for(world, 3 * SECOND_US / 2);
         cr_assert_eq(status_of(world_answer(world, waiter)), STATUS_DAMAGED);
     }
     cr_assert(failure_mentions(world, "its locks") && failure_mentions(world, "restart"));
-    write = (struct world_write){.kind = WRITE_INSERT, .id = ID_END, .mode = COMMIT_AFTER};
+    struct world_write write = {.kind = WRITE_INSERT, .id = ID_END, .mode = COMMIT_AFTER};
     ask_ok(world, write_many(world, write, 1, 0));
 
     world_kill(world, 0);
     world_start(world, 0);
     world_run_for(world, 3 * SECOND_US);
-    write.id = 0;
-    ask_ok(world, write_many(world, write, ROW_COUNT, 2));
+    cr_assert_eq(fragment_row_count(fragment_on(world, 0)), ROW_COUNT + 1);
     world_close(world);
 }
 
