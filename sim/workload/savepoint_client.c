@@ -1,7 +1,8 @@
 /* savepoint_client.c: the workload of long transactions. Its invariants are in the header. */
 #include "sim/workload/savepoint_client.h"
 
-enum { ROW_COUNT = 40, STEPS_MAX = 12, STEP_PAUSE_US_MAX = 20000, PAUSE_US_MAX = 30000 };
+enum { ROW_COUNT = 24, STEPS_MAX = 12, STEP_PAUSE_US_MAX = 20000, PAUSE_US_MAX = 30000 };
+enum { UNDONE_PAUSE_US_MAX = 150000 }; /* Others get time to take the rows that were undone. */
 
 /* The knowledge of one transaction. The sets have a bit for each id. */
 struct known_rows {
@@ -86,7 +87,11 @@ static bool transaction_step(struct long_transaction *txn, uint32_t id) {
         return sql_run(&txn->answer, "SAVEPOINT s");
     }
     txn->now = txn->saved;
-    return sql_run(&txn->answer, "ROLLBACK TO s");
+    bool is_open = sql_run(&txn->answer, "ROLLBACK TO s");
+    sql_client_sleep(txn->client, draw(txn->client, UNDONE_PAUSE_US_MAX));
+    for (id = 0; is_open && id < ROW_COUNT; id++)
+        if (txn->now.locked & BIT(id)) is_open = row_lock(txn, id);
+    return is_open;
 }
 
 static void transaction_run(struct sql_client *client) {

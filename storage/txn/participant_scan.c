@@ -554,13 +554,14 @@ static bool scan_leaves_cold(const struct position_scan *scan, const struct frag
 static enum scan_stop scan_candidate(struct position_scan *scan, const struct fragment_batch *batch,
                                      uint32_t at) {
     const struct fragment_row *row = &batch->rows[at];
+    if (row->row.size > 0 && scan_passes_live(scan, row->key, row->row)) return SCAN_STOP_NONE;
     const bool loads = batch->cold_count > 0;
     scan->is_row_cold = loads && scan_leaves_cold(scan, row);
     enum scan_stop stop =
         loads && !scan->is_row_cold ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE) {
-        /* The expiry of a spilled row is known only now. */
-        if (loads && scan_passes_live(scan, row->key, row->row)) return SCAN_STOP_NONE;
+        /* The expiry of a row with another's pending version is known only now. */
+        if (row->row.size == 0 && scan_passes_live(scan, row->key, row->row)) return SCAN_STOP_NONE;
         stop = scan_locked_key(scan, *row);
     }
     if (!scan->has_missed) return stop;
@@ -578,9 +579,9 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         enum scan_stop stop = SCAN_STOP_NONE;
         if (scan_is_over_work_budget(scan))
             stop = SCAN_STOP_FULL;
-        else if (is_locking && !scan_passes_live(scan, row->key, row->row))
+        else if (is_locking)
             stop = scan_candidate(scan, batch, i);
-        else if (!is_locking && (!scan->is_inverted || !scan_leaves_for_later(scan, row)))
+        else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
             stop = scan_filter_row(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {

@@ -1,0 +1,119 @@
+"""Tests transactions whose keys and locks alone exceed the memory of a storage daemon (L11).
+
+TESSERA_TABLE_MIB sets the size of the table, and TESSERA_SHARDS the shards. tests/long/limits/large_transactions.sh
+runs this file on twenty times the memory.
+"""
+import contextlib
+import os
+import time
+
+import pymysql
+import pytest
+
+from live import Cluster, wait_until
+
+pytestmark = pytest.mark.alone  # A starved daemon would fail over, which aborts the transaction.
+KEY_BYTES = int(os.environ.get("TESSERA_KEY_BYTES", 1000))
+ROWS = int(os.environ.get("TESSERA_TABLE_MIB", 60)) * 1000 // KEY_BYTES * 1000
+ER_DUP_ENTRY, ER_LOCK_NOWAIT = 1062, 3572
+
+
+def key(number):
+    return f"RPAD(LPAD({number}, 9, '0'), {KEY_BYTES}, MD5({number}))"
+
+
+class Session:
+    def __init__(self, cluster):
+        self.cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
+
+    def __call__(self, text):
+        began = time.monotonic()
+        count = self.cursor.execute(text)
+        print(f"{time.monotonic() - began:6.1f} s  {text[:70]}")
+        return self.cursor.fetchone() if self.cursor.description else count
+
+    def totals(self):
+        return self("SELECT COUNT(*), SUM(n) FROM big")
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--shards", os.environ.get("TESSERA_SHARDS", "2"), "--memory", "256M", *os.environ.get("X", "").split()) as cluster:
+        cluster.mysql(f"CREATE DATABASE d; USE d; CREATE TABLE big (id VARBINARY({KEY_BYTES}) PRIMARY KEY, v INT, n INT);"
+                      "CREATE TABLE numbers (i INT PRIMARY KEY); INSERT INTO numbers VALUES " +
+                      ",".join(f"({i})" for i in range(max(1000, ROWS // 1000))))
+        Session(cluster)(f"INSERT INTO big SELECT {key('i')}, i, 0 FROM (SELECT a.i * 1000 + b.i AS i FROM numbers a "
+                         f"STRAIGHT_JOIN numbers b WHERE a.i < {ROWS // 1000} AND b.i < 1000) t")
+        yield cluster
+
+
+@pytest.fixture(autouse=True)
+def peaks(cluster):
+    yield
+    for node in cluster.nodes():
+        with open(f"/proc/{cluster.pid(node)}/status", encoding="ascii") as file:
+            print(node, next(int(line.split()[1]) // 1024 for line in file if line.startswith("VmHWM")), end=" ")
+
+
+def test_an_update_of_one_row_without_an_index(cluster):
+    assert Session(cluster)("UPDATE big SET v = -7 WHERE v = 7") == 1
+
+
+def test_spilled_writes_are_isolated_and_can_be_undone(cluster):
+    ann, bob = Session(cluster), Session(cluster)
+    _, before = bob.totals()
+    ann("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")  # No range lock protects the rows.
+    ann("BEGIN")
+    assert ann("UPDATE big SET n = n + 1 WHERE v <> 5") == ROWS - 1
+    with pytest.raises(pymysql.Error, match=str(ER_LOCK_NOWAIT)):
+        bob(f"SELECT n FROM big WHERE id = {key(4)} FOR SHARE NOWAIT")
+    assert bob(f"UPDATE big SET n = n + 1 WHERE id = {key(5)}") == 1
+    ann("SAVEPOINT updated")
+    assert ann("DELETE FROM big") == ROWS
+    assert (ann.totals(), bob.totals()) == ((0, None), (ROWS, before + 1))
+    ann("ROLLBACK TO updated")
+    ann("COMMIT")
+    assert bob.totals() == (ROWS, before + ROWS)
+
+
+def test_an_insert_finds_a_duplicate_among_its_spilled_rows(cluster):
+    ann = Session(cluster)
+    ann("CREATE TABLE copy LIKE big")
+    ann("BEGIN")
+    assert ann("INSERT INTO copy SELECT * FROM big") == ROWS
+    with pytest.raises(pymysql.Error, match=str(ER_DUP_ENTRY)):
+        ann(f"INSERT INTO copy VALUES ({key(3)}, 0, 0)")
+    ann("ROLLBACK")
+    assert ann("SELECT COUNT(*) FROM copy FOR UPDATE") == (0,)
+
+
+def totals_when_serving(cluster):
+    def totals():
+        with contextlib.suppress(pymysql.OperationalError):
+            return Session(cluster).totals()
+
+    assert wait_until(totals, 600)
+    return totals()
+
+
+@pytest.mark.parametrize("failure", ["failover", "crash"])
+def test_a_prepared_update_survives(cluster, failure):
+    ann = Session(cluster)
+    _, before = ann.totals()
+    for text in "XA START 'x'", "UPDATE big SET n = n + 1", "XA END 'x'", "XA PREPARE 'x'":
+        ann(text)
+    if failure == "failover":
+        cluster.tool("kill", "store1")
+    else:
+        cluster.kill()
+    cluster.tool("up", "--background", timeout=600)
+    assert wait_until(lambda: cluster.tool("status").startswith("The cluster is healthy"), 600)
+    Session(cluster)("XA COMMIT 'x'")
+    assert totals_when_serving(cluster) == (ROWS, before + ROWS)
+
+
+def test_a_delete_survives_a_crash_while_it_is_stamped(cluster):
+    assert Session(cluster)("DELETE FROM big WHERE v >= 10") == ROWS - 10
+    cluster.kill()
+    cluster.tool("up", "--background", timeout=600)
+    assert totals_when_serving(cluster)[0] == 10
