@@ -18,8 +18,8 @@ static int64_t number_seen(struct sql_client *client, const char *query) {
     return sql_run(&answer, "SELECT @@warning_count") && answer.numbers[0] == 0 ? number : -1;
 }
 
-/* Takes locks, and returns their number, or 0 after a failure. */
-static int64_t locks_take(struct sql_client *client) {
+/* Takes locks, and returns their number, or 0 after a failure. It adds `step` to two rows. */
+static int64_t locks_take(struct sql_client *client, int step) {
     struct sql_client_answer answer = sql_answer_new(client);
     const uint64_t first = random_below(&client->random, SHARED_ROWS);
     const uint64_t second =
@@ -30,10 +30,11 @@ static int64_t locks_take(struct sql_client *client) {
     for (uint64_t i = 1; i < absent_count; i++)
         buffer_printf(&search, ", %d", SHARED_ROWS + (int)i);
     buffer_printf(&search, ") FOR UPDATE");
-    if (!sql_run(&answer, "UPDATE watched SET n = n + 1 WHERE id = %d", (int)first)) return 0;
+    if (!sql_run(&answer, "UPDATE watched SET n = n + %d WHERE id = %d", step, (int)first))
+        return 0;
     sql_client_sleep(client, random_below(&client->random, PAUSE_US_MAX));
     const bool is_locked =
-        sql_run(&answer, "UPDATE watched SET n = n + 1 WHERE id = %d", (int)second) &&
+        sql_run(&answer, "UPDATE watched SET n = n + %d WHERE id = %d", step, (int)second) &&
         sql_run_text(&answer, buffer_slice(&search));
     return is_locked ? 2 + (int64_t)absent_count : 0;
 }
@@ -94,7 +95,8 @@ static void check_lock_time(struct sql_client *client, const struct seen_wait *s
 static void check_own_locks(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     const uint64_t loss_count = count_losses(client);
-    const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client) : 0;
+    const int step = (int)random_below(&client->random, 2), written = 2 * step;
+    const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client, step) : 0;
     if (held == 0) {
         sql_roll_back(&answer);
         return;
@@ -105,7 +107,8 @@ static void check_own_locks(struct sql_client *client) {
     const int64_t counted =
         number_seen(client, "SELECT trx_rows_locked FROM information_schema.innodb_trx "
                             "WHERE trx_mysql_thread_id = CONNECTION_ID()");
-    const bool is_wrong = (listed >= 0 && listed != held) || (counted >= 0 && counted != held);
+    const bool is_wrong = (listed >= 0 && (listed > held || listed < held - written)) ||
+                          (counted >= 0 && counted != held);
     const struct seen_wait seen = wait_seen(client);
     /* COMMIT also succeeds if one of those queries has ended the transaction. */
     const bool is_open = number_seen(client, "SELECT COUNT(*) FROM "

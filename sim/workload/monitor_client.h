@@ -7,6 +7,7 @@
  *
  *   (MONITOR-CLIENT-1) A transaction that commits has held its locks all the time. So data_locks
  *       has listed exactly those, and innodb_trx has counted them, unless there was a warning.
+ *       Only the implicit lock of a spilled write is counted and not listed (L11).
  *   (MONITOR-CLIENT-2) Every side of a listed deadlock waits for another transaction.
  *   (MONITOR-CLIENT-3) The digests of statements that only one client runs count each run once.
  *   (MONITOR-CLIENT-4) The sizes of a table count each of its rows once, or there is a warning.

@@ -266,6 +266,18 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     return LOCK_QUEUED;
 }
 
+bool txn_awaits_stamping(const struct shard *shard, const struct shard_txn *txn) {
+    const uint64_t stamped_us = shard->participants->stamped_us;
+    if (stamped_us == 0 || shard->store->now_us > stamped_us + TXN_DISK_WAIT_US) return false;
+    const struct lock_request request = {
+        .name = txn->awaited.name, .owner = txn->slot, .mode = txn->awaited.mode};
+    if (lock_is_available(shard->locks, &request)) return false;
+    struct lock_blockers blockers = lock_blockers_of(shard->locks, &request);
+    uint32_t holder;
+    return lock_blockers_next(&blockers, &holder) &&
+           writer_at(shard->writers, holder)->state == WRITER_COMMITTED;
+}
+
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock) {
     const struct lock_request request = {.name = lock->name, .owner = owner, .mode = lock->mode};

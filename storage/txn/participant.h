@@ -248,6 +248,7 @@ struct participants {
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
+    uint64_t stamped_us;  /* when one of them has last stamped a spilled row (PARTICIPANT-END-5) */
     uint64_t damage_retry_us;   /* when those with a damaged_file try again, or 0 */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     /* The requests in memory_waiting are retried when the used memory falls below

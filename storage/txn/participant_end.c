@@ -14,6 +14,8 @@
  *       requests.
  *   (PARTICIPANT-END-4) A cleanup that needs a damaged block keeps its locks and tries again every
  *       second. The requests that wait for those locks then fail with DAMAGED (L11).
+ *   (PARTICIPANT-END-5) Stamping a spilled transaction may take minutes, although its client has
+ *       had OK. A wait for its locks does not time out while that makes progress.
  */
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
@@ -116,6 +118,7 @@ static bool slot_stamp_next(struct shard *shard, uint32_t slot) {
     lsm_set_class(shard->store->lsm, WORK_LONG);
     const enum status status = writer_stamp_spilled(shard->fragments, slot, 1);
     if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
+    if (status == STATUS_OK) participants->stamped_us = shard->store->now_us;
     if (status == STATUS_OK && txn != NULL) txn->damaged_file = 0;
     /* No event announces the end of DAMAGED or FULL, so both are retried after a pause. */
     if (status == STATUS_DAMAGED && txn != NULL && shard_leads(shard)) {

@@ -539,7 +539,12 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
             request_make_ready(&participants->requests, request);
             continue;
         }
-        participant_time_out(shard, request, out);
+        if (!txn_awaits_stamping(shard, txn)) {
+            participant_time_out(shard, request, out);
+            continue;
+        }
+        txn->gate_since_us = 0;
+        request_make_ready(&participants->requests, request);
     }
 }
 

@@ -226,6 +226,9 @@ struct txn_lock {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
+/* Returns whether a large commit that is being stamped holds the lock for which the
+ * transaction has last waited (PARTICIPANT-END-5). */
+bool txn_awaits_stamping(const struct shard *shard, const struct shard_txn *txn);
 /* Predicts txn_lock for a request that must not wait, and changes nothing. Returns GRANTED,
  * REFUSED, or QUEUED if only decided transactions are in the way. `owner` may be
  * WRITER_NONE. */

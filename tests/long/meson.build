@@ -4,7 +4,8 @@
 # These get more time. The soak test and the mixed work must load their data and go through each kind of
 # event, and the others may have to compile the programs again.
 release_tests = ['cluster/arm64.sh', 'hosts/helm_chart.py', 'hosts/container_image.py', 'hosts/debian_package.py',
-    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py', 'limits/mixed_work.sh']
+    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py', 'limits/mixed_work.sh',
+    'limits/large_transactions.sh']
 other_builds = {'security/decoder_fuzzers.sh': 'needs-clang', 'security/statement_fuzzer.sh': 'needs-asan',
     'security/unprivileged_fuzzer.sh': 'needs-asan'}
 
@@ -45,6 +46,7 @@ foreach script : [
     'limits/garbage_collection_rate.py',
     'limits/gibibyte_value.py',
     'limits/large_statements.py',
+    'limits/large_transactions.sh',
     'limits/larger_than_memory.py',
     'limits/memory_growth.py',
     'limits/mixed_work.sh',

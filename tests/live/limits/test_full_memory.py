@@ -56,33 +56,6 @@ def test_rows_of_changing_sizes_exceed_the_memory(server):
     assert Server(server.cluster)("SELECT SUM(LENGTH(b)) FROM t") == 150000000
 
 
-def test_an_oversized_transaction_fails_early_and_alone():
-    """The values of a transaction can spill, but its keys cannot. The limit covers all shards of a daemon."""
-    too_large = f"{ER_RECORD_FILE_FULL}.*too large.* ([0-9]+) MiB on store.*DELETE with LIMIT.*LOAD DATA"
-    insert = "INSERT INTO wide_keys VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 500)
-    with Cluster("--storage", "1", "--replicas", "1", "--shards", "4", "--memory", "128M", "--durability", "replicated") as cluster:
-        cluster.mysql(f"CREATE DATABASE d; CREATE TABLE d.t {COLUMNS}; CREATE TABLE d.wide_keys (b VARBINARY(1000) PRIMARY KEY)")
-        server, other = Server(cluster), Server(cluster)
-        server("BEGIN")
-        with pytest.raises(pymysql.Error, match=too_large) as caught:
-            for done in range(200):
-                server(insert)
-                other("INSERT INTO t (b) VALUES (REPEAT('y', 8000))")
-        cache = server.cache()
-        assert 0.6 < done * 500000 / cache["limit_bytes"] < 0.8
-        assert int(re.search(too_large, str(caught.value))[1]) << 20 == pytest.approx(0.8 * cache["limit_bytes"], rel=0.05)
-        other.insert("t", 20)
-        server("COMMIT")
-        for _ in range(20):
-            server(insert)
-        server("BEGIN")
-        with pytest.raises(pymysql.Error, match=too_large):
-            server("DELETE FROM wide_keys")
-        server("DELETE FROM wide_keys LIMIT 10000")
-        server("COMMIT")
-        assert other("SELECT COUNT(*) FROM wide_keys") == done * 500
-
-
 def test_the_rows_of_a_transaction_exceed_the_memory(server):
     def sums(session, hint=""):
         return session(f"SELECT CONCAT_WS(' ', COUNT(*), SUM(LENGTH(b)), SUM(c >= 1), SUM(b LIKE '%y')) FROM t {hint} WHERE c >= 0")

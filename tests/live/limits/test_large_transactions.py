@@ -73,7 +73,19 @@ def test_spilled_writes_are_isolated_and_can_be_undone(cluster):
     assert (ann.totals(), bob.totals()) == ((0, None), (ROWS, before + 1))
     ann("ROLLBACK TO updated")
     ann("COMMIT")
+    bob("SET innodb_lock_wait_timeout = 1")  # PARTICIPANT-END-5
+    assert bob(f"SELECT n FROM big WHERE id = {key(ROWS - 1)} FOR UPDATE") == (1,)
     assert bob.totals() == (ROWS, before + ROWS)
+
+
+def test_rows_spill_although_a_snapshot_needs_their_old_versions(cluster):
+    ann, bob = Session(cluster), Session(cluster)
+    ann("CREATE TABLE wide (id INT PRIMARY KEY, n INT, b BLOB)")
+    ann("INSERT INTO wide SELECT a.i * 1000 + b.i, 0, REPEAT('x', 4000) FROM numbers a, numbers b WHERE a.i < 10 AND b.i < 1000")
+    bob("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    for _ in range(2):
+        assert ann("UPDATE wide SET n = n + 1") == 10000
+    assert bob("SELECT SUM(n) FROM wide") + ann("SELECT SUM(n) FROM wide") == (0, 20000)
 
 
 def test_an_insert_finds_a_duplicate_among_its_spilled_rows(cluster):
