@@ -3,7 +3,6 @@
 Only an oversized transaction and a table with STORAGE MEMORY get ER_RECORD_FILE_FULL (1114), and
 neither may stop the other clients.
 """
-import re
 import zlib
 
 import pymysql
