@@ -125,6 +125,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.store_arena = arena;
     store->common.now_us = now_us;
     store->common.step_rows = store->common.options.step_rows;
+    ghost_list_open(&store->common.ghosts, &store->common.store_arena, options->memory_bytes);
     scheduler_open(&store->common.scheduler);
     store->defragment.job =
         (struct scheduler_entry){.work_class = WORK_LONG, .kind = JOB_DEFRAGMENT};

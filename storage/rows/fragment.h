@@ -39,6 +39,7 @@
 struct expiry_filter;
 struct fragment;
 struct fragments;
+struct ghost_list;
 struct lsm_tree;
 
 #define FRAGMENTS_MAX (1u << 18) /* per shard: enough for 100,000 tables and a unique index each */
@@ -409,6 +410,8 @@ struct fragment_scan {
     bool has_parts;
     /* A long scan reads ahead in the files, loads no row, and marks none as used. */
     bool is_long;
+    /* If this is not NULL, a long scan does load the rows that the list has seen lately. */
+    struct ghost_list *ghosts;
     /* The caller needs only keys, so a cold row behind a secondary index is not read. */
     bool omits_rows;
     /* With omits_rows, such a row is made up from its entry (row/format/key_row.h). */

@@ -17,11 +17,13 @@
  *   (FRAGMENT-SCAN-2) A batch from the B+ tree counts only if it has crossed no gap (L5). Otherwise
  *       the call scans again, and merges the files in. Its result never depends on what it loads.
  */
+#include "base/hash.h"
 #include "base/planted.h"
 #include "row/format/key_row.h"
 #include "row/format/stub.h"
 #include "row/table/expiry.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/ghost_list.h"
 #include "storage/rows/merge_cursor.h"
 
 enum { SEEK_ROWS_FETCHED = 4 };
@@ -559,6 +561,18 @@ static bool scan_meets_gap(const struct fragment_scan *scan, uint32_t count) {
                                    scan->direction == SCAN_FORWARD ? 1 : -1, count);
 }
 
+/* Returns whether a long scan has read most rows of this batch lately. */
+static bool batch_is_repeated(const struct fragment_scan *scan,
+                              const struct fragment_batch *batch) {
+    if (scan->ghosts == NULL || batch->cold_count == 0) return false;
+    uint32_t hit_count = 0;
+    for (const struct fragment_row *row = batch->rows; row < batch->rows + batch->row_count; row++)
+        hit_count +=
+            ghost_list_add(scan->ghosts, hash_bytes_seeded(row->key, scan->fragment->table_id),
+                           row->key.size + row->row.size);
+    return ghost_list_admits(hit_count, batch->row_count);
+}
+
 static enum scan_result scan_partial(const struct fragment_scan *scan,
                                      struct fragment_batch *batch) {
     if (!scan->is_long || !scan_meets_gap(scan, 1)) {
@@ -571,10 +585,16 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
     batch_clear(batch);
     const struct lsm_range range = scan_rest(scan, batch->arena);
     /* A scan that omits unexpired rows must not close the gaps in which they are. */
-    const bool loads = !scan->is_long && !scan->omits_rows && range.expired.slot_number == 0;
+    const bool may_load = !scan->omits_rows && range.expired.slot_number == 0;
     const uint64_t work_before = scan->fragment->owner->copy_work;
-    const uint32_t loaded_count = loads ? fragment_load_range(scan, &range, batch) : 0;
+    const uint32_t loaded_count =
+        may_load && !scan->is_long ? fragment_load_range(scan, &range, batch) : 0;
     const enum scan_result result = scan_merged(scan, &range, batch);
+    if (may_load && scan->is_long && batch_is_repeated(scan, batch)) {
+        struct fragment_batch same = *batch;
+        same.row_capacity = batch->row_count + (result == SCAN_END);
+        batch->chain_work += fragment_load_range(scan, &range, &same);
+    }
     batch->chain_work += (uint32_t)(scan->fragment->owner->copy_work - work_before);
     /* The comparison of replicas would distort the hit rate. */
     if (!scan->has_parts) scan->fragment->owner->cache.miss_count += batch->cold_count;

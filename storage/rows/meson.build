@@ -16,6 +16,7 @@ sources = files(
     'fragment_sample.c',
     'fragment_scan.c',
     'fragment_spill.c',
+    'ghost_list.c',
     'hash_index.c',
     'intent.c',
     'intent_pass.c',

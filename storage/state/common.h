@@ -6,6 +6,7 @@
 #ifndef STORAGE_STATE_COMMON_H
 #define STORAGE_STATE_COMMON_H
 
+#include "storage/rows/ghost_list.h"
 #include "storage/rows/memory.h"
 #include "storage/state/budget.h"
 #include "storage/state/cpu_quotas.h"
@@ -26,6 +27,7 @@ struct store_common {
     struct store_options options;
     struct arena store_arena; /* freed when the store closes */
     struct memory memory;
+    struct ghost_list ghosts;
     struct store_budget budget;
     size_t tail_bytes; /* the applied log that each shard keeps in memory */
     /* Frees some memory for a decided change of the shard. Returns END if the caller should try

@@ -12,6 +12,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/ghost_list.h"
 #include "storage/rows/lock.h"
 #include "tests/unit/storage/lsm/tree_world.h"
 #include "tests/unit/storage/test_table.h"
@@ -38,6 +39,7 @@ struct model {
     uint32_t writer; /* the open transaction, or WRITER_NONE */
     uint32_t statement;
     struct lock_table *locks;
+    struct ghost_list ghosts;
     uint64_t spilled_count;
     bool is_inverted;
 };
@@ -88,6 +90,7 @@ static struct model *model_open(uint32_t seed, uint32_t id_count, uint64_t cache
     arena_open(&model->table.scratch, &world->source, 0);
     arena_open(&model->action_arena, &world->source, 0);
     table_open(model);
+    ghost_list_open(&model->ghosts, &model->table.arena, 4 * MIB);
     model->locks = lock_table_open(&model->table.arena, &model->table.region.memory, 4);
     for (uint32_t id = 0; id < id_count; id++)
         model->keys[id] =
@@ -595,6 +598,7 @@ static void act_scan(struct model *model) {
     scan.index = draw(model, 3);
     scan.direction = draw(model, 2) ? SCAN_FORWARD : SCAN_BACKWARD;
     scan.is_long = draw(model, 3) == 0;
+    if (draw(model, 2)) scan.ghosts = &model->ghosts;
     scan.omits_rows = draw(model, 8) == 0;
     if (draw(model, 5) == 0) {
         scan.want = SCAN_CANDIDATES;
@@ -735,6 +739,28 @@ Test(fragment_cache, a_long_scan_loads_nothing) {
     for (; scan.index < 3; scan.index++) scan_check(model, scan, CALM);
     cr_assert_eq(fragment_resident_count(model->table.fragment), 0);
     model_close(model);
+}
+
+Test(fragment_cache, a_repeated_long_scan_is_cached_if_it_is_small_enough) {
+    for (uint32_t variant = 0; variant < 4; variant++) {
+        struct model *model = cold_model();
+        const bool fits = variant % 2;
+        if (!fits) ghost_list_open(&model->ghosts, &model->table.arena, 32 * KIB);
+        const struct fragment_scan scan = {.fragment = model->table.fragment,
+                                           .index = variant / 2,
+                                           .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
+                                           .is_long = true,
+                                           .ghosts = &model->ghosts,
+                                           .view = version_view_newest()};
+        scan_check(model, scan, CALM);
+        cr_assert_eq(fragment_resident_count(model->table.fragment), 0);
+        for (uint32_t i = 0; i < 2; i++) scan_check(model, scan, CALM);
+        /* A batch of a few rows may be judged wrongly by chance. */
+        const uint64_t percent = fragment_resident_count(model->table.fragment) * 200 / ROWS_MAX;
+        cr_assert(fits ? percent >= 95 : percent <= 5, "variant %u: %u", variant,
+                  (unsigned)percent);
+        model_close(model);
+    }
 }
 
 Test(fragment_cache, the_first_eviction_waits_for_the_flush_of_freed_tombstones) {
