@@ -110,7 +110,7 @@ live_tests = {
     'limits/account_memory': ['extended'],
     'limits/database_quotas': [],
     'limits/full_memory': ['extended', 'early'],
-    'limits/large_transactions': ['extended', 'all-alone'],
+    'limits/spilled_transactions': ['extended', 'all-alone'],
     'limits/large_data': ['full', 'all-alone'],
     'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],

@@ -4,5 +4,5 @@
 root=$(dirname "$0")/../../..
 export BUILD=${BUILD:-$root/build} TESSERA_TABLE_MIB=2100
 for shards in 1 8; do
-    TESSERA_SHARDS=$shards /usr/bin/python3 -m pytest -q "$root/tests/live/limits/test_large_transactions.py" || exit
+    TESSERA_SHARDS=$shards /usr/bin/python3 -m pytest -q "$root/tests/live/limits/test_spilled_transactions.py" || exit
 done

@@ -38,7 +38,7 @@ class Session:
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("--shards", os.environ.get("TESSERA_SHARDS", "2"), "--memory", "256M", *os.environ.get("X", "").split()) as cluster:
+    with Cluster("--shards", os.environ.get("TESSERA_SHARDS", "2"), "--memory", "256M", "--binlog") as cluster:
         cluster.mysql(f"CREATE DATABASE d; USE d; CREATE TABLE big (id VARBINARY({KEY_BYTES}) PRIMARY KEY, v INT, n INT);"
                       "CREATE TABLE numbers (i INT PRIMARY KEY); INSERT INTO numbers VALUES " +
                       ",".join(f"({i})" for i in range(max(1000, ROWS // 1000))))
