@@ -9,10 +9,10 @@ import pytest
 
 from frames import crc32c
 from live import TOOL, Cluster
-from releases import FORMAT_LEVEL
+from releases import FORMAT_LEVEL, LOWEST_LEVEL
 
 EXIT_REFUSED = 7
-LEVELS = [(None, "an older version"), (FORMAT_LEVEL - 1, "an older version"), (FORMAT_LEVEL + 1, "a newer version")]
+LEVELS = [(None, "an older version"), (LOWEST_LEVEL - 1, "an older version"), (FORMAT_LEVEL + 1, "a newer version")]
 COMMANDS = ["up --background", "start", "restart", "supervise sql1", "recover", "reset-root", "scale --sql 2", "upgrade",
             "upgrade --finish", "replicas 1", "binlog on", "invite", "console", "archiver", "status"]
 PROGRAMS = {"meta1": "metad", "store1": "stored", "sql1": "sqld", "stream1": "streamd"}
@@ -85,7 +85,7 @@ def test_other_collation_weights_are_refused(data):
 def test_down_stops_an_older_cluster():
     with Cluster("--embedded", "--memory", "256M") as cluster:
         set_level_of_host(Path(cluster.data), None)
-        set_level_of_daemons(Path(cluster.data), FORMAT_LEVEL - 1)
+        set_level_of_daemons(Path(cluster.data), LOWEST_LEVEL - 1)
         assert "an older version" in cluster.tool("status", check=False)
         assert "stopping sql1" in cluster.tool("down")
         assert "is not running" in cluster.tool("pid", "sql1", check=False)
@@ -96,6 +96,6 @@ def test_an_older_backup_is_refused(tmp_path):
         cluster.tool("backup", str(tmp_path))
         manifest, = tmp_path.glob("backups/*/manifest")
         stored = manifest.read_bytes()
-        header = stored[:4] + bytes([FORMAT_LEVEL - 1]) + stored[5:44]
+        header = stored[:4] + bytes([LOWEST_LEVEL - 1]) + stored[5:44]
         manifest.write_bytes(header + struct.pack("<I", crc32c(header)) + stored[48:])
         assert "another format level" in cluster.tool("restore", str(tmp_path), check=False)

@@ -3,12 +3,14 @@
 A failure here means that a change has broken a promise of docs/operating/upgrading.md. Do not write the fixtures again.
 """
 import contextlib
+import json
 import pathlib
 import tarfile
 
 import pytest
 
 from live import Cluster, import_from, wait_until
+from releases import FORMAT_LEVEL
 
 [fixtures] = import_from("releases", "fixtures")
 ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
@@ -33,6 +35,7 @@ def test_a_directory_of_a_release_opens(archive):
         stack.push(cluster)
         Cluster.running.append(cluster)
         unpack(archive, cluster.directory)
+        level = int(pathlib.Path(cluster.data, "sql1/format-level").read_text().split()[0])
         cluster.tool("up", "--background", "--no-console", "--port", str(cluster.port), "--redis-port", str(fixtures.redis_port(cluster)),
                      *fixtures.key_options(cluster.directory))
         session = stack.enter_context(fixtures.Session(cluster))
@@ -43,6 +46,9 @@ def test_a_directory_of_a_release_opens(archive):
         assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["9"]
         uuid, number = pathlib.Path(cluster.directory, "until").read_text().split(":")
         assert wait_until(lambda: session.answer(f"SELECT GTID_SUBSET('{uuid}:1-{int(number) + 3}', @@gtid_executed)") == ["1"])
+        assert json.loads(cluster.tool("status", "--json"))["format_level"] == level, "the release could not be put back"
+        cluster.tool("upgrade", "--finish")
+        assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
 
 
 @each_archive

@@ -1,8 +1,8 @@
 """Helps tests to encode the messages that daemons exchange (wire/message.h)."""
 
-from releases import FORMAT_LEVEL
+from releases import LOWEST_LEVEL
 
-WIRE_VERSION = FORMAT_LEVEL
+WIRE_VERSION = LOWEST_LEVEL
 
 
 def crc32c(data):

@@ -11,7 +11,8 @@ import sys
 from live import BUILD, ROOT, output_of
 
 OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "releases", "newer")
-FORMAT_LEVEL = int(re.search(r"define FORMAT_LEVEL (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text())[1])
+# The programs of this tree read LOWEST_LEVEL to FORMAT_LEVEL, and a new cluster has the latter.
+LOWEST_LEVEL, *_, FORMAT_LEVEL = map(int, re.findall(r"define FORMAT_LEVEL\w* (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text()))
 NEW_LEVEL = FORMAT_LEVEL + 1
 NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
 

@@ -18,7 +18,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 import fixtures  # noqa: E402
 from cluster.test_orderly_restart import await_commits, create_tables, load  # noqa: E402
 from live import BUILD, ROOT, Cases, Cluster, expect, output_of  # noqa: E402
-from releases import NEW, NEW_LEVEL, install, outdated_commands  # noqa: E402
+from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, install, outdated_commands  # noqa: E402
 
 CURRENT = f"{BUILD}/bin"
 
@@ -88,11 +88,17 @@ def check(cluster, answers):
         session.check(answers)
 
 
+def level_of(cluster):
+    return json.loads(cluster.tool("status", "--json"))["format_level"]
+
+
 def finish(cluster, old_programs, movers):
     """If this tree has no new format level, tests/releases/newer supplies one."""
-    change_to(cluster, NEW, movers)
+    wanted = FORMAT_LEVEL if level_of(cluster) < FORMAT_LEVEL else NEW_LEVEL
+    if wanted == NEW_LEVEL:
+        change_to(cluster, NEW, movers)
     cluster.tool("upgrade", "--finish")
-    expect(json.loads(cluster.tool("status", "--json"))["format_level"] == NEW_LEVEL, "the level has not risen")
+    expect(level_of(cluster) == wanted, "the level has not risen")
     refusal = subprocess.run([f"{old_programs}/tessera", "upgrade", "--data", cluster.data], capture_output=True, text=True)
     expect("Nothing was changed" in refusal.stderr, f"the release's programs are not refused: {refusal.stderr}")
 

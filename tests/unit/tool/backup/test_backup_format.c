@@ -46,10 +46,12 @@ Test(backup_format, a_truncated_manifest_is_refused) {
 }
 
 Test(backup_format, a_manifest_of_another_format_level_is_refused) {
-    for (uint32_t level = FORMAT_LEVEL - 1; level <= FORMAT_LEVEL + 1; level += 2) {
+    for (uint32_t level = FORMAT_LEVEL - 1; level <= FORMAT_LEVEL_ARTIFICIAL; level++) {
+        const bool is_read = level >= FORMAT_LEVEL && level < FORMAT_LEVEL_ARTIFICIAL;
         struct manifest manifest = {.format_level = level};
         const struct slice bytes = manifest_encode(&manifest, &arena);
-        cr_assert_eq(manifest_decode(bytes, &arena, &manifest), STATUS_UNSUPPORTED);
+        cr_assert_eq(manifest_decode(bytes, &arena, &manifest),
+                     is_read ? STATUS_OK : STATUS_UNSUPPORTED);
     }
 }
 
