@@ -19,7 +19,7 @@
 #include "storage/txn/participant_scan.h"
 
 /* A scanned range replaces its row locks when the transaction has taken this many locks for each
- * row of a step's work budget. */
+ * row of a step's work budget but the first. Tests with steps of one row thus escalate at once. */
 #define ESCALATION_STEPS 4
 /* In each shard, a transaction may lock one unwritten row for this many bytes of the store's
  * memory. The locks thus take about 1% of it, and 1% for each of LOCK_SHARES_MAX shards at most. */
@@ -127,7 +127,8 @@ bool txn_has_too_many_locks(const struct run *run) {
 static enum scan_escalation scan_escalation_of(const struct position_scan *scan) {
     const struct run *run = scan->run;
     const struct lock_usage usage = lock_usage_of(run->shard->locks, run->txn->slot);
-    if (usage.held_count + usage.replaced_count < ESCALATION_STEPS * run->shard->store->even_rows ||
+    const uint32_t count_max = ESCALATION_STEPS * (run->shard->store->even_rows - 1);
+    if (usage.held_count + usage.replaced_count < count_max ||
         scan->lock_mode > shard_range_mode_max(run->shard))
         return ESCALATION_NONE;
     const bool requests_all_rows = scan->position_kind == POSITION_RANGES && !scan->is_inverted &&

@@ -1,14 +1,15 @@
-"""Tests that a writing statement locks the rows it reads without taking one lock per row
-(RANGE-LOCK-6).
+"""Tests that a statement locks the rows it reads without taking one lock per row (X12a).
 
 Locks and rows share the memory of a storage daemon. With one lock for each row read, the copy of a
 large table would fail with ER_RECORD_FILE_FULL (1114). Each test counts the locks of an open
 transaction, and checks that they still block writers.
 """
+from concurrent.futures import ThreadPoolExecutor
+
 import pymysql
 import pytest
 
-from live import Cluster
+from live import Cluster, wait_until
 
 ROWS = 2 ** 17
 SCAN_LOCKS_MAX = 12000  # Each of the two shards takes about 5,000.
@@ -23,6 +24,18 @@ STATEMENTS = [
     ("UPDATE total, t SET total.v = 1 WHERE total.id = 1 AND LENGTH(t.id) + t.v = total.v", SCAN_LOCKS_MAX),
     (f"INSERT INTO total SELECT 2, COUNT(t.v) FROM ids a STRAIGHT_JOIN t ON t.id = a.id WHERE {ALL_ROWS}", LOOKUP_LOCKS_MAX),
     (f"INSERT INTO total SELECT 2, COUNT(t.v) FROM ids a LEFT JOIN t ON t.id = a.id * 2 - 2 WHERE {ALL_ROWS}", LOOKUP_LOCKS_MAX),
+    ("INSERT IGNORE INTO t SELECT id, id FROM ids", LOOKUP_LOCKS_MAX),
+]
+REPEATABLE, COMMITTED = "REPEATABLE READ", "READ COMMITTED"
+EXCLUSIVE_STATEMENTS = [
+    (REPEATABLE, "UPDATE t SET v = -7 WHERE v + 0 = 7", SCAN_LOCKS_MAX),
+    (REPEATABLE, "UPDATE t FORCE INDEX (v) SET v = -7 WHERE v > 0 AND id + 0 = 7", SCAN_LOCKS_MAX),
+    (REPEATABLE, "DELETE FROM t WHERE v + RAND() < 2", SCAN_LOCKS_MAX),
+    (REPEATABLE, "SELECT COUNT(v) FROM t FOR UPDATE SKIP LOCKED", LOOKUP_LOCKS_MAX),
+    (REPEATABLE, "INSERT INTO t SELECT id, id FROM ids ON DUPLICATE KEY UPDATE v = VALUES(v)", LOOKUP_LOCKS_MAX),
+    (COMMITTED, "UPDATE t SET v = v + 0 WHERE v % 3 > 0", LOOKUP_LOCKS_MAX),
+    (COMMITTED, f"SELECT COUNT(t.v) FROM ids a STRAIGHT_JOIN t ON t.id = a.id WHERE {ALL_ROWS} FOR UPDATE", LOOKUP_LOCKS_MAX),
+    (REPEATABLE, f"SELECT COUNT(t.v) FROM ids a STRAIGHT_JOIN t ON t.v = a.id * 2 WHERE {ALL_ROWS} FOR UPDATE", LOOKUP_LOCKS_MAX),
 ]
 
 
@@ -49,17 +62,61 @@ def lock_count(cluster):
     return sum(shard["locks"] for store in stores for shard in store["shards"])
 
 
-@pytest.mark.parametrize("sql, locks_max", STATEMENTS)
-def test_few_locks_cover_all_rows_read(cluster, sql, locks_max):
-    with connect(cluster) as copier, connect(cluster) as writer:
-        copier.begin()
-        copier.query(sql)
-        count = lock_count(cluster)
-        try:
-            writer.query(f"SELECT v FROM t WHERE id = {ROWS} FOR UPDATE NOWAIT")
-            error = None
-        except pymysql.MySQLError as refusal:
-            error = refusal.args[0]
-        copier.rollback()
-        assert count <= locks_max, f"{count} locks"
-        assert error == ER_LOCK_NOWAIT, f"the last row that was read is not locked: {error}"
+def is_locked(session, key, mode):
+    try:
+        assert session.query(f"SELECT v FROM t WHERE id = {key} FOR {mode} NOWAIT") == 1
+        return False
+    except pymysql.MySQLError as refusal:
+        assert refusal.args[0] == ER_LOCK_NOWAIT
+        return True
+
+
+@pytest.mark.parametrize("level, sql, locks_max, is_exclusive",
+                         [(REPEATABLE, *case, False) for case in STATEMENTS] + [(*case, True) for case in EXCLUSIVE_STATEMENTS])
+def test_few_locks_cover_all_rows_read(cluster, level, sql, locks_max, is_exclusive):
+    with connect(cluster) as holder, connect(cluster) as other:
+        holder.query(f"SET TRANSACTION ISOLATION LEVEL {level}")
+        holder.begin()
+        holder.query(sql)
+        assert lock_count(cluster) <= locks_max
+        assert is_locked(other, ROWS, "UPDATE")
+        assert is_locked(other, ROWS, "SHARE") == is_exclusive
+        holder.rollback()
+
+
+@pytest.mark.parametrize("order", ["id", "id DESC", "v", "v DESC"])
+def test_a_scanned_range_locks_exactly_its_rows(cluster, order):
+    column = order.split()[0]
+    first, last = (10001, 30000) if "DESC" in order else (100, 20099)
+    with connect(cluster) as holder, connect(cluster) as other:
+        holder.begin()
+        holder.query(f"SELECT id FROM t FORCE INDEX ({'v' if column == 'v' else 'PRIMARY'}) WHERE {column} BETWEEN 100 AND 30000 "
+                     f"ORDER BY {order} LIMIT 20000 FOR UPDATE")
+        assert lock_count(cluster) <= SCAN_LOCKS_MAX
+        assert other.query(f"SELECT id FROM t WHERE id BETWEEN {first} AND {last} FOR SHARE SKIP LOCKED") == 0
+        assert not any(is_locked(other, key, "UPDATE") for key in (*range(first - 9, first), *range(last + 1, last + 10)))
+        holder.rollback()
+
+
+def test_skip_locked_leaves_the_skipped_rows_free(cluster):
+    with connect(cluster) as holder, connect(cluster) as other:
+        other.begin()
+        other.query(f"SELECT v FROM t WHERE id = {ROWS - 99} FOR UPDATE")
+        holder.begin()
+        holder.query("SELECT COUNT(v) FROM t FOR UPDATE SKIP LOCKED")
+        other.rollback()
+        assert [key for key in range(ROWS - 110, ROWS - 90) if not is_locked(other, key, "SHARE")] == [ROWS - 99]
+        holder.rollback()
+
+
+def test_an_escalated_scan_waits_for_another_and_is_reported(cluster):
+    with ThreadPoolExecutor() as pool, connect(cluster) as other, connect(cluster) as holder, connect(cluster) as watcher:
+        holder.begin()
+        holder.query("SELECT id FROM t FORCE INDEX (v) WHERE v BETWEEN 20000 AND 40000 ORDER BY v DESC FOR UPDATE")
+        scan = pool.submit(other.query, "SELECT id FROM t FORCE INDEX (PRIMARY) WHERE id <= 21000 FOR SHARE")
+        assert wait_until(lambda: watcher.query("SELECT 1 FROM sys.innodb_lock_waits WHERE waiting_lock_mode = 'S,REC_NOT_GAP' "
+                                                f"AND blocking_lock_mode = 'X' AND blocking_pid = {holder.thread_id()}") == 1)
+        assert is_locked(watcher, 19999, "UPDATE")
+        assert holder.query("UPDATE t SET v = 0 WHERE id = 20000") == 1
+        holder.rollback()
+        assert scan.result() == 21000

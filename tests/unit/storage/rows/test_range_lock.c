@@ -366,3 +366,96 @@ Test(range_lock, the_gate_goes_with_the_last_retracted_range) {
     cr_assert(barred(&ranges, 1, "b"));
     ranges_close(&ranges);
 }
+
+Test(range_lock, the_covering_ranges_of_successive_rounds_become_one) {
+    for (int32_t step = -2; step <= 2; step += 4) {
+        struct ranges ranges;
+        ranges_open(&ranges, 8 << 20);
+        uint32_t at = 50000;
+        for (uint32_t round = 1; round <= 3 * RANGES_OF_OWNER_MAX; round++, at += step) {
+            const struct range_request request = {
+                .place = primary,
+                .lower = {number_key(&ranges, MIN(at, at + step)), ORDERED_AFTER},
+                .upper = {number_key(&ranges, MAX(at, at + step)), ORDERED_AFTER},
+                .row_mode = LOCK_EXCLUSIVE};
+            lock_enter_round(ranges.table, 0, round);
+            cr_assert_eq(range_lock(ranges.table, &request), STATUS_OK);
+            cr_assert_eq(lock_number(&ranges, 2, round), STATUS_OK, "the lookup of a join");
+            cr_assert_leq(lock_usage_of(ranges.table, 0).covering_count, 2);
+        }
+        cr_assert(lock_retract(ranges.table, 0, 3 * RANGES_OF_OWNER_MAX, &(uint32_t){UINT32_MAX}));
+        cr_assert_not(covered(&ranges, 1, number_key(&ranges, at - step / 2)));
+        cr_assert(covered(&ranges, 1, number_key(&ranges, at - step / 2 - step)));
+        cr_assert(covered(&ranges, 1, number_key(&ranges, 50000 + step / 2)));
+        ranges_close(&ranges);
+    }
+}
+
+Test(range_lock, the_range_of_undone_rows_is_final_among_tentative_ones) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    lock_enter_round(ranges.table, 0, 1);
+    const struct range_request wide = {primary,
+                                       {text("a"), ORDERED_BEFORE},
+                                       {text("z"), ORDERED_AFTER},
+                                       .row_mode = LOCK_EXCLUSIVE};
+    cr_assert_eq(range_lock(ranges.table, &wide), STATUS_OK);
+    cr_assert_eq(range_lock_rows(ranges.table, TABLE, text("f"), text("k"), 0), STATUS_OK);
+    cr_assert(lock_retract(ranges.table, 0, 1, &(uint32_t){UINT32_MAX}));
+    cr_assert(covered(&ranges, 1, text("f")) && covered(&ranges, 1, text("k")));
+    cr_assert_not(barred(&ranges, 1, "e") || barred(&ranges, 1, "l"));
+    ranges_close(&ranges);
+}
+
+/* ---- implicit locks (RANGE-LOCK-7) ---- */
+
+static enum lock_outcome lock_row(struct ranges *ranges, uint32_t owner, uint64_t row,
+                                  enum lock_mode mode) {
+    const struct lock_request request = {{TABLE, row}, owner, mode, .deadline_us = 100};
+    return lock_acquire(ranges->table, &request);
+}
+
+/* The rows 0 to 3 are final, and the round locks 4 to 7 and upgrades 0. */
+Test(range_lock, any_lock_may_become_implicit_at_any_point_of_a_retraction) {
+    for (uint32_t i = 0; i < 5 * 256; i++) {
+        const uint32_t implicit_rows = i % 256;
+        struct ranges ranges;
+        ranges_open(&ranges, 8 << 20);
+        for (uint32_t row = 0; row <= 8; row++) {
+            lock_enter_round(ranges.table, 0, row >= 4);
+            cr_assert_eq(lock_row(&ranges, 0, row % 8, row == 0 ? LOCK_SHARED : LOCK_EXCLUSIVE),
+                         LOCK_GRANTED);
+        }
+        cr_assert(i < 256 || !lock_retract(ranges.table, 0, 1, &(uint32_t){i / 256}));
+        cr_assert(lock_allow_implicit(ranges.table, TABLE, 0));
+        for (uint32_t row = 0; row < 8; row++)
+            if (implicit_rows >> row & 1)
+                lock_make_implicit(ranges.table, (struct lock_name){TABLE, row}, 0);
+        cr_assert(lock_retract(ranges.table, 0, 1, &(uint32_t){UINT32_MAX}));
+        for (uint32_t row = 0; row < 8; row++) {
+            const enum lock_mode before = row == 0 ? LOCK_SHARED : LOCK_EXCLUSIVE;
+            cr_assert_eq(lock_held(ranges.table, (struct lock_name){TABLE, row}, 0),
+                         row >= 4 || implicit_rows >> row & 1 ? LOCK_NONE : before, "%u", i);
+        }
+        cr_assert_eq(lock_held(ranges.table, range_gate_of(ranges.table, 0), 0), LOCK_EXCLUSIVE);
+        cr_assert(range_is_any(ranges.table, TABLE));
+        release(&ranges, 0);
+        cr_assert_not(range_is_any(ranges.table, TABLE));
+        ranges_close(&ranges);
+    }
+}
+
+Test(range_lock, an_awaited_lock_stays_and_implicit_ones_weigh_in_a_deadlock) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    for (uint32_t row = 0; row <= 1000; row++)
+        cr_assert_eq(lock_row(&ranges, row == 0, row, LOCK_EXCLUSIVE), LOCK_GRANTED);
+    cr_assert_eq(lock_row(&ranges, 1, 1, LOCK_SHARED), LOCK_QUEUED);
+    cr_assert_eq(lock_row(&ranges, 0, 0, LOCK_SHARED), LOCK_QUEUED);
+    cr_assert(lock_allow_implicit(ranges.table, TABLE, 0));
+    for (uint32_t row = 1; row <= 1000; row++)
+        lock_make_implicit(ranges.table, (struct lock_name){TABLE, row}, 0);
+    cr_assert_eq(lock_count(ranges.table), 3, "the two awaited rows and the gate");
+    cr_assert_eq(lock_find_victim(ranges.table, 0), 1);
+    ranges_close(&ranges);
+}

@@ -4,6 +4,8 @@
 
 #include <criterion/criterion.h>
 
+#include "storage/rows/range_lock.h"
+
 static uint64_t prepare_both(struct shard_world *world, uint64_t txn) {
     const struct message *one = world_ask(world, world_prepare_message(world, 1, txn));
     const struct message *two = world_ask(world, world_prepare_message(world, 2, txn));
@@ -390,6 +392,35 @@ Test(orphan_resolver, a_new_primary_keeps_the_range_locks_of_undecided_transacti
     world_run_for(world, 2000000);
     cr_assert_eq(write_patiently(world, 10, 150, 200), STATUS_OK);
     world_close(world);
+}
+
+/* Transaction 6 locks a key whose hash is that of a row with an implicit lock of transaction 5. */
+Test(orphan_resolver, a_new_primary_restores_locks_whose_names_collide) {
+    for (uint64_t first = 5; first <= 6; first++) {
+        struct shard_world *world = world_of_two(3);
+        struct shard *shard = world_shard(world, (uint32_t)world_primary(world, 1), 1);
+        uint32_t slots[2];
+        for (uint32_t txn = 5; txn <= 6; txn++) {
+            cr_assert_eq(world_put(world, 1, txn, txn, 10), STATUS_OK);
+            cr_assert_eq(world_put(world, 2, txn, txn, 20), STATUS_OK);
+            slots[txn - 5] =
+                participant_find(shard, (struct writer_id){WORLD_INCARNATION, txn})->slot;
+        }
+        const struct lock_request same = {
+            {WORLD_TABLE, key_hash(world_key(world, 5))}, slots[1], .mode = LOCK_SHARED};
+        cr_assert(lock_allow_implicit(shard->locks, WORLD_TABLE, slots[0]));
+        lock_make_implicit(shard->locks, same.name, slots[0]);
+        cr_assert_eq(lock_acquire(shard->locks, &same), LOCK_GRANTED);
+        prepare_both(world, first);
+        prepare_both(world, 11 - first);
+        fail_over_alone(world);
+        cr_assert_eq(write_patiently(world, 7, 5, 200), STATUS_LOCK_TIMEOUT);
+        world->drops = NULL;
+        world_run_for(world, 2000000);
+        cr_assert_eq(world_read(world, 1, 5, 0), 10);
+        cr_assert_eq(write_patiently(world, 8, 5, 200), STATUS_OK);
+        world_close(world);
+    }
 }
 
 Test(orphan_resolver, a_read_of_a_prepared_row_obeys_the_lock_wait_timeout) {

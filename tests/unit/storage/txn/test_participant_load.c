@@ -278,6 +278,28 @@ Test(participant_load, a_scan_that_stops_for_the_disk_locks_only_what_it_has_pas
     world_close(world);
 }
 
+Test(participant_load, a_long_locking_scan_leaves_its_rows_cold) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    const struct fragments *fragments = world_shard(world, 0, 1)->fragments;
+    const uint64_t evicted_before = fragments_cache_totals(fragments).eviction_count;
+    struct message *read = with_range(world, locking_read(world, ANN, 0), 0, ID_END);
+    const struct rows *rows = &world_ask(world, read)->rows;
+    uint32_t count = rows->row_count;
+    for (; rows->more != ROWS_MORE_NONE; count += rows->row_count) {
+        read->header.request_id = ++world->request_id;
+        read->read.request_number++;
+        read->read.resume = rows->resume;
+        rows = &world_ask(world, read)->rows;
+    }
+    cr_assert_eq(count, ROW_COUNT);
+    const uint64_t loaded_count = fragments_cache_totals(fragments).eviction_count -
+                                  evicted_before + fragment_resident_count(fragment_on(world, 0));
+    cr_assert_lt(loaded_count, ROW_COUNT / 2, "%lu", (unsigned long)loaded_count);
+    cr_assert_null(world_ask(world, locking_read(world, BOB, ID_END - 2)));
+    world_close(world);
+}
+
 Test(participant_load, a_granted_lock_stays_while_its_row_is_loaded) {
     struct shard_world *world = world_with_rows(1, 1);
     ask_ok(world, locking_read(world, ANN, 8));

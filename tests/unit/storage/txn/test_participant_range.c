@@ -232,7 +232,7 @@ static void look_up_all(struct shard_world *world, uint64_t txn, uint32_t first,
     }
 }
 
-Test(participant_range, very_many_shared_lookups_lock_the_table_instead_of_each_key) {
+Test(participant_range, very_many_shared_lookups_lock_a_range_instead_of_each_key) {
     struct shard_world *world = world_with_table();
     const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     cr_assert_eq(put(world, WRITE_INSERT, 15000, 1), STATUS_OK);
@@ -265,5 +265,89 @@ Test(participant_range, an_escalated_lookup_waits_for_a_row_that_is_being_writte
     cr_assert_eq(world_commit(world, 1, 6, 2), STATUS_OK);
     world_run(world);
     cr_assert_eq(world_read_result(world, read), 1);
+    world_close(world);
+}
+
+/* Returns a read of one row without a wait, as the first request of a new transaction. */
+static struct message *lock_of(struct shard_world *world, uint32_t id, enum lock_mode mode) {
+    struct message *read = world_read_message(world, 1, id, 0);
+    read->read.txn_number = world_fresh_txn(world);
+    read->read.request_number = read->read.statement_number = 1;
+    read->read.lock_mode = (uint8_t)mode;
+    read->read.wait_policy = WAIT_NOWAIT;
+    return read;
+}
+
+static void make_implicit(struct shard_world *world, uint64_t txn, uint32_t id) {
+    struct shard *shard = world_shard(world, 0, 1);
+    const uint32_t slot = participant_find(shard, (struct writer_id){WORLD_INCARNATION, txn})->slot;
+    const struct lock_name name = {WORLD_TABLE, key_hash(world_key(world, id))};
+    cr_assert(lock_allow_implicit(shard->locks, WORLD_TABLE, slot));
+    lock_make_implicit(shard->locks, name, slot);
+    cr_assert_eq(lock_held(shard->locks, name, slot), LOCK_NONE);
+}
+
+/* Lets the transaction hold the name of a row's lock, as if it had a key with the same hash. */
+static uint32_t collide(struct shard_world *world, uint64_t txn, uint32_t id) {
+    struct shard *shard = world_shard(world, 0, 1);
+    const struct lock_request request = {
+        .name = {WORLD_TABLE, key_hash(world_key(world, id))},
+        .owner = participant_find(shard, (struct writer_id){WORLD_INCARNATION, txn})->slot,
+        .mode = LOCK_EXCLUSIVE};
+    cr_assert_eq(lock_acquire(shard->locks, &request), LOCK_GRANTED);
+    return request.owner;
+}
+
+static struct shard_world *world_with_implicit_lock(void) {
+    struct shard_world *world = world_with_table();
+    cr_assert_eq(put(world, WRITE_INSERT, 1, 10), STATUS_OK);
+    const struct world_write write = {1, 5, 1, 1, WRITE_UPDATE, .id = 1, .k = 11};
+    cr_assert_eq(world_write(world, &write), STATUS_OK);
+    make_implicit(world, 5, 1);
+    return world;
+}
+
+Test(participant_range, a_pending_version_locks_its_row) {
+    struct shard_world *world = world_with_implicit_lock();
+    cr_assert_eq(world_ask(world, lock_of(world, 1, LOCK_SHARED))->rows.status, STATUS_LOCK_NOWAIT);
+    struct message *probe = lock_of(world, 1, LOCK_SHARED), *skip = look(world, 6, 1, 10);
+    probe->read.lock_flags = READ_PROBE;
+    cr_assert_eq(world_ask(world, probe)->rows.more, ROWS_MORE_LOCKED);
+    skip->read.wait_policy = WAIT_SKIP_LOCKED;
+    skip->read.flags = 0;
+    cr_assert_not_null(world_ask(world, skip));
+    cr_assert_eq(world_read_result(world, skip), WORLD_ABSENT);
+    struct message *duplicate = write_of(world, 0, WRITE_INSERT, 1, 12),
+                   *scan = look(world, 7, 1, 11);
+    scan->read.lock_mode = LOCK_SHARED;
+    cr_assert_null(world_ask(world, duplicate));
+    cr_assert_null(world_ask(world, scan));
+    cr_assert_eq(put(world, WRITE_INSERT, 2, 12), STATUS_OK);
+    cr_assert_eq(world_commit(world, 1, 5, 1), STATUS_OK);
+    world_run(world);
+    cr_assert_eq(status_of(world_answer(world, duplicate)), STATUS_DUPLICATE);
+    cr_assert_eq(world_read_result(world, scan), 11);
+    world_close(world);
+}
+
+Test(participant_range, a_pending_version_goes_before_the_locks_and_ranges_of_others) {
+    struct shard_world *world = world_with_implicit_lock();
+    look_at(world, 6, 1, 50);
+    cr_assert_eq(range_lock_rows(world_shard(world, 0, 1)->locks, WORLD_TABLE, world_key(world, 0),
+                                 world_key(world, 9), collide(world, 6, 1)),
+                 STATUS_OK);
+    struct message *late = write_of(world, 6, WRITE_UPDATE, 1, 20);
+    cr_assert_null(world_ask(world, late));
+    struct message *deferred = write_of(world, 5, WRITE_UPDATE, 1, 11);
+    deferred->write.is_deferred = true;
+    world_send(world, deferred);
+    const enum write_kind kinds[] = {WRITE_UPDATE, WRITE_DELETE, WRITE_INSERT, WRITE_INSERT};
+    for (uint32_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        const struct world_write own = {1, 5, 3 + i, 3 + i, kinds[i], .id = 1, .k = 12};
+        cr_assert_eq(world_write(world, &own), i < 3 ? STATUS_OK : STATUS_DUPLICATE, "%u", i);
+    }
+    cr_assert_eq(world_commit(world, 1, 5, 6), STATUS_OK);
+    world_run(world);
+    cr_assert_eq(status_of(world_answer(world, late)), STATUS_OK);
     world_close(world);
 }
