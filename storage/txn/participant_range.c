@@ -124,6 +124,18 @@ bool txn_has_too_many_locks(const struct run *run) {
     return txn_unwritten_lock_count(run) >= store_row_locks_max(run->shard->store);
 }
 
+/* Returns whether the scan requests the lock of every row that this shard has in its ranges. After
+ * a move, a scan may be divided into several for the same shard, each with some buckets (E3a). */
+static bool scan_requests_all_rows(const struct position_scan *scan) {
+    if (scan->position_kind != POSITION_RANGES || scan->is_inverted ||
+        scan->expiry.kind == EXPIRY_EXPIRED_ROWS || (scan->flags & READ_ONE_OF_EACH) != 0 ||
+        (scan->lock_flags & READ_ENTRY_SUFFICES) != 0)
+        return false;
+    if (scan->run->scope == NULL) return true;
+    const struct bucket_set owned = ownership_owned(scan->run->shard);
+    return bucket_set_contains(scan->run->scope, &owned);
+}
+
 static enum scan_escalation scan_escalation_of(const struct position_scan *scan) {
     const struct run *run = scan->run;
     const struct lock_usage usage = lock_usage_of(run->shard->locks, run->txn->slot);
@@ -131,10 +143,7 @@ static enum scan_escalation scan_escalation_of(const struct position_scan *scan)
     if (usage.held_count + usage.replaced_count < count_max ||
         scan->lock_mode > shard_range_mode_max(run->shard))
         return ESCALATION_NONE;
-    const bool requests_all_rows = scan->position_kind == POSITION_RANGES && !scan->is_inverted &&
-                                   scan->expiry.kind != EXPIRY_EXPIRED_ROWS &&
-                                   (scan->flags & READ_ONE_OF_EACH) == 0 &&
-                                   (scan->lock_flags & READ_ENTRY_SUFFICES) == 0;
+    const bool requests_all_rows = scan_requests_all_rows(scan);
     const bool is_exact = requests_all_rows && position_scan_locks_range(scan) &&
                           scan->wait_policy != WAIT_SKIP_LOCKED &&
                           (scan->flags & READ_RELEASE_FILTERED) == 0;
