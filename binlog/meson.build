@@ -26,6 +26,8 @@ binlog_sources = files(
     'stream/merger.c',
     'stream/merger_checkpoint.c',
     'stream/relay.c',
+    'stream/spilled.c',
+    'stream/spool.c',
     'stream/stream_node.c',
     'stream/tie_order.c',
     'render/image.c',
@@ -38,6 +40,7 @@ binlog_sources = files(
     'file/membership.c',
     'file/requests.c',
     'file/retention.c',
+    'file/spill.c',
     'file/tail.c',
 )
 

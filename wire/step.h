@@ -38,6 +38,7 @@ enum disk_file_kind {
     DISK_BINLOG_INDEX = 4,
     /* An immutable file of an LSM tree. Like a checkpoint, it is visible once it is published. */
     DISK_SORTED = 5,
+    DISK_BINLOG_SPILL = 6, /* A large transaction in a stream node (binlog/file/spill.h). */
 };
 struct disk_file {
     enum disk_file_kind kind;

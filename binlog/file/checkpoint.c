@@ -5,6 +5,7 @@
  *   | for each file: number u32, last time u32, first offset u64, size u64, count before u64,
  *     timestamp before u64 |
  *   | the sources of GTIDs | all GTIDs | for each file: the GTIDs before it |   with varint sizes
+ *   | for each spill file: number u64, size u64 | 0 u64 |   only with the format FORMAT_LEVEL_0_10
  *   | the writer's state | CRC-32C of all earlier bytes |
  *
  * The file may be longer than `size`, because it overwrites one that was never published.
@@ -91,13 +92,14 @@ static void checkpoint_encode(struct binlog_files *files, uint32_t generation, s
     const struct file_table *table = &files->table;
     arena_reset(&checkpoints->arena);
     const struct slice gtids = gtids_encode(table, &checkpoints->arena);
-    size_t size =
-        HEAD_BYTES + (size_t)table->count * FILE_BYTES + gtids.size + state.size + CHECKSUM_BYTES;
+    const struct slice spills = spills_save(files, &checkpoints->arena);
+    size_t size = HEAD_BYTES + (size_t)table->count * FILE_BYTES + gtids.size + spills.size +
+                  state.size + CHECKSUM_BYTES;
     uint8_t *bytes = arena_alloc(&checkpoints->arena, size);
     CHECK(bytes != NULL); /* Without this fact, gcc 14 warns of a write to address 0. */
     struct writer writer = writer_of(bytes, size);
     writer_u64(&writer, size);
-    writer_u8(&writer, FORMAT_LEVEL);
+    writer_u8(&writer, spills.size > 0 ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL);
     writer_u32(&writer, generation);
     writer_bytes(&writer, slice_of(files->uuid, BINLOG_UUID_BYTES));
     writer_u64(&writer, table->txn_count);
@@ -105,6 +107,7 @@ static void checkpoint_encode(struct binlog_files *files, uint32_t generation, s
     writer_u32(&writer, table->count);
     for (uint32_t i = 0; i < table->count; i++) file_write(&writer, &table->list[i]);
     writer_bytes(&writer, gtids);
+    writer_bytes(&writer, spills);
     writer_bytes(&writer, state);
     writer_u32(&writer, crc32c(0, writer_written(&writer)));
     CHECK(!writer.failed);
@@ -126,7 +129,9 @@ enum status checkpoint_decode(struct binlog_files *files) {
     if (bytes.size < HEAD_BYTES + CHECKSUM_BYTES) return STATUS_CORRUPT;
     const struct slice body = slice_part(bytes, 0, bytes.size - CHECKSUM_BYTES);
     reader = reader_of(slice_part(body, sizeof(uint64_t), body.size));
-    if (crc32c(0, body) != load_le32(body.data + body.size) || reader_u8(&reader) != FORMAT_LEVEL)
+    const uint8_t format = reader_u8(&reader);
+    if (crc32c(0, body) != load_le32(body.data + body.size) ||
+        (format != FORMAT_LEVEL && format != FORMAT_LEVEL_0_10))
         return STATUS_CORRUPT;
     if (reader_u32(&reader) != files->generation ||
         !slice_equal(reader_take(&reader, BINLOG_UUID_BYTES),
@@ -140,6 +145,7 @@ enum status checkpoint_decode(struct binlog_files *files) {
     for (uint32_t i = 0; i < table.count; i++) file_read(&reader, &table.list[i]);
     if (!table_is_ordered(&table) || !gtids_read(&reader, &files->stream_arena, &table))
         return STATUS_CORRUPT;
+    if (format == FORMAT_LEVEL_0_10 && !spills_load(files, &reader)) return STATUS_CORRUPT;
     files->table = table;
     files->checkpoints.writer_state = reader_take(&reader, reader_left(&reader));
     return STATUS_OK;
@@ -176,6 +182,7 @@ static void lending_end(struct binlog_files *files) {
     struct checkpoints *checkpoints = &files->checkpoints;
     if (checkpoints->lent_number != 0 && checkpoints->lent_number != checkpoints->durable_number)
         files_discard(files, (struct disk_file){DISK_CHECKPOINT, checkpoints->lent_number});
+    files->spills.is_review_due |= checkpoints->lent_number != 0;
     checkpoints->lent_number = 0;
 }
 
@@ -201,6 +208,7 @@ static void on_published(struct binlog_files *files) {
     const uint64_t previous = checkpoints->durable_number++;
     if (previous != 0 && previous != checkpoints->lent_number)
         files_discard(files, (struct disk_file){DISK_CHECKPOINT, previous});
+    files->spills.is_review_due = true;
     checkpoints->durable_size = checkpoints->bytes.size;
     checkpoints->durable_last_file = checkpoints->last_file;
     arena_reset(&checkpoints->arena);
@@ -225,7 +233,8 @@ void checkpoints_work(struct binlog_files *files) {
     struct checkpoints *checkpoints = &files->checkpoints;
     if (files->now_us >= checkpoints->lent_until_us) lending_end(files);
     if (checkpoints->machine.state != SYNCING || files->now_us < files->write_at_us ||
-        !tail_is_synced(&files->events) || !tail_is_synced(&files->index))
+        !tail_is_synced(&files->events) || !tail_is_synced(&files->index) ||
+        files->spills.unsynced_count > 0)
         return;
     machine_move(&checkpoints->machine, WRITING);
     files_disk(files, TAG_CHECKPOINT,

@@ -3,9 +3,10 @@
  *     fetching -> requesting <-> writing
  *                     +-> storing
  *
- * The node fetches the newest checkpoint, and then each file and its index up to the sizes in that
- * checkpoint, one piece at a time. It stores the checkpoint last, and then recovers as after a
- * crash. An interrupted copy has no checkpoint, so it is erased and begun again.
+ * The node fetches the newest checkpoint, and then all files up to their sizes in that checkpoint,
+ * one piece at a time. The spill files come first, because the peer keeps them only while it lends
+ * the checkpoint. The node stores the checkpoint last, and then recovers as after a crash. An
+ * interrupted copy has no checkpoint, so it is erased and begun again.
  */
 #include "base/backoff.h"
 #include "binlog/file/private.h"
@@ -35,10 +36,24 @@ void copy_begin(struct binlog_files *files, uint16_t peer) {
               peer - NODE_STREAM_FIRST + 1u);
 }
 
+/* Moves on to the next spill file, or after the last one to the first file of the binlog. */
+static void spill_choose(struct binlog_files *files) {
+    struct peer_copy *copy = &files->copy;
+    copy->file = (struct disk_file){DISK_BINLOG, files_number(files, files->table.list[0].file)};
+    copy->offset = 0;
+    if (copy->spill == NULL) return;
+    const struct binlog_spill *spill = CONTAINER_OF(copy->spill, struct binlog_spill, link);
+    copy->file = (struct disk_file){DISK_BINLOG_SPILL, spill->number};
+    copy->size = spill->size;
+    copy->spill = list_next(&files->spills.all, copy->spill);
+}
+
 /* Moves on to the next file with bytes to copy, if the present one is complete or purged. Returns
  * false after the last one. */
 static bool file_choose(struct binlog_files *files) {
     struct peer_copy *copy = &files->copy;
+    for (; copy->file.kind == DISK_BINLOG_SPILL; spill_choose(files))
+        if (copy->offset < copy->size) return true;
     for (;;) {
         const struct binlog_file *file = files_find(files, (uint32_t)copy->file.number);
         if (file == NULL) return false;
@@ -62,8 +77,8 @@ static void on_checkpoint_piece(struct binlog_files *files, const struct binlog_
         return;
     }
     machine_move(&copy->machine, REQUESTING);
-    copy->file = (struct disk_file){DISK_BINLOG, files_number(files, files->table.list[0].file)};
-    copy->offset = 0;
+    copy->spill = list_first(&files->spills.all);
+    spill_choose(files);
 }
 
 static void on_file_piece(struct binlog_files *files, struct slice bytes) {
@@ -96,8 +111,9 @@ void copy_on_reply(struct binlog_files *files, const struct message *message) {
         on_checkpoint_piece(files, copied);
     else if (has_bytes)
         on_file_piece(files, copied->bytes);
-    else if (is_fetching && copy->offset > 0) /* The peer no longer has that checkpoint. */
-        files_reopen(files);
+    else if (is_fetching ? copy->offset > 0
+                         : copy->file.kind == DISK_BINLOG_SPILL && copied->status != STATUS_BUSY)
+        files_reopen(files); /* The peer no longer has that checkpoint. */
 }
 
 void copy_on_connected(struct binlog_files *files, uint16_t node) {

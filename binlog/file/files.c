@@ -101,9 +101,11 @@ static void attempt_open(struct binlog_files *files) {
     tail_open(&files->index, source, DISK_BINLOG_INDEX,
               MAX(piece_bytes / INDEX_ENTRY_BYTES, 1u) * INDEX_ENTRY_BYTES);
     checkpoints_open(files);
+    spills_open(files);
 }
 
 static void attempt_close(struct binlog_files *files) {
+    spills_clear(files);
     checkpoints_close(files);
     tail_close(&files->events);
     tail_close(&files->index);
@@ -161,6 +163,7 @@ static bool listed_is_newest_checkpoint(const struct binlog_files *files, struct
 static void erasing_begin(struct binlog_files *files) {
     machine_move(&files->machine, FILES_ERASING);
     files->table.count = 0;
+    spills_clear(files);
     for (uint32_t i = 0; i < files->listed_count; i++)
         if (!listed_is_newest_checkpoint(files, files->listed[i].file))
             files_discard(files, files->listed[i].file);
@@ -199,7 +202,7 @@ static uint32_t listed_newest_incomplete(const struct binlog_files *files) {
     for (uint32_t i = 0; i < files->listed_count; i++) {
         const struct disk_listed *listed = &files->listed[i];
         const struct binlog_file *file = files_find(files, (uint32_t)listed->file.number);
-        if (listed->file.kind >= DISK_BINLOG && file != NULL &&
+        if (files_is_binlog_or_index(listed->file.kind) && file != NULL &&
             listed->file.number == files_number(files, file->file))
             present[file - table->list] +=
                 MIN(listed->size, files_size_of(files, file, listed->file.kind));
@@ -216,6 +219,7 @@ static uint32_t listed_newest_incomplete(const struct binlog_files *files) {
 /* Returns whether the node can go on with the files that it has (RETENTION-4). */
 static bool listed_suffice(struct binlog_files *files) {
     const uint32_t incomplete = listed_newest_incomplete(files);
+    if (!spills_are_listed(files)) return false;
     if (incomplete == 0) return true;
     if (incomplete == files_newest(files)->file || files_peer(files) != 0) return false;
     retention_on_missing(files, incomplete);
@@ -226,8 +230,10 @@ static bool listed_suffice(struct binlog_files *files) {
 static void leftovers_discard(struct binlog_files *files) {
     for (uint32_t i = 0; i < files->listed_count; i++) {
         const struct disk_file file = files->listed[i].file;
-        bool is_used = file.kind >= DISK_BINLOG && file.number >> 32 == files->generation &&
+        bool is_used = files_is_binlog_or_index(file.kind) &&
+                       file.number >> 32 == files->generation &&
                        (uint32_t)file.number >= files->table.list[0].file;
+        if (file.kind == DISK_BINLOG_SPILL) is_used = spill_find(files, file.number) != NULL;
         if (!is_used && !listed_is_newest_checkpoint(files, file)) files_discard(files, file);
     }
 }
@@ -321,6 +327,8 @@ static void on_disk_done(struct binlog_files *files, struct disk_done done) {
     case TAG_COPY: copy_on_written(files, done.status); return;
     case TAG_REQUEST: requests_on_read(files, &done); return;
     case TAG_SPACE: retention_on_space(files, &done); return;
+    case TAG_SPILL_READ: spills_on_read(files, &done); return;
+    case TAG_SPILL_WRITE: spills_on_written(files, &done); return;
     }
     UNREACHABLE();
 }
@@ -380,6 +388,7 @@ bool binlog_files_begin_step(struct binlog_files *files, const struct event *eve
 
 static void disk_work(struct binlog_files *files) {
     struct disk_op op;
+    spills_discard(files);
     if (!files->is_removing && files->garbage_count > 0) {
         files->is_removing = true;
         op = (struct disk_op){.kind = DISK_REMOVE, .file = files->garbage[--files->garbage_count]};
@@ -391,6 +400,7 @@ static void disk_work(struct binlog_files *files) {
     }
     if (tail_next_write(&files->events, &op)) files_disk(files, TAG_EVENTS, op);
     if (tail_next_write(&files->index, &op)) files_disk(files, TAG_INDEX, op);
+    spills_write(files);
 }
 
 void binlog_files_end_step(struct binlog_files *files) {
@@ -412,6 +422,7 @@ void binlog_files_describe(const struct binlog_files *files, struct json_builder
     json_add_bool(json, "serves", binlog_files_serves(files));
     json_add_bool(json, "disk_is_full", files->retention.is_disk_full);
     json_add_number(json, "requests", files->requests.open_count);
+    json_add_number(json, "spilled_bytes", files->spills.total_bytes);
     if (files->machine.state == FILES_COPYING)
         json_add_number(json, "copied_bytes", files->copy.total_bytes);
     if (files->machine.state != FILES_WRITING) return;

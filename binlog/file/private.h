@@ -3,6 +3,7 @@
 #define BINLOG_FILE_PRIVATE_H
 
 #include "base/machine.h"
+#include "base/map.h"
 #include "binlog/file/files.h"
 #include "binlog/file/tail.h"
 #include "wire/leader.h"
@@ -35,6 +36,8 @@ enum files_tag {
     TAG_COPY,
     TAG_REQUEST,
     TAG_SPACE,
+    TAG_SPILL_READ,
+    TAG_SPILL_WRITE,
 };
 
 struct binlog_file {
@@ -87,11 +90,41 @@ struct checkpoints {
     uint64_t lent_number, lent_size, lent_until_us;
 };
 
+/* A file of spill.h. */
+struct binlog_spill {
+    struct list_link link;
+    uint64_t number;
+    uint64_t size, written, synced;
+    uint64_t saved;                             /* Its size in the last checkpoint. */
+    uint64_t first_checkpoint, last_checkpoint; /* Those that name it, or 0. */
+    struct spill_piece *open_piece;             /* Its last piece, until the write begins. */
+    bool is_released;
+};
+
+struct spill_read {
+    uint8_t *bytes; /* It is NULL between two reads. */
+    uint64_t size;
+    enum status status;
+};
+
+struct spills {
+    struct list all, pieces;
+    struct map by_number;
+    uint64_t total_bytes;
+    uint64_t progress_us; /* When the last read or write has succeeded. */
+    uint32_t piece_count;
+    uint32_t unsynced_count;      /* The files for which the checkpoint waits. */
+    struct binlog_spill *writing; /* The file whose write or sync is in flight. */
+    struct spill_read read;
+    bool may_write, is_review_due, awaits_checkpoint;
+};
+
 struct peer_copy {
     struct machine machine;
     uint16_t peer;
     uint64_t request_id, again_us, wait_us;
-    struct disk_file file; /* The number of a checkpoint is 0 until the peer has named one. */
+    struct disk_file file;   /* The number of a checkpoint is 0 until the peer has named one. */
+    struct list_link *spill; /* The next spill file to copy, or NULL. */
     uint64_t offset, size;
     struct buffer received; /* The checkpoint. */
     uint8_t *piece;         /* The bytes of the write in flight, in stream_arena. */
@@ -140,6 +173,7 @@ struct binlog_files {
     bool has_closed;
     uint64_t closed_timestamp;
     struct checkpoints checkpoints;
+    struct spills spills;
     struct peer_copy copy;
     struct retention retention;
 };
@@ -155,6 +189,9 @@ static inline uint64_t files_number(const struct binlog_files *files, uint32_t f
 }
 static inline struct binlog_file *files_newest(const struct binlog_files *files) {
     return &files->table.list[files->table.count - 1];
+}
+static inline bool files_is_binlog_or_index(enum disk_file_kind kind) {
+    return kind == DISK_BINLOG || kind == DISK_BINLOG_INDEX;
 }
 /* Returns NULL if the table does not have the file. */
 const struct binlog_file *files_find(const struct binlog_files *files, uint32_t file);
@@ -201,6 +238,23 @@ MUST_USE enum status checkpoint_decode(struct binlog_files *files);
 MUST_USE bool checkpoint_lend(struct binlog_files *files, uint64_t number);
 void checkpoints_on_done(struct binlog_files *files, const struct disk_done *done);
 void checkpoints_work(struct binlog_files *files);
+
+/* ---- spill.c ---- */
+
+void spills_open(struct binlog_files *files);
+/* Forgets all files, and frees their memory. */
+void spills_clear(struct binlog_files *files);
+/* Returns NULL if there is no such file. */
+struct binlog_spill *spill_find(const struct binlog_files *files, uint64_t number);
+/* Returns the list for the next checkpoint, or no bytes without files, and has them synced. */
+struct slice spills_save(struct binlog_files *files, struct arena *arena);
+MUST_USE bool spills_load(struct binlog_files *files, struct reader *reader);
+/* Returns whether the directory has all that was loaded. */
+bool spills_are_listed(const struct binlog_files *files);
+void spills_discard(struct binlog_files *files);
+void spills_write(struct binlog_files *files);
+void spills_on_read(struct binlog_files *files, const struct disk_done *done);
+void spills_on_written(struct binlog_files *files, const struct disk_done *done);
 
 /* ---- copy.c ---- */
 

@@ -24,7 +24,7 @@ struct search {
 struct request {
     struct list_link link;
     struct message message; /* None of these requests has a slice. */
-    uint64_t until_us;
+    uint64_t since_us, until_us;
     uint64_t read_tag;              /* Not 0 while a read from the disk is in flight. */
     const struct disk_done *loaded; /* The completion of that read, during one attempt. */
     struct search search;
@@ -73,7 +73,7 @@ static enum status bytes_get(struct binlog_files *files, struct request *request
     request->loaded = NULL;
     if (loaded != NULL) {
         const uint32_t file = (uint32_t)read.file.number;
-        if (loaded->status == STATUS_NOT_FOUND && read.file.kind != DISK_CHECKPOINT &&
+        if (loaded->status == STATUS_NOT_FOUND && files_is_binlog_or_index(read.file.kind) &&
             file < files_newest(files)->file && files_peer(files) == 0) {
             retention_on_missing(files, file); /* RETENTION-4 */
             return STATUS_NOT_FOUND;
@@ -82,7 +82,7 @@ static enum status bytes_get(struct binlog_files *files, struct request *request
         return loaded->status == STATUS_OK && loaded->bytes.size > 0 ? STATUS_OK : STATUS_CORRUPT;
     }
     const struct tail *tail = read.file.kind == DISK_BINLOG ? &files->events : &files->index;
-    *bytes_out = read.file.kind == DISK_CHECKPOINT
+    *bytes_out = !files_is_binlog_or_index(read.file.kind)
                      ? SLICE_EMPTY
                      : tail_find(tail, read.file.number, read.offset, &read.size);
     if (bytes_out->size > 0) return STATUS_OK;
@@ -133,8 +133,15 @@ static enum status copy_source(struct binlog_files *files, const struct binlog_c
                                            files->checkpoints.lent_size};
         return STATUS_OK;
     }
-    if (copy->kind != DISK_BINLOG && copy->kind != DISK_BINLOG_INDEX) return STATUS_INVALID;
     const enum disk_file_kind kind = (enum disk_file_kind)copy->kind;
+    if (kind == DISK_BINLOG_SPILL) {
+        const struct binlog_spill *spill = spill_find(files, copy->number);
+        if (spill == NULL || !checkpoint_lend(files, files->checkpoints.lent_number))
+            return STATUS_NOT_FOUND;
+        *source_out = (struct disk_listed){{kind, spill->number}, spill->written};
+        return STATUS_OK;
+    }
+    if (!files_is_binlog_or_index(kind)) return STATUS_INVALID;
     enum status status = file_get(files, (uint32_t)copy->number, &file);
     if (status == STATUS_OK)
         *source_out = (struct disk_listed){{kind, files_number(files, file->file)},
@@ -372,6 +379,9 @@ static void request_advance(struct binlog_files *files, struct request *request)
         files->requests.deadline_us = MIN(files->requests.deadline_us, request->until_us);
         return;
     }
+    if (status == STATUS_TIMEOUT && request->message.header.kind == MESSAGE_BINLOG_LOCATE &&
+        files->spills.progress_us > request->since_us)
+        status = STATUS_BUSY; /* BINLOG-CLIENT-4 */
     /* A damaged copy is still better than none, so only a node with a peer gives it up. */
     if (status == STATUS_CORRUPT && files_peer(files) != 0) {
         binlog_files_lose(files, "one of its files is damaged");
@@ -391,7 +401,8 @@ void requests_on_message(struct binlog_files *files, const struct message *messa
     struct request *request = link == NULL ? arena_new(&files->node_arena, struct request)
                                            : CONTAINER_OF(link, struct request, link);
     const uint64_t wait_us = 1000 * (uint64_t)MIN(wait_ms_of(message), BINLOG_WAIT_MS_MAX);
-    *request = (struct request){.message = *message, .until_us = files->now_us + wait_us};
+    *request = (struct request){
+        .message = *message, .since_us = files->now_us, .until_us = files->now_us + wait_us};
     arena_open(&request->request_arena, files->options.source, 0);
     request->later = gtid_set_empty(&request->request_arena);
     list_push_last(&requests->open, &request->link);

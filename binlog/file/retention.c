@@ -8,6 +8,8 @@
  *       later ones, because they may still be written.
  *   (RETENTION-4) An old file that the only node with the files has lost counts as purged, together
  *       with all earlier ones. An administrator who deletes it thus does not end the stream.
+ *   (RETENTION-5) The largest file counts as at most half of the size limit, if one transaction has
+ *       made it that large. It could otherwise be purged before any consumer has read it.
  */
 #include "binlog/file/private.h"
 
@@ -22,12 +24,15 @@ uint32_t retention_first_since(const struct binlog_files *files, uint64_t time_s
     return file->file;
 }
 
-static uint32_t first_within_size(const struct binlog_files *files, uint64_t bytes_max) {
+static uint32_t first_within_size(const struct binlog_files *files,
+                                  const struct binlog_limits *limits) {
     const struct binlog_file *file = files_newest(files);
-    uint64_t bytes = file->size;
+    const uint64_t counted_max = MAX(limits->keep_bytes / 2, 2 * limits->file_bytes);
+    uint64_t bytes = file->size, largest = counted_max;
     for (uint32_t count = 1; count < MIN(files->table.count, (uint32_t)FILES_MAX); count++) {
         bytes += file[-1].size;
-        if (bytes > bytes_max) break;
+        largest = MAX(largest, file[-1].size);
+        if (bytes - (largest - counted_max) > limits->keep_bytes) break; /* RETENTION-5 */
         file--;
     }
     return file->file;
@@ -91,7 +96,7 @@ static void retention_look(struct binlog_files *files) {
     const struct binlog_limits *limits = &files_binlog(files)->limits;
     const uint64_t wall_s = (files->now_us + (uint64_t)files->options.wall_offset_us) / 1000000;
     const uint32_t by_age = retention_first_since(files, wall_s - MIN(wall_s, limits->keep_s));
-    const uint32_t by_size = first_within_size(files, limits->keep_bytes);
+    const uint32_t by_size = first_within_size(files, limits);
     retention->first_file = MAX(retention->first_file, MAX(by_age, by_size));
     retention->look_at_us = files->now_us + LOOK_US;
     if (retention->is_measuring) return;

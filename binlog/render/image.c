@@ -95,16 +95,18 @@ static enum rendered_change_kind kind_of_update(const struct render_change *chan
     return image_bytes_max(table, change->before, before) > room_bytes ? CHANGE_REPLACE : kind;
 }
 
+enum rendered_change_kind change_kind(const struct render_change *change, struct arena *scratch) {
+    if (change->before.size == 0) return change->after.size > 0 ? CHANGE_INSERT : CHANGE_NONE;
+    return change->after.size > 0 ? kind_of_update(change, scratch) : CHANGE_DELETE;
+}
+
 enum status change_classify(const struct render_change *change, struct arena *scratch,
                             enum rendered_change_kind *kind_out) {
     const struct row_layout *layout = change->table->layout;
     const bool has_before = change->before.size > 0, has_after = change->after.size > 0;
     if (has_before && row_verify(layout, change->before) != STATUS_OK) return STATUS_CORRUPT;
     if (has_after && row_verify(layout, change->after) != STATUS_OK) return STATUS_CORRUPT;
-    if (has_before)
-        *kind_out = has_after ? kind_of_update(change, scratch) : CHANGE_DELETE;
-    else
-        *kind_out = has_after ? CHANGE_INSERT : CHANGE_NONE;
+    *kind_out = change_kind(change, scratch);
     return STATUS_OK;
 }
 

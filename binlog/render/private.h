@@ -23,6 +23,8 @@ enum rendered_change_kind {
     CHANGE_REPLACE,       /* an update that is written as a delete and an insert (RENDER-2) */
     CHANGE_INSERT,
 };
+/* Returns the kind of a verified change. */
+enum rendered_change_kind change_kind(const struct render_change *change, struct arena *scratch);
 /* Verifies the rows of a change, and returns CORRUPT or gives its kind. */
 MUST_USE enum status change_classify(const struct render_change *change, struct arena *scratch,
                                      enum rendered_change_kind *kind_out);

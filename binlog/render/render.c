@@ -10,7 +10,6 @@
  * Writing makes three passes over the changes: for deletes, updates and inserts (RENDER-2). Where
  * an event or a statement ends depends only on the rows, so both results are the same (RENDER-1).
  */
-#include "base/map.h"
 #include "base/planted.h"
 #include "binlog/format/session_state.h"
 #include "binlog/render/private.h"
@@ -43,12 +42,14 @@ struct renderer {
     struct arena txn_arena, row_arena, events_arena;
     enum render_state state;
     struct render_txn txn;
-    uint8_t *kinds; /* an enum rendered_change_kind for each change */
+    uint8_t *kinds;         /* an enum rendered_change_kind for each of txn.changes */
+    uint32_t present_kinds; /* a bit for each kind that some change may have */
     bool is_visible;
-    /* For each table, the kind of its first update that changes a unique key. */
+    /* For each table, the kind as which its updates of unique keys are written. */
     struct map unique_updates;
     enum pass pass;
-    size_t next; /* the index of the next change to classify or write */
+    size_t next;                        /* the index of the next change to read */
+    const struct render_change *peeked; /* a change of this pass that is read and not written */
     struct buffer events;
     struct buffer hidden; /* the hidden values of the rows event that is being written */
     struct binlog_writer writer;
@@ -75,6 +76,18 @@ void renderer_close(struct renderer *renderer) {
     renderer->source->give(renderer->source, renderer, sizeof *renderer);
 }
 
+static void changes_rewind(struct renderer *renderer) {
+    renderer->next = 0;
+    renderer->peeked = NULL;
+    if (renderer->txn.source != NULL) renderer->txn.source->rewind(renderer->txn.source);
+}
+
+static const struct render_change *changes_next(struct renderer *renderer) {
+    const struct render_txn *txn = &renderer->txn;
+    if (txn->source != NULL) return txn->source->next(txn->source);
+    return renderer->next < txn->change_count ? &txn->changes[renderer->next++] : NULL;
+}
+
 void render_begin(struct renderer *renderer, const struct render_txn *txn, uint64_t position) {
     CHECK(txn->statement == NULL || txn->change_count == 0 || txn->origin.precedes_rows);
     arena_reset(&renderer->txn_arena);
@@ -88,7 +101,8 @@ void render_begin(struct renderer *renderer, const struct render_txn *txn, uint6
     renderer->kinds = arena_alloc(&renderer->txn_arena, txn->change_count);
     renderer->is_visible = txn->statement != NULL;
     renderer->hidden = buffer_of(&renderer->txn_arena);
-    renderer->next = 0;
+    renderer->present_kinds = 0;
+    changes_rewind(renderer);
     renderer->measured_bytes = 0;
     renderer->position = position;
     renderer->writer =
@@ -100,65 +114,87 @@ void render_begin(struct renderer *renderer, const struct render_txn *txn, uint6
 
 /* ---- classifying ---- */
 
-static void note_unique_update(struct renderer *renderer, size_t index) {
-    const uint64_t table_id = renderer->txn.changes[index].table->definition->id;
-    uint8_t *kind = &renderer->kinds[index], *first = map_find(&renderer->unique_updates, table_id);
-    if (first == NULL) {
-        map_put(&renderer->unique_updates, table_id, kind);
+static void note_unique_update(struct renderer *renderer, const struct render_table *table) {
+    uint8_t *kind = map_find(&renderer->unique_updates, table->definition->id);
+    if (kind == NULL) {
+        kind = arena_new(&renderer->txn_arena, uint8_t);
+        *kind = CHANGE_UNIQUE_UPDATE;
+        map_put(&renderer->unique_updates, table->definition->id, kind);
     } else {
-        *first = *kind = CHANGE_REPLACE; /* RENDER-2 */
+        *kind = CHANGE_REPLACE; /* RENDER-2 */
+        renderer->present_kinds |= 1u << CHANGE_REPLACE;
     }
 }
 
-/* Classifies the changes of one step. Returns BUSY if more remain. */
+/* Classifies the changes of one step. Returns BUSY if more may remain. */
 static enum status classify_some(struct renderer *renderer) {
-    for (size_t work = 0; renderer->next < renderer->txn.change_count; renderer->next++) {
-        if (work >= STEP_BYTES) return STATUS_BUSY;
-        const struct render_change *change = &renderer->txn.changes[renderer->next];
+    size_t work = 0;
+    for (const struct render_change *change; (change = changes_next(renderer)) != NULL;) {
         enum rendered_change_kind kind;
         const enum status status = change_classify(change, &renderer->row_arena, &kind);
         arena_reset(&renderer->row_arena);
         if (status != STATUS_OK) return status;
-        /* The source had both images of a relayed update in one event. */
-        if (kind == CHANGE_REPLACE && renderer->txn.keeps_order) kind = CHANGE_UPDATE;
-        renderer->kinds[renderer->next] = (uint8_t)kind;
-        if (kind == CHANGE_UNIQUE_UPDATE && !renderer->txn.keeps_order)
-            note_unique_update(renderer, renderer->next);
+        if (renderer->txn.source == NULL) renderer->kinds[renderer->next - 1] = (uint8_t)kind;
+        renderer->present_kinds |= 1u << kind;
+        if (kind == CHANGE_UNIQUE_UPDATE) note_unique_update(renderer, change->table);
         renderer->is_visible = renderer->is_visible || kind != CHANGE_NONE;
         work += CHANGE_WORK_BYTES + change->before.size + change->after.size;
+        if (work >= STEP_BYTES) return STATUS_BUSY;
     }
     return renderer->is_visible || renderer->txn.may_be_empty ? STATUS_OK : STATUS_END;
 }
 
 /* ---- writing ---- */
 
-/* Without reordering, the pass only tells the kind of the next change. */
-static const struct render_change *peek_in_order(struct renderer *renderer) {
-    for (; renderer->next < renderer->txn.change_count; renderer->next++) {
-        const uint8_t kind = renderer->kinds[renderer->next];
+/* Returns the kind of the change that was read last. Those of a source are not stored. */
+static enum rendered_change_kind kind_of_last(struct renderer *renderer,
+                                              const struct render_change *change) {
+    enum rendered_change_kind kind;
+    if (renderer->txn.source == NULL) {
+        kind = renderer->kinds[renderer->next - 1];
+    } else {
+        const struct arena_mark mark = arena_mark(&renderer->row_arena);
+        kind = change_kind(change, &renderer->row_arena);
+        arena_release(&renderer->row_arena, &mark);
+    }
+    if (kind != CHANGE_UNIQUE_UPDATE) return kind;
+    return *(const uint8_t *)map_find(&renderer->unique_updates, change->table->definition->id);
+}
+
+/* Without reordering, the pass only tells the kind of the next change. An update is not divided,
+ * because the server that has first logged it had both images in one event. */
+static const struct render_change *next_in_order(struct renderer *renderer) {
+    for (const struct render_change *change; (change = changes_next(renderer)) != NULL;) {
+        const enum rendered_change_kind kind = kind_of_last(renderer, change);
         renderer->pass = kind == CHANGE_DELETE   ? PASS_DELETES
                          : kind == CHANGE_INSERT ? PASS_INSERTS
                                                  : PASS_UPDATES;
-        if (kind != CHANGE_NONE) return &renderer->txn.changes[renderer->next];
+        if (kind != CHANGE_NONE) return change;
+    }
+    return NULL;
+}
+
+static const struct render_change *next_in_passes(struct renderer *renderer) {
+    static const uint32_t kinds_of_pass[PASS_END] = {
+        [PASS_DELETES] = 1u << CHANGE_DELETE | 1u << CHANGE_REPLACE,
+        [PASS_UPDATES] = 1u << CHANGE_UPDATE | 1u << CHANGE_UNIQUE_UPDATE,
+        [PASS_INSERTS] = 1u << CHANGE_INSERT | 1u << CHANGE_REPLACE,
+    };
+    for (; renderer->pass < PASS_END; renderer->pass++, changes_rewind(renderer)) {
+        const uint32_t kinds = kinds_of_pass[renderer->pass];
+        if ((kinds & renderer->present_kinds) == 0) continue;
+        for (const struct render_change *change; (change = changes_next(renderer)) != NULL;)
+            if (kinds >> kind_of_last(renderer, change) & 1) return change;
     }
     return NULL;
 }
 
 /* Returns the next change to write, without consuming it, or NULL after the last pass. */
 static const struct render_change *peek_change(struct renderer *renderer) {
-    static const uint32_t kinds_of_pass[PASS_END] = {
-        [PASS_DELETES] = 1u << CHANGE_DELETE | 1u << CHANGE_REPLACE,
-        [PASS_UPDATES] = 1u << CHANGE_UPDATE | 1u << CHANGE_UNIQUE_UPDATE,
-        [PASS_INSERTS] = 1u << CHANGE_INSERT | 1u << CHANGE_REPLACE,
-    };
-    if (renderer->txn.keeps_order) return peek_in_order(renderer);
-    for (; renderer->pass < PASS_END; renderer->pass++, renderer->next = 0) {
-        for (; renderer->next < renderer->txn.change_count; renderer->next++) {
-            if (kinds_of_pass[renderer->pass] >> renderer->kinds[renderer->next] & 1)
-                return &renderer->txn.changes[renderer->next];
-        }
-    }
-    return NULL;
+    if (renderer->peeked == NULL)
+        renderer->peeked =
+            renderer->txn.keeps_order ? next_in_order(renderer) : next_in_passes(renderer);
+    return renderer->peeked;
 }
 
 /* Returns whether the next change can go into the statement or event that began at `start`. */
@@ -189,7 +225,8 @@ static enum status write_image(struct renderer *renderer, const struct render_ta
 }
 
 static enum status write_row(struct renderer *renderer, const struct images *images) {
-    const struct render_change *change = &renderer->txn.changes[renderer->next++];
+    const struct render_change *change = renderer->peeked;
+    renderer->peeked = NULL;
     if (images->after.values != NULL)
         hidden_append_row(&change->table->hidden, images->after.values, &renderer->hidden);
     /* Growing once spares a long row the copies and the doubling of the buffer. */
@@ -309,7 +346,7 @@ static void write_ddl(struct renderer *renderer) {
 static void start_writing(struct renderer *renderer) {
     clear_events(renderer);
     renderer->pass = PASS_DELETES;
-    renderer->next = 0;
+    changes_rewind(renderer);
     if (!is_lone_statement(&renderer->txn)) write_word(renderer, SLICE_LITERAL("BEGIN"));
     if (renderer->txn.statement != NULL) write_ddl(renderer);
 }

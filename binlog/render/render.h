@@ -18,6 +18,7 @@
 #ifndef BINLOG_RENDER_RENDER_H
 #define BINLOG_RENDER_RENDER_H
 
+#include "base/map.h"
 #include "binlog/format/event.h"
 #include "binlog/format/journal.h"
 #include "row/format/row.h"
@@ -36,6 +37,15 @@ struct render_change {
     struct slice before, after;
 };
 
+/* Changes that do not fit into memory. The renderer reads them several times. The source must bound
+ * the work of a step itself, by suspending the fiber on which the renderer then runs. */
+struct render_source {
+    void (*rewind)(struct render_source *source);
+    /* Returns the next change, which is valid until the next call, or NULL from the end on. */
+    const struct render_change *(*next)(struct render_source *source);
+    struct map tables; /* Its keys are the ids of the definitions that have changes. */
+};
+
 struct render_txn {
     struct binlog_origin origin; /* none of its numbers is 0 */
     uint64_t number;             /* its place in the stream, from 1 */
@@ -50,6 +60,7 @@ struct render_txn {
      * are adjacent. */
     const struct render_change *changes;
     size_t change_count;
+    struct render_source *source; /* If it is not NULL, it replaces `changes`. */
 };
 
 struct renderer;

@@ -9,7 +9,6 @@
 
 #include "base/grow.h"
 #include "base/planted.h"
-#include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "wire/annotation.h"
 #include "wire/pack.h"
@@ -25,23 +24,19 @@ struct long_row {
     struct slice key;
 };
 
-struct logged_change {
-    struct stream_table *table;
-    struct record_op op;
-    struct slice before;
-};
-
 static struct op_cursor op_cursor_of(const struct merged_share *share) {
     return (struct op_cursor){.share = share, .ops = share->first};
 }
 
+/* It passes over the operations that are in a file (MERGER-4). */
 static bool op_next(struct op_cursor *cursor, struct record_op *op_out) {
     while (!record_op_next(&cursor->reader, op_out)) {
         while (cursor->ops == NULL) {
             if (cursor->share->next == NULL) return false;
             *cursor = op_cursor_of(cursor->share->next);
         }
-        cursor->reader = reader_of(slice_of(cursor->ops->bytes, cursor->ops->size));
+        if (cursor->ops != cursor->share->file)
+            cursor->reader = reader_of(slice_of(cursor->ops->bytes, cursor->ops->size));
         cursor->ops = cursor->ops->next;
     }
     return true;
@@ -52,7 +47,7 @@ static bool op_next_with_before(struct op_cursor *cursor, struct record_op *op_o
                                 struct slice *before_out) {
     *before_out = SLICE_EMPTY;
     if (!op_next(cursor, op_out)) return false;
-    if (op_out->kind != RECORD_OP_BEFORE || op_out->key.size > 0) return true;
+    if (!changes_op_is_before_image(op_out)) return true;
     *before_out = op_out->row;
     return op_next(cursor, op_out);
 }
@@ -87,6 +82,21 @@ static void changes_note_image(struct changes *changes, const struct logged_chan
     changes->long_rows = row;
 }
 
+bool changes_next_part(const struct row_layout *layout, const struct stub *stub,
+                       struct stub_part *part_io) {
+    while (stub_next_part(stub, part_io))
+        if (layout->slot_columns[part_io->slot] != ROW_NO_COLUMN) return true;
+    return false;
+}
+
+bool changes_fill_part(const struct row_layout *layout, struct slice row,
+                       const struct stub_part *part, struct slice stored) {
+    const struct slice place = stub_part_place(layout, row, part);
+    if (place.size != stub_part_bytes(stored).size) return false;
+    memcpy((uint8_t *)place.data, stub_part_bytes(stored).data, place.size);
+    return true;
+}
+
 /* Replaces a stub by the complete row. An after-image whose long values are unchanged shares the
  * parts of its before-image. */
 static enum status long_row_expand(struct changes *changes, const struct long_row *row) {
@@ -95,14 +105,12 @@ static enum status long_row_expand(struct changes *changes, const struct long_ro
     const struct stub stub = stub_open(*row->image);
     struct buffer name = buffer_of(changes->arena);
     *row->image = stub_expand(&stub, layout, NULL, changes->arena);
-    for (struct stub_part part = {0}; stub_next_part(&stub, &part); name.size = 0) {
-        if (layout->slot_columns[part.slot] == ROW_NO_COLUMN) continue; /* STUB-4 */
+    for (struct stub_part part = {0}; changes_next_part(layout, &stub, &part); name.size = 0) {
         pack_u32(&name, row->table_id);
         stub_part_key(&stub, row->key, &part, &name);
         const struct slice *stored = slice_map_find(&changes->parts, buffer_slice(&name));
-        const struct slice place = stub_part_place(layout, *row->image, &part);
-        if (stored == NULL || place.size != stub_part_bytes(*stored).size) return STATUS_CORRUPT;
-        memcpy((uint8_t *)place.data, stub_part_bytes(*stored).data, place.size);
+        if (stored == NULL || !changes_fill_part(layout, *row->image, &part, *stored))
+            return STATUS_CORRUPT;
     }
     return STATUS_OK;
 }
@@ -167,17 +175,24 @@ static void changes_add(struct changes *changes, const struct logged_change *log
     changes_note_image(changes, logged, &change->after);
 }
 
+enum logged_kind changes_resolve(struct stream_schema *schema, struct logged_change *logged_io) {
+    const struct record_op *op = &logged_io->op;
+    if (op->kind != RECORD_OP_PUT && op->kind != RECORD_OP_BEFORE && logged_io->before.size == 0)
+        return LOGGED_NOTHING;
+    logged_io->table = stream_schema_find(schema, op->table_id);
+    if (logged_io->table == NULL) return LOGGED_NOTHING;
+    if (row_is_part(op->row)) return LOGGED_PART;
+    return table_row_id_column(logged_io->table->definition) >= 0 ? LOGGED_KEYLESS_ROW : LOGGED_ROW;
+}
+
 static void changes_take(struct changes *changes, const struct record_op *op, struct slice before) {
-    if (op->kind != RECORD_OP_PUT && op->kind != RECORD_OP_BEFORE && before.size == 0) return;
-    const struct logged_change logged = {stream_schema_find(changes->schema, op->table_id), *op,
-                                         before};
-    if (logged.table == NULL) return;
-    if (row_is_part(op->row))
-        changes_note_part(changes, op);
-    else if (table_row_id_column(logged.table->definition) >= 0)
-        keyless_push(changes, &logged);
-    else
-        changes_add(changes, &logged);
+    struct logged_change logged = {.op = *op, .before = before};
+    switch (changes_resolve(changes->schema, &logged)) {
+    case LOGGED_NOTHING: return;
+    case LOGGED_PART: changes_note_part(changes, op); return;
+    case LOGGED_ROW: changes_add(changes, &logged); return;
+    case LOGGED_KEYLESS_ROW: keyless_push(changes, &logged); return;
+    }
 }
 
 enum status changes_step(struct changes *changes) {

@@ -13,6 +13,7 @@
 #include "binlog/render/render.h"
 #include "binlog/schema/stream_schema.h"
 #include "binlog/stream/merger.h"
+#include "row/format/stub.h"
 
 /* A position in the operations of a transaction. */
 struct op_cursor {
@@ -21,13 +22,19 @@ struct op_cursor {
     struct reader reader;
 };
 
-struct logged_change;
+struct logged_change {
+    struct stream_table *table;
+    struct record_op op;
+    struct slice before;
+};
+
 struct long_row;
 
 struct changes {
     /* The result, which is complete when changes_step has returned OK. */
     struct render_change *list;
     size_t count;
+    struct render_source *source; /* A spilled transaction has only this (spilled.h). */
 
     struct stream_schema *schema;
     struct arena *arena;
@@ -47,6 +54,20 @@ void changes_close(struct changes *changes);
 MUST_USE enum status changes_step(struct changes *changes);
 /* Returns the table as the renderer needs it. */
 struct render_table *changes_render_table(struct stream_table *table);
+
+/* Returns whether the operation is the before-image of the next one. */
+static inline bool changes_op_is_before_image(const struct record_op *op) {
+    return op->kind == RECORD_OP_BEFORE && op->key.size == 0;
+}
+enum logged_kind { LOGGED_NOTHING, LOGGED_PART, LOGGED_ROW, LOGGED_KEYLESS_ROW };
+/* Returns what an operation means to the binlog, and sets its table unless that is nothing. */
+enum logged_kind changes_resolve(struct stream_schema *schema, struct logged_change *logged_io);
+/* Works like stub_next_part, but passes over the parts of dropped columns (STUB-4). */
+bool changes_next_part(const struct row_layout *layout, const struct stub *stub,
+                       struct stub_part *part_io);
+/* Copies a stored part into a row from stub_expand. Returns false if it has the wrong size. */
+MUST_USE bool changes_fill_part(const struct row_layout *layout, struct slice row,
+                                const struct stub_part *part, struct slice stored);
 
 /* The annotation that the log has beside the rows of a transaction (wire/annotation.h). */
 struct annotated {

@@ -148,6 +148,7 @@ static void search_advance(struct search *search, const struct configuration_sha
 
 static bool follower_has_room(const struct fetcher *fetcher, const struct follower *follower) {
     const struct merger_progress progress = merger_progress(fetcher->options.merger);
+    if (!binlog_spills_have_room(fetcher->options.files)) return false;
     if (progress.held_bytes <= fetcher->options.window_bytes) return true;
     return progress.passed == progress.closed && follower->shard->bound <= progress.bound_min;
 }

@@ -7,7 +7,8 @@
  *       at most every FETCHER_ROUND_US. An idle cluster gets none.
  *   (FETCHER-3) While the merger holds more than window_bytes, the fetcher reads only the shards
  *       with the lowest bound, and only if the merger has nothing to return. So a stalled shard or
- *       a slow disk stops the others, whose logs wait on the storage nodes.
+ *       a slow disk stops the others, whose logs wait on the storage nodes. No shard is read while
+ *       the writes of spill files are behind.
  *   (FETCHER-4) A shard may retire unread while a node is down. That is a gap, unless the shard
  *       never had buckets. A stream that has not begun yet begins above a later snapshot.
  */

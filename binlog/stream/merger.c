@@ -12,11 +12,15 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "binlog/stream/private.h"
+#include "binlog/stream/spool.h"
+#include "row/table/dictionary_table.h"
 #include "wire/configuration.h"
 
 /* Readings of the clock alone do not ask for a closed timestamp, because closing one moves the
  * counter and so causes another reading. Only one in so many does, which bounds their memory. */
 #define CLOCKS_HELD_MAX 256
+/* A chain below this fraction of spill_bytes is not worth a file. */
+#define SPILL_SHARE_MIN 64
 
 /* ---- memory ---- */
 
@@ -52,12 +56,16 @@ void merger_append_ops(struct merger *merger, struct merged_share *share, struct
     memcpy(ops->bytes, bytes.data, bytes.size);
     *(share->last == NULL ? &share->first : &share->last->next) = ops;
     share->last = ops;
+    share->taken_bytes += bytes.size;
+    if (count == 0) share->file = ops;
 }
 
 /* Frees a share and all that follow it. */
 static void shares_free(struct merger *merger, struct merged_share *share) {
     while (share != NULL) {
         struct merged_share *next = share->next;
+        if (share->file != NULL && merger->policy.files != NULL)
+            binlog_spill_release(merger->policy.files, merged_file(share).number);
         while (share->first != NULL) {
             struct merged_ops *ops = share->first;
             share->first = ops->next;
@@ -105,6 +113,10 @@ void merger_close(struct merger *merger) {
     map_close(&merger->shard_by_id);
     struct arena arena = merger->merger_arena;
     arena_close(&arena);
+}
+
+void merger_set_policy(struct merger *merger, const struct merger_policy *policy) {
+    merger->policy = *policy;
 }
 
 /* ---- shards ---- */
@@ -162,6 +174,46 @@ static struct merged_share *chain_detach(struct merger_shard *shard, uint64_t fi
     return NULL;
 }
 
+/* MERGER-4 */
+static bool ops_stay_in_memory(const struct merged_ops *ops) {
+    struct reader reader = reader_of(slice_of(ops->bytes, ops->size));
+    for (struct record_op op; record_op_next(&reader, &op);)
+        if (op.kind == RECORD_OP_ANNOTATION ||
+            (op.table_id == DICTIONARY_TABLE_ID && !record_op_is_lock(&op)))
+            return true;
+    return false;
+}
+
+/* Gives the chain a file, which begins at its first record that may leave memory, if it has one. */
+static void chain_add_file(struct merger *merger, struct merged_share *chain) {
+    struct merged_ops **at = &chain->first;
+    if (chain->last == NULL || ops_stay_in_memory(chain->last)) return;
+    while (ops_stay_in_memory(*at)) at = &(*at)->next;
+    struct merged_ops *file = held_take(merger, sizeof *file + MERGED_FILE_BYTES);
+    *file = (struct merged_ops){.next = *at, .size = MERGED_FILE_BYTES};
+    store_le64(file->bytes, (uint64_t)chain->shard << SPOOL_POSITION_BITS | chain->begin);
+    store_le64(file->bytes + 8, 0);
+    *at = chain->file = file;
+}
+
+/* Moves the chain's records to its file, if it has one or deserves one. */
+static void chain_spill(struct merger *merger, struct merged_share *chain) {
+    const uint64_t bytes_max = merger->policy.spill_bytes;
+    if (chain->file == NULL && bytes_max != 0 && merger->held_bytes > bytes_max &&
+        chain->taken_bytes > bytes_max / SPILL_SHARE_MIN)
+        chain_add_file(merger, chain);
+    struct merged_ops *file = chain->file;
+    if (file == NULL) return;
+    struct spill_range range = merged_file(chain);
+    for (struct merged_ops *ops; (ops = file->next) != NULL && !ops_stay_in_memory(ops);) {
+        spool_append_block(merger->policy.files, &range, slice_of(ops->bytes, ops->size));
+        file->next = ops->next;
+        held_give(merger, ops, sizeof *ops + ops->size);
+    }
+    if (file->next == NULL) chain->last = file;
+    store_le64(file->bytes + 8, range.size);
+}
+
 static enum status on_part(struct merger *merger, struct merger_shard *shard,
                            const struct record *record) {
     const struct record_part *part = &record->part;
@@ -177,6 +229,7 @@ static enum status on_part(struct merger *merger, struct merger_shard *shard,
     /* A chain that began before the binlog was turned on ends before `ready` (LOG-FEED-2). */
     if (chain == NULL) return shard->is_ready ? STATUS_CORRUPT : STATUS_OK;
     merger_append_ops(merger, chain, part->ops, part->op_count);
+    chain_spill(merger, chain);
     if (part->state == PART_LAST) {
         shard->last_chain = chain;
     } else {
@@ -246,6 +299,15 @@ static bool prepare_is_branch(const struct record_prepare *prepare) {
     return record_op_next(&ops, &op) && op.kind == RECORD_OP_BRANCH;
 }
 
+static void txn_count_prepare(struct merged_txn *txn, const struct record_prepare *prepare) {
+    const size_t listed_count = prepare->participants.size / sizeof(uint16_t);
+    if (txn->unprepared_count == 0) return;
+    txn->unprepared_count--;
+    if (listed_count == 0) return;
+    const size_t taken_count = UINT16_MAX - txn->unprepared_count;
+    txn->unprepared_count = (uint16_t)(listed_count - MIN(listed_count, taken_count));
+}
+
 static enum status on_prepare(struct merger *merger, struct merger_shard *shard,
                               const struct record_prepare *prepare) {
     if (prepare->timestamp <= merger->closed) return STATUS_WRONG_ORDER; /* MERGER-3 */
@@ -255,6 +317,7 @@ static enum status on_prepare(struct merger *merger, struct merger_shard *shard,
         (void)id_encode(prepare->incarnation, prepare->txn_number, txn->id);
         txn->is_prepared = true;
         txn->is_branch = prepare_is_branch(prepare);
+        if (merger->policy.counts_prepares) txn->unprepared_count = UINT16_MAX;
         merger_enter(merger, txn);
     }
     struct merged_share **at = &txn->shares;
@@ -264,6 +327,7 @@ static enum status on_prepare(struct merger *merger, struct merger_shard *shard,
     struct merged_share *share = share_of_record(merger, shard, prepare->ops, prepare->op_count);
     share->next = *at;
     *at = share;
+    txn_count_prepare(txn, prepare);
     txn->timestamp = MAX(txn->timestamp, prepare->timestamp);
     shard_note_timestamp(shard, prepare->timestamp);
     return STATUS_OK;
@@ -348,7 +412,7 @@ void merger_advance(struct merger *merger) {
     uint64_t closed = merger->bound_min;
     LIST_EACH(link, &merger->undecided) {
         const struct merged_txn *txn = CONTAINER_OF(link, struct merged_txn, link);
-        if (!txn->is_branch && !PLANTED(CLOSE_PAST_PREPARE))
+        if (!txn->is_branch && txn->unprepared_count == 0 && !PLANTED(CLOSE_PAST_PREPARE))
             closed = MIN(closed, txn->timestamp - 1); /* MERGER-1 */
     }
     merger->closed = MAX(merger->closed, closed);

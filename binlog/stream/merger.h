@@ -11,16 +11,20 @@
  *
  *   (MERGER-1) The closed timestamp is at most every shard's bound, and below every proposal of an
  *       undecided transaction. An XA branch is exempt, because it will commit above the bound of
- *       its first shard (X13).
+ *       its first shard (X13). So is a transaction of which a PREPARE is known to be outstanding,
+ *       because it will commit above the bound of that shard.
  *   (MERGER-2) A shard takes part from the record in which another shard cedes buckets to it, or
  *       earlier. It commits above that shard's bound (E4a), so it is never missed.
  *   (MERGER-3) A commit that appears at or below the closed timestamp is an error, and never a
  *       transaction that is silently late or left out.
+ *   (MERGER-4) The PART records of a large share go to a file. Its annotation, its last record and
+ *       all changes of the dictionary stay in memory.
  */
 #ifndef BINLOG_STREAM_MERGER_H
 #define BINLOG_STREAM_MERGER_H
 
 #include "base/list.h"
+#include "binlog/file/spill.h"
 #include "wire/record.h"
 
 /* The operations of one PART, COMMIT or PREPARE record. */
@@ -34,11 +38,21 @@ struct merged_ops {
 struct merged_share {
     struct merged_share *next;
     struct merged_ops *first, *last;
+    /* The entry of that list which stands for the share's file, or NULL. It has no operations, and
+     * its bytes are | u64 number | u64 size |. Each record is a block of the file (spool.h). */
+    struct merged_ops *file;
+    uint64_t taken_bytes;
     uint16_t shard;
     /* The positions of its COMMIT or PREPARE, and of its COMMIT or COMPLETE. The second is 0 while
      * that record has not been taken. A chain without either has its first PART in `begin`. */
     uint64_t begin, end;
 };
+
+#define MERGED_FILE_BYTES 16
+static inline struct spill_range merged_file(const struct merged_share *share) {
+    return (struct spill_range){load_le64(share->file->bytes), 0,
+                                load_le64(share->file->bytes + 8)};
+}
 
 struct merged_txn {
     struct list_link link; /* It is in a list while it is undecided or ordered. */
@@ -46,6 +60,9 @@ struct merged_txn {
     uint64_t timestamp;    /* The largest known proposal, until it is the commit timestamp. */
     bool is_decided, is_branch;
     bool is_prepared; /* Other shards may have shares of it too. */
+    /* The outstanding PREPARE records, or 0 if they are not counted. It is above SHARDS_TOTAL_MAX
+     * until the record that lists the participants has been taken. */
+    uint16_t unprepared_count;
     /* The wall time of the commit, which merger_next sets. Before that, an entry with a wall time
      * and without shares stands for a reading of the clock (LOG-FEED-4). */
     uint64_t wall_us;
@@ -69,6 +86,15 @@ struct merger;
 
 struct merger *merger_open(struct chunk_source *source);
 void merger_close(struct merger *merger);
+
+/* A new merger has a policy of all zeros. Anything else shows in its checkpoints, and so needs
+ * FORMAT_LEVEL_0_10. No policy changes the sequence. */
+struct merger_policy {
+    struct binlog_files *files;
+    uint64_t spill_bytes; /* Long transactions may hold about this much. 0 means no limit. */
+    bool counts_prepares; /* This requires that all further transactions are whole (S3). */
+};
+void merger_set_policy(struct merger *merger, const struct merger_policy *policy);
 
 /* ---- input ---- */
 

@@ -9,12 +9,13 @@
  *   shares  | share .. | 0 |
  *   share   | shard | begin | end | (size, operations, their count) .. | 0 |
  *
- * All numbers are varints.
+ * All numbers are varints. From FORMAT_LEVEL_0_10 on, an entry with a count of 0 names a file, and
+ * the upper bits of a transaction's flags have its unprepared_count.
  */
 #include "binlog/stream/private.h"
 
 enum { SHARD_IS_READY = 1, SHARD_IS_FINISHED = 2, SHARD_IS_OWNER = 4, SHARD_IS_MISSED = 8 };
-enum { TXN_IS_DECIDED = 1, TXN_IS_BRANCH = 2, TXN_IS_PREPARED = 4 };
+enum { TXN_IS_DECIDED = 1, TXN_IS_BRANCH = 2, TXN_IS_PREPARED = 4, TXN_FLAG_BITS = 3 };
 
 static void shares_save(const struct merged_share *share, struct buffer *out) {
     for (; share != NULL; share = share->next) {
@@ -35,7 +36,8 @@ static void txn_save(const struct merged_txn *txn, struct buffer *out) {
     buffer_append(out, slice_of(txn->id, sizeof txn->id));
     buffer_append_varint(out, (txn->is_decided ? TXN_IS_DECIDED : 0u) |
                                   (txn->is_branch ? TXN_IS_BRANCH : 0u) |
-                                  (txn->is_prepared ? TXN_IS_PREPARED : 0u));
+                                  (txn->is_prepared ? TXN_IS_PREPARED : 0u) |
+                                  (uint32_t)txn->unprepared_count << TXN_FLAG_BITS);
     buffer_append_varint(out, txn->timestamp);
     buffer_append_varint(out, txn->wall_us);
     shares_save(txn->shares, out);
@@ -81,7 +83,8 @@ static struct merged_share *shares_load(struct merger *merger, struct reader *re
         share->end = reader_varint(reader);
         for (struct slice ops; (ops = reader_slice(reader)).size > 0;) {
             uint32_t count = (uint32_t)reader_varint(reader);
-            if (ops.size <= RECORD_BYTES_MAX && record_ops_are_whole(ops, count))
+            if (count == 0 ? ops.size == MERGED_FILE_BYTES && share->file == NULL
+                           : ops.size <= RECORD_BYTES_MAX && record_ops_are_whole(ops, count))
                 merger_append_ops(merger, share, ops, count);
             else
                 reader_fail(reader);
@@ -117,6 +120,7 @@ static void txn_load(struct merger *merger, struct reader *reader) {
     txn->is_decided = (flags & TXN_IS_DECIDED) != 0;
     txn->is_branch = (flags & TXN_IS_BRANCH) != 0;
     txn->is_prepared = (flags & TXN_IS_PREPARED) != 0;
+    txn->unprepared_count = (uint16_t)(flags >> TXN_FLAG_BITS);
     txn->timestamp = reader_varint(reader);
     txn->wall_us = reader_varint(reader);
     txn->shares = shares_load(merger, reader);

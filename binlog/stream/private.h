@@ -16,6 +16,7 @@ struct txn_heap {
 struct merger {
     struct chunk_source *source;
     struct arena merger_arena; /* It holds this struct and the shards. */
+    struct merger_policy policy;
     struct merger_shard **shards;
     uint32_t shard_count, shard_capacity;
     uint32_t unready_count; /* The shards that are neither ready nor finished. */

@@ -60,6 +60,7 @@ void relay_statement(struct relay *relay, const struct stream_statement *stateme
 /* ---- rows ---- */
 
 static bool changes_held_table(const struct relay *relay, const struct render_txn *txn) {
+    if (txn->source != NULL) return map_find(&txn->source->tables, relay->table_id) != NULL;
     const struct stream_table *table = stream_schema_find_defined(relay->schema, relay->table_id);
     for (size_t i = 0; table != NULL && i < txn->change_count; i++)
         if (txn->changes[i].table == table->rendered) return true;
@@ -110,6 +111,7 @@ void relay_rows(struct relay *relay, const struct annotated *annotated,
         } else if (step == 0) { /* JOURNAL-1 */
             txn.changes = changes->list;
             txn.change_count = changes->count;
+            txn.source = changes->source;
         }
         if (relay->branch.size > 0 &&
             slice_equal(annotated->branch, buffer_slice(&relay->branch))) {

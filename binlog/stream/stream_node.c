@@ -22,6 +22,7 @@
 #include "base/planted.h"
 #include "binlog/stream/fetcher.h"
 #include "binlog/stream/relay.h"
+#include "binlog/stream/spilled.h"
 #include "row/json/json_build.h"
 #include "wire/binlog_budget.h"
 #include "wire/pack.h"
@@ -36,8 +37,12 @@
  * number. */
 #define STEP_BYTES_MAX  (256 * KIB)
 #define STAGE_BYTES_MIN ((size_t)256)
+/* This cost says that a stage waits for the disk. */
+#define AWAITS_DISK SIZE_MAX
+/* Long transactions, and each sort of one, get this fraction of the window. */
+#define SPILL_WINDOW_SHARE 8
 
-static_assert(BINLOG_BUDGET_BYTES_MAX + WINDOW_BYTES_DEFAULT < STREAM_MEMORY_BYTES_DEFAULT, "S4c");
+static_assert(BINLOG_BUDGET_BYTES_MAX + WINDOW_BYTES_DEFAULT < STREAM_MEMORY_BYTES_DEFAULT, "S4d");
 
 enum txn_stage { TXN_IDLE, TXN_COLLECTING, TXN_RENDERING };
 static const struct machine_state txn_stages[] = {
@@ -58,6 +63,7 @@ struct stream {
     struct machine stage; /* enum txn_stage */
     struct merged_txn *txn;
     struct changes changes;
+    struct spilled *spilled; /* It collects and renders a transaction that has files. */
     struct stream_statement statement;
     struct annotated annotated;
     struct relay relay;
@@ -73,7 +79,7 @@ struct stream_node {
     struct renderer *renderer;
     struct arena txn_arena;
     struct stream stream;
-    uint64_t now_us;
+    uint64_t now_us, scratch_count;
     uint32_t loss_count, defect_count;
 };
 
@@ -85,9 +91,16 @@ static uint32_t seconds_of(uint64_t wall_us) { return (uint32_t)(wall_us / 10000
 
 /* ---- one transaction ---- */
 
+void stream_node_abandon(struct stream_node *node) {
+    if (node->stream.spilled != NULL) spilled_close(node->stream.spilled);
+    node->stream.spilled = NULL;
+}
+
 static void txn_end(struct stream_node *node) {
     struct stream *stream = &node->stream;
-    if (stream->stage.state == TXN_COLLECTING) changes_close(&stream->changes);
+    if (stream->stage.state == TXN_COLLECTING && stream->spilled == NULL)
+        changes_close(&stream->changes);
+    stream_node_abandon(node);
     if (stream->stage.state != TXN_IDLE) machine_move(&stream->stage, TXN_IDLE);
     merger_free(stream->merger, stream->txn);
     stream->txn = NULL;
@@ -160,6 +173,23 @@ static void txn_begin_dictionary(struct stream_node *node) {
     }
 }
 
+static void txn_begin_collecting(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    const struct merged_share *share = stream->txn->shares;
+    machine_move(&stream->stage, TXN_COLLECTING);
+    while (share != NULL && share->file == NULL) share = share->next;
+    if (share == NULL) {
+        changes_open(&stream->changes, stream->txn, stream->schema, &node->txn_arena);
+        return;
+    }
+    const struct spool spool = {.files = node->files,
+                                .arena = &node->txn_arena,
+                                .sort_bytes = node->options.window_bytes / SPILL_WINDOW_SHARE,
+                                .scratch_count_io = &node->scratch_count};
+    stream->spilled = spilled_open(stream->txn, stream->schema, node->renderer, &spool);
+    stream->changes = (struct changes){.source = spilled_source(stream->spilled)};
+}
+
 static void txn_begin_rows(struct stream_node *node) {
     struct stream *stream = &node->stream;
     enum status status = changes_read_annotation(stream->txn, &node->txn_arena, &stream->annotated);
@@ -171,8 +201,7 @@ static void txn_begin_rows(struct stream_node *node) {
         relay_rows(&stream->relay, &stream->annotated, &stream->changes);
         txn_begin_rendering(node);
     } else {
-        changes_open(&stream->changes, stream->txn, stream->schema, &node->txn_arena);
-        machine_move(&stream->stage, TXN_COLLECTING);
+        txn_begin_collecting(node);
     }
 }
 
@@ -197,14 +226,17 @@ static bool txn_begin(struct stream_node *node) {
 /* These two do one step of their stage, and return its cost in bytes. */
 static size_t txn_collect(struct stream_node *node) {
     struct stream *stream = &node->stream;
-    enum status status = changes_step(&stream->changes);
+    struct slice none;
+    enum status status = stream->spilled != NULL ? spilled_step(stream->spilled, &none)
+                                                 : changes_step(&stream->changes);
+    if (status == STATUS_NOT_CACHED) return AWAITS_DISK;
     if (status == STATUS_BUSY) return STEP_BYTES_MAX;
     if (status != STATUS_OK) {
-        txn_fail(node, "read a long row of", status);
+        txn_fail(node, "read the rows of", status);
         return 0;
     }
     relay_rows(&stream->relay, &stream->annotated, &stream->changes);
-    changes_close(&stream->changes);
+    if (stream->spilled == NULL) changes_close(&stream->changes);
     txn_begin_rendering(node);
     return 0;
 }
@@ -212,7 +244,9 @@ static size_t txn_collect(struct stream_node *node) {
 static size_t txn_render(struct stream_node *node) {
     struct stream *stream = &node->stream;
     struct slice events = SLICE_EMPTY;
-    enum status status = render_step(node->renderer, &events);
+    enum status status = stream->spilled != NULL ? spilled_step(stream->spilled, &events)
+                                                 : render_step(node->renderer, &events);
+    if (status == STATUS_NOT_CACHED) return AWAITS_DISK;
     if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_END) {
         txn_fail(node, "render", status);
         return 0;
@@ -264,14 +298,15 @@ static enum status stream_load(struct stream *stream, struct slice bytes) {
     return reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
-/* Returns when the next checkpoint is due. A checkpoint copies all that the merger holds, so a huge
- * transaction that is being read is not written again and again. */
+/* Returns when the next checkpoint is due. A checkpoint copies all that the merger has in memory,
+ * so a large one must not be written again and again. */
 static uint64_t stream_save_due_us(const struct stream_node *node) {
     const struct stream *stream = &node->stream;
     if (!is_writing(node) || stream->is_saving) return UINT64_MAX;
     const struct fetcher_unsaved unsaved = fetcher_unsaved(stream->fetcher);
     if (unsaved.has_finished_shard) return 0;
-    if (unsaved.bytes == 0 && stream->saved_count == binlog_files_count(node->files))
+    if (unsaved.bytes == 0 && stream->saved_count == binlog_files_count(node->files) &&
+        !binlog_spills_await_checkpoint(node->files))
         return UINT64_MAX;
     const uint64_t held_bytes = merger_progress(stream->merger).held_bytes;
     const uint64_t bytes = held_bytes + stream->schema_bytes;
@@ -347,15 +382,18 @@ static void stream_write(struct stream_node *node, struct effects *out) {
             effects_deadline(out, node->now_us);
             return;
         }
+        size_t cost = 0;
         switch ((enum txn_stage)stream->stage.state) {
-        case TXN_COLLECTING: spent += txn_collect(node); break;
-        case TXN_RENDERING: spent += txn_render(node); break;
+        case TXN_COLLECTING: cost = txn_collect(node); break;
+        case TXN_RENDERING: cost = txn_render(node); break;
         case TXN_IDLE:
             if (txn_begin(node)) break;
             if (stream->failure.reason == NULL)
                 stream_pause(node); /* It may have passed clock readings. */
             return;
         }
+        if (cost == AWAITS_DISK) return;
+        spent += cost;
     }
 }
 
@@ -398,6 +436,18 @@ static void stream_lose(struct stream_node *node, struct effects *out) {
     stream_close(node);
 }
 
+static void stream_set_policy(struct stream_node *node) {
+    const struct cluster_configuration *configuration = binlog_files_configuration(node->files);
+    struct merger_policy policy = {.files = node->files};
+    if (configuration->format_level >= FORMAT_LEVEL_0_10) {
+        /* What stays in memory delays checkpoints, for which the shards may wait (S4d). */
+        const uint64_t log_bytes = binlog_budget_bytes(&configuration->binlog.limits);
+        policy.spill_bytes = MIN(node->options.window_bytes, log_bytes / 2) / SPILL_WINDOW_SHARE;
+        policy.counts_prepares = is_writing(node);
+    }
+    merger_set_policy(node->stream.merger, &policy);
+}
+
 void stream_node_step(struct stream_node *node, const struct event *event, struct effects *out) {
     struct stream *stream = &node->stream;
     node->now_us = event->now_us;
@@ -407,6 +457,7 @@ void stream_node_step(struct stream_node *node, const struct event *event, struc
     else if (stream->merger == NULL)
         stream_open(node);
     if (stream->merger != NULL) {
+        stream_set_policy(node);
         if (is_for_writer && event->kind == EVENT_MESSAGE)
             fetcher_on_message(stream->fetcher, event->message, node->now_us);
         if (stream_failure(stream).reason == NULL) stream_step(node, event, out);

@@ -15,8 +15,8 @@
 /* Every number that is 0 selects its default. */
 struct stream_node_options {
     struct binlog_files_options files;
-    /* The most bytes of log that the node holds. It needs a whole transaction at once, so it gives
-     * up its copy of the stream at a transaction whose rows and before-images are larger. */
+    /* The most bytes of log that the node holds in memory. Large transactions go to files long
+     * before that (S4c). If the others exceed it, the node gives up its copy of the stream. */
     uint64_t memory_bytes;
     /* Tests set these. The node reads ahead by window_bytes (FETCHER-3), and takes a checkpoint at
      * most every checkpoint_us. */
@@ -29,6 +29,9 @@ struct stream_node;
 struct stream_node *stream_node_open(const struct stream_node_options *options, uint64_t now_us,
                                      struct effects *out);
 void stream_node_step(struct stream_node *node, const struct event *event, struct effects *out);
+
+/* Ends the node's fiber, if it has one. The simulator calls this before it frees the memory. */
+void stream_node_abandon(struct stream_node *node);
 
 struct binlog_files *stream_node_files(const struct stream_node *node);
 

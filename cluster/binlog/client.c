@@ -9,6 +9,8 @@
  *       makes progress. It shrinks again with each reply.
  *   (BINLOG-CLIENT-3) After a read that found no new bytes, the client turns to the other node. A
  *       node that is cut off from a shard answers promptly, but its binlog does not grow.
+ *   (BINLOG-CLIENT-4) A position follows all earlier transactions, and a large one takes minutes. A
+ *       node that makes progress with such a transaction answers BUSY, which renews the patience.
  */
 #include "cluster/binlog/client.h"
 
@@ -113,7 +115,8 @@ static bool is_transient(enum status status) {
 static enum status call_run(struct call *call, struct arena *arena) {
     struct binlog_client *client = call->client;
     struct cluster *cluster = client->cluster;
-    const uint64_t give_up_us = cluster->now_us + (uint64_t)client->patience_ms * 1000;
+    const uint64_t patience_us = (uint64_t)client->patience_ms * 1000;
+    uint64_t give_up_us = cluster->now_us + patience_us;
     call->rpc = (struct rpc){.owner = RPC_OF_FIBER, .waiter = client->waiter, .arena = arena};
     for (;;) {
         const struct binlog_state *state = cluster_binlog(cluster);
@@ -123,6 +126,8 @@ static enum status call_run(struct call *call, struct arena *arena) {
         const enum status status = node == NULL ? STATUS_UNAVAILABLE : call_once(call, node);
         if (!is_transient(status)) return status;
         client->turn++;
+        if (status == STATUS_BUSY && call->kind == MESSAGE_BINLOG_LOCATE) /* BINLOG-CLIENT-4 */
+            give_up_us = cluster->now_us + patience_us;
         if (cluster->now_us >= give_up_us) return STATUS_UNAVAILABLE;
         if (cluster->now_us < retry_us &&
             cluster_wait_change(cluster, client->waiter, WAIT_BINLOG, retry_us) != STATUS_OK)

@@ -4,6 +4,7 @@
  *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until DISK_PUBLISH
  *     DISK_BINLOG      binlog.000001            as consumers name it (wire/binlog_state.h)
  *     DISK_BINLOG_INDEX  binlog.000001.index
+ *     DISK_BINLOG_SPILL  spill-<number>
  *     DISK_SORTED      sorted/<number>.sorted   these have their own threads (disk_tasks.c)
  *
  * Any other operation is a job of io/disk.h, on one of three threads, called lanes. Commits wait
@@ -68,10 +69,11 @@ static const struct {
     [DISK_LOG] = {REDO_DIRECTORY "/0-", ".redo"},
     [DISK_CHECKPOINT] = {"checkpoint-0-", ""},
     [DISK_SORTED] = {SORTED_DIRECTORY "/", SORTED_SUFFIX},
+    [DISK_BINLOG_SPILL] = {"spill-", ""},
 };
 
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]) {
-    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_SORTED);
+    CHECK(file->kind >= DISK_LOG && file->kind < ARRAY_COUNT(kind_names));
     if (file->kind == DISK_BINLOG || file->kind == DISK_BINLOG_INDEX) {
         char name[BINLOG_NAME_BYTES];
         binlog_file_name((uint32_t)(file->number >> 32), (uint32_t)file->number, name);
@@ -96,7 +98,7 @@ static enum status binlog_name_parse(struct slice name, struct disk_file *file_o
 }
 
 enum status disk_file_parse(const char *name, struct disk_file *file_out) {
-    for (int kind = DISK_LOG; kind <= DISK_SORTED; kind++) {
+    for (size_t kind = DISK_LOG; kind < ARRAY_COUNT(kind_names); kind++) {
         if (kind_names[kind].prefix == NULL) continue;
         char canonical[DISK_NAME_BYTES_MAX];
         size_t size = strlen(kind_names[kind].prefix);

@@ -136,7 +136,7 @@ static void *stream_machine_open(void *context, struct chunk_source *source, uin
                                  struct effects *out) {
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
-    /* The nodes read ahead and checkpoint differently, which must not show in their files. */
+    /* The nodes read ahead, spill and checkpoint differently, which must not show in their files. */
     const struct stream_node_options options = {
         .files = {.node = node->node,
                   .node_name = slice_of_text(node->name),
@@ -157,8 +157,10 @@ static void stream_machine_step(void *machine, const struct event *event, struct
         effects_stop(out, "the cluster does not need this stream node");
 }
 
-const struct sim_machine sim_stream_machine = {.open = stream_machine_open,
-                                               .step = stream_machine_step};
+static void stream_machine_forget(void *machine) { stream_node_abandon(machine); }
+
+const struct sim_machine sim_stream_machine = {
+    .open = stream_machine_open, .step = stream_machine_step, .forget = stream_machine_forget};
 const struct sim_machine sim_controller_machine = {.open = controller_machine_open,
                                                    .step = controller_machine_step};
 const struct sim_machine sim_store_machine = {.open = store_machine_open,

@@ -22,6 +22,7 @@
 #define SETTLE_US       40000000
 #define MISLED_US       800000
 #define QUIET_US        250000
+#define AIM_US          400000
 #define PULSES          3
 #define LONE_US_MAX     100000
 #define FAILOVER_US_MAX 1000000
@@ -240,11 +241,20 @@ static void check_losses(struct binlogs *binlogs, uint16_t node, const struct me
 }
 
 static void on_stream_step(struct binlogs *binlogs, uint16_t node, const struct effects *effects) {
-    const struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
+    struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
     binlogs->dismissed &= ~BIT(node - NODE_STREAM_FIRST);
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind == EFFECT_STOP)
             binlogs->dismissed |= BIT(node - NODE_STREAM_FIRST);
+        if (effects->list[i].kind == EFFECT_LOG &&
+            slice_has_prefix(effects->list[i].log.text,
+                             SLICE_LITERAL("a file of the binlog is damaged")))
+            history_violation(history_of(binlogs), FOUND_BINLOG,
+                              "node %u lacks bytes that its checkpoint covers", node);
+        const struct disk_op *op = &effects->list[i].disk_op;
+        if (effects->list[i].kind == EFFECT_DISK && op->kind == DISK_WRITE &&
+            op->file.kind == DISK_CHECKPOINT)
+            reader->has_saved_spill = op->bytes.data[sizeof(uint64_t)] == FORMAT_LEVEL_0_10;
         if (effects->list[i].kind != EFFECT_SEND) continue;
         const struct message *sent = effects->list[i].message;
         const uint64_t id = sent->header.request_id;
@@ -374,10 +384,34 @@ static void mislead(struct binlogs *binlogs, uint32_t stream) {
     sim_break_connections(sim_of(binlogs), stream);
 }
 
+/* Cuts the power of a stream node whose checkpoint names a spill file (S4c). Few do, so this waits
+ * for one, but only in seeds with small parts and frequent checkpoints. */
+static void crash_with_spill(struct binlogs *binlogs) {
+    const struct sim_cluster_options *options = sim_cluster_options(binlogs->sim_cluster);
+    if (options->part_bytes == 0 || options->stream_checkpoint_us > AIM_US / 10) return;
+    for (uint64_t us = 0; us < AIM_US; us += POLL_US) {
+        for (uint32_t i = 0; i < options->stream_count; i++) {
+            const uint32_t process = sim_cluster_process_of_stream(
+                binlogs->sim_cluster, (uint16_t)(NODE_STREAM_FIRST + i));
+            if (!binlogs->readers[i].has_saved_spill ||
+                sim_state(sim_of(binlogs), process) != SIM_UP ||
+                binlog_files_is_checkpointing(stream_node_files(
+                    sim_machine_of(sim_of(binlogs), (uint16_t)(NODE_STREAM_FIRST + i)))))
+                continue;
+            binlogs->readers[i].has_saved_spill = false;
+            sim_crash(sim_of(binlogs), process);
+            sim_start(sim_of(binlogs), process);
+            return;
+        }
+        outage_wait(binlogs->sim_cluster, POLL_US);
+    }
+}
+
 /* A stream node is a small share of all processes, so it gets further faults here. */
 void binlogs_step(struct binlogs *binlogs) {
     if (binlogs->sim_cluster == NULL) return;
     struct sim *sim = sim_of(binlogs);
+    if (random_chance(&binlogs->random, 0.2)) crash_with_spill(binlogs);
     const struct binlog_state *state = state_of(binlogs);
     if (state->member_count == 0 || !random_chance(&binlogs->random, 0.5)) return;
     const uint16_t node = state->members[random_below(&binlogs->random, state->member_count)].node;
@@ -456,6 +490,7 @@ void binlogs_settle(struct binlogs *binlogs) {
     if (options->founder_count == 0 && !outage_await_in_sync(sim_cluster)) return;
     /* A new stream waits for the XA branches that the clients have prepared. */
     sim_cluster_work(sim_cluster, 0);
+    crash_with_spill(binlogs);
     sim_cluster_binlog_history(sim_cluster)->wants_pulses = true;
     check_pulses(binlogs, UINT64_MAX, "while the stream nodes caught up");
     sim_cluster_quiet(sim_cluster);

@@ -33,6 +33,7 @@ struct binlog_counts {
 
 /* A requester that keeps one read and one search for a snapshot under way at one stream node. */
 struct binlog_reader {
+    bool has_saved_spill; /* The last checkpoint that its node has written names a spill file. */
     uint32_t file;
     uint64_t offset;
     bool is_at_end;

@@ -1,6 +1,7 @@
 /* test_files.c: tests for the files of a stream node, through the requests of wire/binlog.h. */
 #include <criterion/criterion.h>
 
+#include "binlog/file/spill.h"
 #include "binlog/format/event.h"
 #include "tests/unit/binlog/file/files_world.h"
 
@@ -265,6 +266,85 @@ Test(files, a_full_disk_pauses_the_writer_and_loses_nothing) {
     files_world_crash(&world, first);
     resume(first, count);
     cr_assert(slice_equal(all_read(first), served));
+}
+
+Test(files, a_transaction_above_the_size_limit_is_not_purged_at_once) {
+    binlog->limits.keep_bytes = 4 * BINLOG_FILE_BYTES_MIN;
+    files_world_configure(&world);
+    struct binlog_files *files = files_world_enter(&world, first);
+    while (binlog_files_offset(files) < binlog->limits.keep_bytes) txn_append(files, 1);
+    files_world_leave(&world, first);
+    write_until(first, 2);
+    files_world_pass(&world, 2 * SECOND_US);
+    cr_assert_leq(first->report.first_file, 1);
+    write_until(first, 100);
+    cr_assert_gt(first->report.first_file, 1);
+}
+
+static void spill(struct files_node *node, uint64_t number, const char *text) {
+    binlog_spill_append(files_world_enter(&world, node), number, slice_of_text(text));
+    files_world_leave(&world, node);
+}
+
+static void spill_expect(struct files_node *node, uint64_t number, const char *text) {
+    const struct spill_range range = {number, 0, strlen(text)};
+    uint8_t bytes[32] = {0};
+    for (int i = 0; i < 2; i++) {
+        const enum status status =
+            binlog_spill_read(files_world_enter(&world, node), &range, bytes);
+        cr_assert_eq(status, i == 0 ? STATUS_BUSY : STATUS_OK);
+        files_world_leave(&world, node);
+    }
+    cr_assert_str_eq((const char *)bytes, text);
+}
+
+static bool has_spill(struct files_node *node, uint64_t number) {
+    return files_world_file(node, (struct disk_file){DISK_BINLOG_SPILL, number}) != NULL;
+}
+
+Test(files, a_spill_file_outlasts_a_full_disk_and_a_power_failure_and_leftovers_do_not) {
+    spill(first, 1, "one");
+    first->is_disk_full = true;
+    spill(first, 1, " two");
+    checkpoint(first);
+    files_world_pass(&world, SECOND_US);
+    first->is_disk_full = false;
+    files_world_pass(&world, SECOND_US);
+    spill(first, 1, " lost");
+    spill(first, 2, "leftover");
+    files_world_crash(&world, first);
+    resume(first, 0);
+    cr_assert_not(has_spill(first, 2));
+    spill(first, 1, " three");
+    spill_expect(first, 1, "one two three");
+}
+
+Test(files, a_released_spill_file_stays_for_recovery_and_for_a_copy) {
+    spill(first, 1, "kept");
+    checkpoint(first);
+    binlog_spill_release(files_world_enter(&world, first), 1);
+    files_world_leave(&world, first);
+    second->is_disk_full = true;
+    second_add();
+    checkpoint(first);
+    files_world_pass(&world, 10 * SECOND_US);
+    second->is_disk_full = false;
+    files_world_pass(&world, 10 * SECOND_US);
+    resume(second, 0);
+    spill_expect(second, 1, "kept");
+    cr_assert_not(has_spill(first, 1));
+}
+
+Test(files, a_request_for_a_position_learns_of_progress_with_a_large_transaction) {
+    const struct message request = {.header.kind = MESSAGE_BINLOG_LOCATE,
+                                    .binlog_locate = {1, BINLOG_BY_TIMESTAMP, 0, 999, 200}};
+    for (int i = 0; i < 2; i++) {
+        cr_assert_null(files_world_ask(&world, first, request));
+        files_world_pass(&world, SECOND_US / 10);
+        if (i == 0) spill(first, 1, "progress");
+        files_world_pass(&world, SECOND_US);
+        cr_assert_eq(world.reply->binlog_located.status, i == 0 ? STATUS_BUSY : STATUS_TIMEOUT);
+    }
 }
 
 Test(files, a_damaged_index_is_replaced_from_the_other_node) {

@@ -150,6 +150,26 @@ Test(merger, a_prepared_branch_holds_nothing_and_appears_at_its_commit) {
     cr_assert_str_eq(drain(), "xx ");
 }
 
+Test(merger, a_prepare_holds_nothing_back_while_another_shard_is_still_logging) {
+    merger_set_policy(merger, &(struct merger_policy){.counts_prepares = true});
+    prepare(2, 2, 3, "b");
+    prepare(1, 2, 3, "a");
+    logs[1][0].prepare.participants = SLICE_LITERAL("\1\0\2\0\3\0");
+    commit(2, 3, 4, "d");
+    take_all();
+    cr_assert_eq(load(save()), STATUS_OK);
+    cover_all(4);
+    cr_assert_str_eq(drain(), "d ");
+    prepare(3, 2, 5, "c");
+    commit(2, 4, 6, "e");
+    take_all();
+    cover_all(9);
+    cr_assert_str_eq(drain(), "");
+    complete(1, 2, 5);
+    take_all();
+    cr_assert_str_eq(drain(), "abc e ");
+}
+
 Test(merger, a_backlog_is_merged_without_any_cover) {
     for (uint16_t i = 0; i < 6; i++)
         commit(1 + i % SHARDS, i + 1u, 10u + i, (char[]){(char)('a' + i), 0});
