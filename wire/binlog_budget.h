@@ -1,4 +1,4 @@
-/* wire/binlog_budget.h: how much a transaction may log while the cluster has a binlog (S4c). */
+/* wire/binlog_budget.h: how much a transaction may log ahead of the binlog (S4d). */
 #ifndef WIRE_BINLOG_BUDGET_H
 #define WIRE_BINLOG_BUDGET_H
 
@@ -9,7 +9,8 @@
 /* The error_detail of a WRITTEN message whose TOO_LARGE refuses the commit, and not a value. */
 #define BINLOG_BUDGET_DETAIL UINT32_MAX
 
-/* A stream node holds a whole transaction in memory, and meanwhile releases none of its log. */
+/* Below FORMAT_LEVEL_0_10, a stream node holds a whole transaction in memory, and meanwhile
+ * releases none of its log. */
 static inline uint64_t binlog_budget_bytes(const struct binlog_limits *limits) {
     return MAX(BINLOG_BUDGET_BYTES_MIN, MIN(limits->log_bytes, BINLOG_BUDGET_BYTES_MAX));
 }

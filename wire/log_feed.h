@@ -1,7 +1,7 @@
 /* wire/log_feed.h: the messages with which a stream node follows the logs of all shards (S2, S6).
  *
  * A stream node pulls. It has at most one LOG_FETCH outstanding for each shard, which is all the
- * flow control that is needed, and no commit ever waits for it. The records are those of
+ * flow control that is needed, and no small commit waits for it. The records are those of
  * wire/record.h. While the cluster has a binlog, the log of every shard looks like this:
  *
  *     .. | BINLOG on | .. transactions that began earlier end .. | BINLOG ready | .. | BINLOG off

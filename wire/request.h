@@ -257,7 +257,7 @@ enum commit_mode {
 
 /* PREPARE: the first phase of a commit across shards (X3). `participants` lists all shards of the
  * transaction as ascending little-endian u16. Only first_shard records it, and the others record
- * first_shard. They get the list only while there is a binlog, to count it (S4c).
+ * first_shard. They get the list only while there is a binlog, to count it (S4d).
  *
  * For an XA branch, `branch` holds the XID, and the transaction then waits for its transaction
  * manager (X13). branch_owner is the account that prepared the branch, which the shard only stores

@@ -1,4 +1,4 @@
-/* budget.h: recognizes a commit that the binlog's budget has refused (S4c). */
+/* budget.h: recognizes a commit that the binlog's budget has refused (S4d). */
 #ifndef CLUSTER_BINLOG_BUDGET_H
 #define CLUSTER_BINLOG_BUDGET_H
 

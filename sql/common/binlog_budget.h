@@ -1,4 +1,4 @@
-/* binlog_budget.h: the error of a transaction that is too large for the binlog (S4c). */
+/* binlog_budget.h: the error of a transaction that is too large for the binlog (S4d). */
 #ifndef SQL_COMMON_BINLOG_BUDGET_H
 #define SQL_COMMON_BINLOG_BUDGET_H
 
@@ -6,7 +6,8 @@
 
 MUST_USE static inline enum status binlog_budget_report(struct diagnostics *diagnostics) {
     return diagnostics_error(diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
-                             "the transaction is too large and was rolled back; divide it");
+                             "the stream daemons cannot take so large a transaction now, and it "
+                             "was rolled back; see `tessera status`, or divide it");
 }
 
 #endif

@@ -164,6 +164,10 @@ uint64_t redo_replay_lsn(const struct redo *redo);
  * a restart, as far as they are among the last bytes_max bytes of the log (S6). Position 0 keeps
  * nothing. Records that an earlier checkpoint has given up are not kept again. */
 void redo_keep(struct redo *redo, uint16_t shard, uint64_t position, uint64_t bytes_max);
+/* Returns whether the log from this position of the shard on takes more than half of what redo_keep
+ * keeps for bytes_max. Returns false if the position is gone already. */
+bool redo_keep_is_half_used(const struct redo *redo, uint16_t shard, uint64_t position,
+                            uint64_t bytes_max);
 /* Returns whether a reader could begin at this position of the shard. */
 bool redo_has_position(const struct redo *redo, uint16_t shard, uint64_t position);
 /* Declares that no retained checkpoint needs the records below `lsn`. Segments that lie wholly

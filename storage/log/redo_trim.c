@@ -32,13 +32,23 @@ uint64_t redo_replay_lsn(const struct redo *redo) {
     return lsn;
 }
 
+/* At most half of the segment table is kept, because writes stop when that is full. */
+static uint64_t keep_limit(const struct redo *redo, uint64_t bytes_max) {
+    return MIN(bytes_max, (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 2);
+}
+
+bool redo_keep_is_half_used(const struct redo *redo, uint16_t shard, uint64_t position,
+                            uint64_t bytes_max) {
+    if (!redo_has_position(redo, shard, position)) return false;
+    const uint64_t lsn = slot_lsn_of(redo, redo_slot_of(redo, shard), position);
+    return redo->append_lsn - lsn > keep_limit(redo, bytes_max) / 2;
+}
+
 void redo_keep(struct redo *redo, uint16_t shard, uint64_t position, uint64_t bytes_max) {
     struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(slot != NULL);
     slot->keep_position = position;
-    /* Retain at most half of the segment table, because writes stop when that is full. */
-    slot->keep_bytes_max =
-        MIN(bytes_max, (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 2);
+    slot->keep_bytes_max = keep_limit(redo, bytes_max);
 }
 
 /* Returns the first entry of the index from `lsn` on at which the shard's replay can begin. An

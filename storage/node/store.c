@@ -422,6 +422,7 @@ static void store_on_space(struct store *store, const struct event *event, struc
     disk_watch_set_level(store, space_level(store->space), out);
     store->common.disks.is_own_low = space_is_low(store->space);
     store->common.disks.spare_bytes = space_spare_bytes(store->space);
+    store->common.disks.binlog_bytes_max = space_binlog_bytes_max(store->space);
     store->common.disks.own.is_low = store->common.disks.spare_bytes == 0;
     if (space_has_plan(store->space)) store_want_turn_end(&store->common);
 }

@@ -1,7 +1,9 @@
 /* binlog.c: how much of a shard's log the binlog writers (stream nodes) still need (S6). */
 #include "storage/state/binlog.h"
 
+#include "storage/log/redo.h"
 #include "storage/state/state.h"
+#include "wire/binlog_budget.h"
 
 /* Returns the configuration's binlog, or NULL if it is off or no configuration has arrived. */
 static const struct binlog_state *configured_binlog(const struct shard *shard) {
@@ -68,6 +70,25 @@ bool shard_binlog_has_live_member(const struct shard *shard) {
     for (uint32_t i = 0; binlog != NULL && i < binlog->member_count; i++)
         if (member_is_live(shard, binlog->members[i].node)) return true;
     return false;
+}
+
+bool shard_binlog_is_far_behind(const struct shard *shard) {
+    const struct binlog_state *binlog = configured_binlog(shard);
+    if (binlog == NULL) return false;
+    const uint64_t bytes_max =
+        MAX(BINLOG_BUDGET_BYTES_MIN,
+            MIN(binlog->limits.log_bytes, shard->store->disks.binlog_bytes_max));
+    bool is_any_behind = false, is_any_near = false;
+    for (uint32_t i = 0; i < binlog->member_count; i++) {
+        const uint16_t node = binlog->members[i].node;
+        if (!binlog->members[i].has_files) continue;
+        const bool is_behind = redo_keep_is_half_used(
+            shard->store->redo, shard->id, member_position(shard, binlog, node), bytes_max);
+        if (is_behind && member_is_live(shard, node)) return true;
+        is_any_behind |= is_behind;
+        is_any_near |= !is_behind && member_is_live(shard, node);
+    }
+    return is_any_behind && !is_any_near; /* A dead node can copy from a live one. */
 }
 
 uint64_t shard_binlog_needed_position(const struct shard *shard) {

@@ -46,5 +46,7 @@ uint64_t shard_binlog_kept_position(const struct shard *shard);
  * ahead counts. Returns LOG_FEED_FINISHED if the configuration has no binlog. */
 uint64_t shard_binlog_needed_position(const struct shard *shard);
 bool shard_binlog_has_live_member(const struct shard *shard);
+/* Returns whether a stream node lags by more than half of the log that is kept for it (S4d). */
+bool shard_binlog_is_far_behind(const struct shard *shard);
 
 #endif

@@ -37,7 +37,8 @@ struct group_disks {
     /* Whether this disk is low on space. A long transaction then logs only as fast as the disk
      * writes (PARTICIPANT-COMMIT-5). */
     bool is_own_low;
-    uint64_t spare_bytes; /* how much of this disk bucket moves may still fill */
+    uint64_t spare_bytes;      /* how much of this disk bucket moves may still fill */
+    uint64_t binlog_bytes_max; /* how much log it can keep for the stream nodes (S6a) */
 };
 
 /* Returns the disk of another node, or NULL if nothing is wrong with it. */

@@ -153,8 +153,9 @@ struct shard_txn {
      * record has such records. */
     uint64_t chain_first;
     uint64_t part_bytes; /* the changes in its PART records */
-    /* The bytes of its PART records, times the number of its participants (S4c). */
+    /* The bytes of its PART records, times the number of its participants (S4d). */
     uint64_t binlog_charge;
+    uint64_t binlog_wait_us;    /* since when its next part waits for the stream nodes, or 0 */
     uint16_t other_shard_count; /* its other participants; known only while there is a binlog */
     uint16_t first_shard;
     struct slice participant_list; /* all participants as packed u16; only the first shard has it */
@@ -247,6 +248,7 @@ struct participants {
     uint64_t delayed_until_us;
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
+    uint64_t binlog_retry_us; /* when those that wait for the stream nodes try again, or 0 */
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
     uint64_t stamped_us;  /* when one of them has last stamped a spilled row (PARTICIPANT-END-5) */
     uint64_t damage_retry_us;   /* when those with a damaged_file try again, or 0 */

@@ -30,6 +30,7 @@
  *       that are still applying an earlier one. Its parts would otherwise fill their backlog, and
  *       they would then confirm no small commit either (BACKUP-REPLICA-3).
  */
+#include "base/format_level.h"
 #include "base/hash.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
@@ -62,6 +63,10 @@
 #define CONTENDED_AHEAD_BYTES (256 * KIB)
 /* A transaction within this fraction of the binlog's budget commits whatever the others use. */
 #define BUDGET_FREE_DIVISOR 64
+/* A part of a larger one waits this long for the stream nodes: if one is live, and if none is. */
+#define BINLOG_WAIT_US      600000000u
+#define BINLOG_DOWN_WAIT_US 30000000u
+#define BINLOG_RETRY_US     20000
 
 /* ---- building and appending the record ---- */
 
@@ -432,11 +437,32 @@ static enum status txn_check_disks(struct shard *shard, const struct shard_txn *
     return status == STATUS_OK ? collected : status;
 }
 
-/* Charges a part to the binlog's budget, and returns whether that is exceeded (S4c). */
+/* Returns whether the next part of a large transaction must wait for the stream nodes (S4d). If it
+ * has waited too long, binlog_wait_us stays set, and txn_exceeds_budget refuses it. */
+static bool txn_outruns_binlog(struct shard *shard, struct shard_txn *txn) {
+    if (txn->binlog_charge == 0) return false;
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    const uint64_t now_us = shard->store->now_us;
+    if (configuration->format_level < FORMAT_LEVEL_0_10 ||
+        txn->binlog_charge <=
+            binlog_budget_bytes(&configuration->binlog.limits) / BUDGET_FREE_DIVISOR ||
+        !shard_binlog_is_far_behind(shard)) {
+        txn->binlog_wait_us = 0;
+        return false;
+    }
+    if (txn->binlog_wait_us == 0) txn->binlog_wait_us = now_us;
+    shard->participants->binlog_retry_us = now_us + BINLOG_RETRY_US;
+    return now_us - txn->binlog_wait_us <
+           (shard_binlog_has_live_member(shard) ? BINLOG_WAIT_US : BINLOG_DOWN_WAIT_US);
+}
+
+/* Charges a part to the binlog's budget, and returns whether that is exceeded (S4d). */
 static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn, size_t bytes) {
     const uint64_t budget = binlog_budget_bytes(&shard->store->configuration->binlog.limits);
     txn->binlog_charge += (uint64_t)bytes * (txn->other_shard_count + 1u);
     if (txn->binlog_charge <= budget / BUDGET_FREE_DIVISOR) return false;
+    if (shard->store->configuration->format_level >= FORMAT_LEVEL_0_10)
+        return txn->binlog_wait_us != 0;
     uint64_t charged = 0;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *each = CONTAINER_OF(link, struct shard_txn, link);
@@ -453,7 +479,8 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
         return;
     }
-    if (txn_is_ahead(shard, txn) || txn_outruns_backups(shard, txn)) {
+    if (txn_is_ahead(shard, txn) || txn_outruns_backups(shard, txn) ||
+        txn_outruns_binlog(shard, txn)) {
         txn_wait_for_log(shard, txn, TXN_AWAIT_BACKUPS);
         return;
     }

@@ -599,6 +599,10 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
         participants->memory_retry_us = 0;
         store_want_turn_end(shard->store);
     }
+    if (participants->binlog_retry_us != 0 && participants->binlog_retry_us <= now_us) {
+        participants->binlog_retry_us = 0;
+        store_want_turn_end(shard->store);
+    }
     while (memory_deadline(participants) <= now_us) {
         struct request *request =
             CONTAINER_OF(list_first(&participants->memory_waiting), struct request, link);
@@ -627,6 +631,8 @@ uint64_t participant_deadline(const struct shard *shard) {
         earliest = deadline_min(earliest, participants->memory_retry_us);
     if (participants->damage_retry_us != 0)
         earliest = deadline_min(earliest, participants->damage_retry_us);
+    if (participants->binlog_retry_us != 0)
+        earliest = deadline_min(earliest, participants->binlog_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     earliest = deadline_min(earliest, lazy_commit_deadline(participants));

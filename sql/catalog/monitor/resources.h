@@ -11,7 +11,7 @@ MUST_USE enum status resources_read_variable(struct session *session, enum ast_s
                                              enum variable variable, struct value *value_out);
 
 /* Returns a size of a transaction that fits easily into each storage daemon and into the binlog's
- * budget (S4c), or 0 if that is unknown. May suspend the fiber. */
+ * budget (S4d), or 0 if that is unknown. May suspend the fiber. */
 uint64_t resources_transaction_bytes(struct session *session);
 /* Returns the name of the storage daemon with the least room for data that cannot be evicted, or an
  * empty slice if none answers. The name is in the frame's arena. May suspend the fiber. */

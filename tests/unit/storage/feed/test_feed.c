@@ -360,6 +360,50 @@ Test(feed, beyond_the_limit_the_oldest_log_is_dropped_and_commits_go_on) {
     world_close(world);
 }
 
+/* Sends the PREPARE of a transaction with several parts in shard 2, and 100 participants. */
+static struct message *prepare_large(struct shard_world *world, uint32_t txn) {
+    enum { ROWS = 60 };
+    for (uint32_t i = 1; i <= ROWS; i++) {
+        const struct world_write write = {
+            2, txn, i, 1, WRITE_PUT, 100 * txn + i, .note_bytes = NOTE_BYTES};
+        cr_assert_eq(world_write(world, &write), STATUS_OK);
+    }
+    struct buffer shards = buffer_of(&world->arena);
+    for (uint16_t shard = 1; shard <= 100; shard++) pack_u16(&shards, shard);
+    struct message *message = world_prepare_message(world, 2, txn);
+    message->prepare.request_count = ROWS;
+    message->prepare.participants = buffer_slice(&shards);
+    world_send(world, message);
+    world_run_for(world, 1000000);
+    return message;
+}
+
+Test(feed, a_large_transaction_waits_for_the_stream_nodes_or_is_refused) {
+    struct shard_world *world = world_with_binlog(1);
+    world->binlog.limits.log_bytes = 16 * MIB;
+    world_publish(world);
+    cr_assert_eq(world_answer(world, prepare_large(world, 1))->prepared.status, STATUS_TOO_LARGE);
+    for (int i = 0; i < 2; i++) {
+        fill_log(world);
+        restart(world);
+    }
+    ((struct cluster_configuration *)primary_of(world, 2)->store->configuration)->format_level =
+        FORMAT_LEVEL_0_10;
+    const struct message *request = prepare_large(world, 2);
+    put(world, 2, 1, 1);
+    cr_assert_null(world_answer(world, request));
+    world_run_for(world, 600000000);
+    cr_assert_eq(world_answer(world, request)->prepared.status, STATUS_TOO_LARGE);
+    request = prepare_large(world, 3);
+    for (uint16_t member = FIRST; member <= SECOND; member++) {
+        cr_assert_null(world_answer(world, request));
+        release(world, member, primary_of(world, 2)->log.appended + 1);
+        world_run_for(world, 100000);
+    }
+    cr_assert_eq(world_answer(world, request)->prepared.status, STATUS_OK);
+    world_close(world);
+}
+
 /* Gives node 0, the backup of shard 2, an empty disk, so that it needs a full copy. */
 static void rebuild_backup(struct shard_world *world) {
     world_kill(world, 0);
