@@ -184,7 +184,8 @@ static enum status level_flush(const struct external_sort *sort, struct level *l
     enum status status = level->file == NULL ? files->open(files, &level->file) : STATUS_OK;
     for (size_t at = 0; at < block->size && status == STATUS_OK; at += SPILL_PIECE_BYTES_MAX) {
         const size_t size = MIN(block->size - at, SPILL_PIECE_BYTES_MAX);
-        status = files->append(files, level->file, slice_of(block->data + at, size));
+        const struct spill_piece piece = {level->size + at, slice_of(block->data + at, size)};
+        status = files->write(files, level->file, &piece, 1);
     }
     level->size += block->size;
     waiter_count(sort->options.waiter, block->size);

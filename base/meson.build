@@ -29,6 +29,8 @@ base_sources = files(
     'random.c',
     'scheduler.c',
     'slice_map.c',
+    'spill_pages.c',
+    'spill_tree.c',
     'status.c',
     'text.c',
     'utf8.c',

@@ -1,8 +1,9 @@
 /* base/spill_files.h: the interface to temporary files, for rows that exceed a statement's memory.
  *
  * server/ implements the files as unlinked files in the daemon's data directory, and tests
- * implement them in memory. A file has one writer, which only appends, and it can be read at any
- * offset. A file disappears when it is closed or when the process exits.
+ * implement them in memory. A file has one user, whose fiber may be suspended in a read or write.
+ * If that fiber is cancelled, the call may return CANCELLED, and has then changed nothing. A file
+ * disappears when it is closed or when the process exits.
  */
 #ifndef BASE_SPILL_FILES_H
 #define BASE_SPILL_FILES_H
@@ -13,16 +14,29 @@
 /* One call reads or writes at most this many bytes, so that it does not delay other statements for
  * long. */
 #define SPILL_PIECE_BYTES_MAX ((size_t)1 << 20)
+#define SPILL_PIECES_MAX      32
 
 struct spill_file;
+
+struct spill_piece {
+    uint64_t offset;
+    struct slice bytes;
+};
+/* Returns the size that a file of `size` bytes has after the pieces are written. */
+static inline uint64_t spill_size_after(uint64_t size, const struct spill_piece *pieces,
+                                        uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) size = MAX(size, pieces[i].offset + pieces[i].bytes.size);
+    return size;
+}
 
 struct spill_files {
     /* Creates an empty file. Returns FULL if no file can be created. */
     MUST_USE enum status (*open)(struct spill_files *files, struct spill_file **file_out);
-    /* Appends at most SPILL_PIECE_BYTES_MAX bytes. Returns FULL if there is no disk space. */
-    MUST_USE enum status (*append)(struct spill_files *files, struct spill_file *file,
-                                   struct slice bytes);
-    /* Reads `size` bytes at `offset`, all of which must have been appended before. Returns CORRUPT
+    /* Writes at most SPILL_PIECES_MAX pieces, which may leave holes. Returns FULL if the file may
+     * not grow, and it is then intact. If the disk fails a write, all later calls return FULL. */
+    MUST_USE enum status (*write)(struct spill_files *files, struct spill_file *file,
+                                  const struct spill_piece *pieces, uint32_t count);
+    /* Reads `size` bytes at `offset`, all of which must have been written before. Returns CORRUPT
      * if they cannot be read. */
     MUST_USE enum status (*read)(struct spill_files *files, struct spill_file *file,
                                  uint64_t offset, uint8_t *to, size_t size);

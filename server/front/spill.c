@@ -50,8 +50,10 @@
 struct transfer {
     struct worker_job job;
     uint8_t *bytes;
-    uint64_t offset;
+    uint64_t offset; /* Where a read begins. */
     size_t size;
+    struct spill_piece pieces[SPILL_PIECES_MAX]; /* The parts of `bytes` that a write stores. */
+    uint32_t piece_count;
     enum background_pace pace;
     enum status status;
 };
@@ -182,26 +184,31 @@ static void create_run(struct worker_job *job) {
     if (file->data.fd < 0) file->transfer.status = STATUS_FULL;
 }
 
-static void write_run(struct worker_job *job) {
-    struct transfer *transfer = &file_of(job)->transfer;
-    background_begin(transfer->pace);
-    const size_t piece_bytes = background_piece_bytes();
-    const bool writes_back =
-        transfer->pace != BACKGROUND_UNPACED && transfer->offset >= CACHED_BYTES;
-    for (size_t at = 0; at < transfer->size && transfer->status == STATUS_OK;) {
-        const size_t room = piece_bytes - (transfer->offset + at) % piece_bytes;
+static void piece_write(struct spill_file *file, const struct spill_piece *piece) {
+    struct transfer *transfer = &file->transfer;
+    const size_t step_bytes = background_piece_bytes();
+    const bool writes_back = transfer->pace != BACKGROUND_UNPACED && piece->offset >= CACHED_BYTES;
+    for (size_t at = 0; at < piece->bytes.size && transfer->status == STATUS_OK;) {
+        const size_t room = step_bytes - (piece->offset + at) % step_bytes;
         const ssize_t count =
-            data_file_write(file_of(job)->data, transfer->offset + at,
-                            slice_of(transfer->bytes + at, MIN(transfer->size - at, room)));
+            data_file_write(file->data, piece->offset + at,
+                            slice_of(piece->bytes.data + at, MIN(piece->bytes.size - at, room)));
         if (count > 0)
             at += (size_t)count;
         else if (count == 0 || errno != EINTR)
             transfer->status = STATUS_FULL;
         if (writes_back && (size_t)count == room &&
-            !background_write_back(file_of(job)->data.fd, transfer->offset + at - 2 * piece_bytes))
+            !background_write_back(file->data.fd, piece->offset + at - 2 * step_bytes))
             transfer->status = STATUS_FULL;
         background_yield(transfer->pace);
     }
+}
+
+static void write_run(struct worker_job *job) {
+    struct spill_file *file = file_of(job);
+    background_begin(file->transfer.pace);
+    for (uint32_t i = 0; i < file->transfer.piece_count; i++)
+        piece_write(file, &file->transfer.pieces[i]);
 }
 
 static void read_run(struct worker_job *job) {
@@ -238,8 +245,10 @@ static void transfer_on_done(struct worker_job *job) {
 
 static void write_on_done(struct worker_job *job) {
     struct spill_file *file = file_of(job);
-    file->size += file->transfer.size;
-    file->own->bytes += file->transfer.size;
+    const uint64_t size =
+        spill_size_after(file->size, file->transfer.pieces, file->transfer.piece_count);
+    file->own->bytes += size - file->size;
+    file->size = size;
     transfer_free(&file->transfer);
     transfer_on_done(job);
 }
@@ -279,15 +288,31 @@ static enum status temporary_open(struct spill_files *files, struct spill_file *
     return STATUS_OK;
 }
 
-static enum status temporary_append(struct spill_files *files, struct spill_file *file,
-                                    struct slice bytes) {
+/* Copies the pieces into the transfer (FRONT-SPILL-5), and joins the adjacent ones. */
+static void transfer_prepare_write(struct transfer *transfer, const struct spill_piece *pieces,
+                                   uint32_t count) {
+    CHECK(count > 0 && count <= SPILL_PIECES_MAX);
+    size_t size = 0;
+    for (uint32_t i = 0; i < count; i++) size += pieces[i].bytes.size;
+    transfer_prepare(transfer, 0, size);
+    uint8_t *to = transfer->bytes;
+    for (uint32_t i = 0; i < count; i++) {
+        if (i == 0 || pieces[i].offset != pieces[i - 1].offset + pieces[i - 1].bytes.size)
+            transfer->pieces[transfer->piece_count++] =
+                (struct spill_piece){pieces[i].offset, {to, 0}};
+        transfer->pieces[transfer->piece_count - 1].bytes.size += pieces[i].bytes.size;
+        to = mempcpy(to, pieces[i].bytes.data, pieces[i].bytes.size);
+    }
+}
+
+static enum status temporary_write(struct spill_files *files, struct spill_file *file,
+                                   const struct spill_piece *pieces, uint32_t count) {
     (void)files;
     const enum status status = transfer_await(file);
     if (status != STATUS_OK) return status;
-    transfer_prepare(&file->transfer, file->size, bytes.size);
+    transfer_prepare_write(&file->transfer, pieces, count);
     if (scheduler_is_contended(&file->own->tasks->queue.scheduler))
         file->transfer.pace = BACKGROUND_YIELDING;
-    memcpy(file->transfer.bytes, bytes.data, bytes.size);
     transfer_start(file, (struct worker_job){.run = write_run, .done = write_on_done});
     return STATUS_OK;
 }
@@ -336,7 +361,7 @@ struct spill_files *spill_files_open(const char *directory, struct loop *loop,
                                      const struct tasks *tasks) {
     struct directory_files *own = calloc(1, sizeof *own);
     if (own == NULL) die_no_memory("temporary files");
-    own->files = (struct spill_files){temporary_open, temporary_append, temporary_read,
+    own->files = (struct spill_files){temporary_open, temporary_write, temporary_read,
                                       temporary_close, temporary_capacity};
     own->directory = directory;
     own->tasks = tasks;

@@ -148,7 +148,8 @@ static enum status file_append(struct execution *execution, struct spill *spill,
     struct spill_files *files = execution->context->spill_files;
     while (bytes.size > 0) {
         size_t piece = MIN(bytes.size, BLOCK_BYTES);
-        enum status status = files->append(files, spill->file, slice_part(bytes, 0, piece));
+        const struct spill_piece part = {spill->size, slice_part(bytes, 0, piece)};
+        enum status status = files->write(files, spill->file, &part, 1);
         if (status != STATUS_OK) return spill_failed(execution, status);
         spill->size += piece;
         bytes = slice_part(bytes, piece, bytes.size);

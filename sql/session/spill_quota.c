@@ -31,20 +31,23 @@ static enum status charged_open(struct spill_files *own, struct spill_file **fil
     return STATUS_OK;
 }
 
-static enum status charged_append(struct spill_files *own, struct spill_file *file,
-                                  struct slice bytes) {
+static enum status charged_write(struct spill_files *own, struct spill_file *file,
+                                 const struct spill_piece *pieces, uint32_t count) {
     struct session *session = session_of(own);
     struct spill_files *files = session->server->options.spill_files;
+    struct charged_file *charged = charged_of(file);
+    const uint64_t more = spill_size_after(charged->bytes, pieces, count) - charged->bytes;
+    if (more == 0) return files->write(files, charged->file, pieces, count);
     if (files->capacity != NULL)
         quota_set_total(session->server, QUOTA_SPILL_BYTES, files->capacity(files));
-    enum quota_verdict verdict = quota_check(&session->quota, QUOTA_SPILL_BYTES, bytes.size);
+    enum quota_verdict verdict = quota_check(&session->quota, QUOTA_SPILL_BYTES, more);
     if (verdict != QUOTA_FITS) {
         memory_note_quota(session, QUOTA_SPILL_BYTES, verdict);
         return STATUS_FULL;
     }
-    quota_charge(&session->quota, QUOTA_SPILL_BYTES, bytes.size);
-    charged_of(file)->bytes += bytes.size;
-    return files->append(files, charged_of(file)->file, bytes);
+    quota_charge(&session->quota, QUOTA_SPILL_BYTES, more);
+    charged->bytes += more;
+    return files->write(files, charged->file, pieces, count);
 }
 
 static enum status charged_read(struct spill_files *own, struct spill_file *file, uint64_t offset,
@@ -64,10 +67,8 @@ static void charged_close(struct spill_files *own, struct spill_file *file) {
 }
 
 void spill_quota_open(struct session *session) {
-    session->memory.charged_files = (struct spill_files){.open = charged_open,
-                                                         .append = charged_append,
-                                                         .read = charged_read,
-                                                         .close = charged_close};
+    session->memory.charged_files = (struct spill_files){
+        .open = charged_open, .write = charged_write, .read = charged_read, .close = charged_close};
     bool has_files = session->server->options.spill_files != NULL;
     session->memory.spill_files = has_files ? &session->memory.charged_files : NULL;
 }

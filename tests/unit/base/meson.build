@@ -41,7 +41,9 @@ foreach name : base_tests
         suite: ['unit', 'base'], timeout: 120)
 endforeach
 
-test('external_sort',
-    executable('test_external_sort', 'test_external_sort.c', '../sql/spill_memory.c',
-        dependencies: [base_dep, criterion_dep]),
-    suite: ['unit', 'base'], timeout: 120)
+foreach name : ['external_sort', 'spill_tree']
+    test(name,
+        executable('test_' + name, 'test_' + name + '.c', '../sql/spill_memory.c',
+            dependencies: [base_dep, criterion_dep]),
+        suite: ['unit', 'base'], timeout: 120)
+endforeach

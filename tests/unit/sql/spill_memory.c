@@ -20,25 +20,37 @@ static enum status file_open(struct spill_files *files, struct spill_file **file
     return STATUS_OK;
 }
 
-static enum status file_append(struct spill_files *files, struct spill_file *file,
-                               struct slice bytes) {
+static bool is_cancelled(struct spill_memory *memory) {
+    return memory->cancel_period != 0 && ++memory->call_count % memory->cancel_period == 0;
+}
+
+static enum status file_write(struct spill_files *files, struct spill_file *file,
+                              const struct spill_piece *pieces, uint32_t count) {
     struct spill_memory *memory = CONTAINER_OF(files, struct spill_memory, files);
-    CHECK(bytes.size > 0 && bytes.size <= SPILL_PIECE_BYTES_MAX);
-    memory->bytes_written += bytes.size;
-    if (memory->bytes_max != 0 && memory->bytes_written > memory->bytes_max) return STATUS_FULL;
-    if (file->size + bytes.size > file->capacity) {
-        file->capacity = 2 * (file->size + bytes.size);
+    const uint64_t size = spill_size_after(file->size, pieces, count);
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++) bytes += pieces[i].bytes.size;
+    CHECK(bytes > 0 && bytes <= SPILL_PIECE_BYTES_MAX && count <= SPILL_PIECES_MAX);
+    if (is_cancelled(memory)) return STATUS_CANCELLED;
+    memory->bytes_written += bytes;
+    if (size > file->size && memory->bytes_max != 0 && memory->bytes_written > memory->bytes_max)
+        return STATUS_FULL;
+    if (size > file->capacity) {
+        file->capacity = 2 * size;
         file->data = realloc(file->data, file->capacity);
         CHECK(file->data != NULL);
     }
-    memcpy(file->data + file->size, bytes.data, bytes.size);
-    file->size += bytes.size;
+    for (uint32_t i = 0; i < count; i++)
+        memcpy(file->data + pieces[i].offset, pieces[i].bytes.data, pieces[i].bytes.size);
+    file->size = size;
     return STATUS_OK;
 }
 
 static enum status file_read(struct spill_files *files, struct spill_file *file, uint64_t offset,
                              uint8_t *to, size_t size) {
-    CONTAINER_OF(files, struct spill_memory, files)->bytes_read += size;
+    struct spill_memory *memory = CONTAINER_OF(files, struct spill_memory, files);
+    if (is_cancelled(memory)) return STATUS_CANCELLED;
+    memory->bytes_read += size;
     CHECK(size <= SPILL_PIECE_BYTES_MAX && offset + size <= file->size);
     memcpy(to, file->data + offset, size);
     return STATUS_OK;
@@ -53,5 +65,5 @@ static void file_close(struct spill_files *files, struct spill_file *file) {
 }
 
 void spill_memory_open(struct spill_memory *memory) {
-    *memory = (struct spill_memory){.files = {file_open, file_append, file_read, file_close, NULL}};
+    *memory = (struct spill_memory){.files = {file_open, file_write, file_read, file_close, NULL}};
 }

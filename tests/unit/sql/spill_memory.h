@@ -7,10 +7,11 @@
 
 struct spill_memory {
     struct spill_files files;
-    /* A write beyond `bytes_max` fails with STATUS_FULL. A limit of 0 means no limit. */
+    /* Beyond `bytes_max`, a write that extends a file gives FULL. A limit of 0 means no limit. */
     uint64_t bytes_written, bytes_max;
     uint64_t bytes_read;
     uint32_t open_count, open_count_max;
+    uint32_t cancel_period, call_count; /* Unless it is 0, one call in each period is CANCELLED. */
 };
 void spill_memory_open(struct spill_memory *memory);
 
