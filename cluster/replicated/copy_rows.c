@@ -3,21 +3,22 @@
 
 struct copy_rows *copy_rows_open(const struct table *table, struct chunk_source *source) {
     const struct table_definition *definition = table->definition;
-    struct temp_heap heap;
-    temp_heap_open(&heap, source);
-    struct copy_rows *rows = arena_new(&heap.arena, struct copy_rows);
-    rows->indexes = arena_array(&heap.arena, struct temp_index, definition->index_count);
-    rows->heap = heap;
-    random_open(&rows->random, definition->id);
+    struct arena arena;
+    arena_open(&arena, source, 0);
+    struct copy_rows *rows = arena_new(&arena, struct copy_rows);
+    rows->indexes = arena_array(&arena, struct spill_tree, definition->index_count);
+    rows->arena = arena;
+    spill_pages_open(&rows->pages, &(struct spill_options){.source = source});
     for (uint32_t i = 0; i < definition->index_count; i++)
-        temp_index_open(&rows->indexes[i], &rows->heap, &rows->random);
+        rows->indexes[i] = spill_tree_of(&rows->pages);
     return rows;
 }
 
 void copy_rows_close(struct copy_rows *rows) {
-    /* Copy the heap first, because the struct that contains it is allocated in it. */
-    struct temp_heap heap = rows->heap;
-    temp_heap_close(&heap);
+    spill_pages_clear(&rows->pages);
+    /* Copy the arena first, because the struct that contains it is allocated in it. */
+    struct arena arena = rows->arena;
+    arena_close(&arena);
 }
 
 struct copy_builder copy_builder_of(struct copy_rows *rows, const struct table *table,
@@ -34,22 +35,25 @@ struct copy_builder copy_builder_of(struct copy_rows *rows, const struct table *
 
 void copy_builder_add(struct copy_builder *builder, struct slice row) {
     struct copy_rows *rows = builder->rows;
-    /* The row is never freed by itself, so it need not be rounded up to a size class. */
-    struct temp_row *stored = arena_alloc(&rows->heap.arena, sizeof *stored + row.size);
-    stored->size = (uint32_t)row.size;
-    memcpy(stored->bytes, row.data, row.size);
+    const struct slice stored = arena_copy(&rows->arena, row);
     for (uint32_t i = 0; i < builder->index_count; i++) {
         if (builder->entry_keys[i] == NULL) continue;
         builder->key.size = 0;
         key_of_row(builder->entry_keys[i], row, &builder->key);
-        temp_index_put(&rows->indexes[i], buffer_slice(&builder->key), stored);
+        const enum status status = spill_tree_put(&rows->indexes[i], buffer_slice(&builder->key),
+                                                  slice_of(&stored, sizeof stored));
+        CHECK(status == STATUS_OK); /* Only a file could fail. */
     }
 }
 
 struct slice copy_rows_rest(const struct copy_rows *rows, struct arena *arena) {
-    const struct temp_entry *last = temp_index_last(&rows->indexes[0]);
-    const uint8_t lower = last->row == NULL ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN;
-    const struct pack_range rest = {lower | RANGE_UPPER_NONE, temp_entry_key(last), SLICE_EMPTY};
+    struct spill_cursor cursor;
+    struct slice last = SLICE_EMPTY;
+    enum status status = spill_tree_seek(&rows->indexes[0],
+                                         (struct spill_bound){.side = SPILL_AFTER_PREFIX}, &cursor);
+    if (status == STATUS_OK) status = spill_cursor_step(&cursor, SPILL_BACKWARD, &last);
+    const uint8_t lower = status == STATUS_END ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN;
+    const struct pack_range rest = {lower | RANGE_UPPER_NONE, last, SLICE_EMPTY};
     struct buffer packed = buffer_of(arena);
     scan_add_range(&packed, &rest);
     return buffer_slice(&packed);

@@ -1,7 +1,8 @@
 /* cluster/replicated/copy_rows.h: the rows and indexes of one copy of a fully replicated table.
  *
- * The indexes are the skip lists of temporary tables, so that temp_table_scan.c can read them. Rows
- * are only ever added, in the order of the primary key. A changed table gets new copy_rows.
+ * The indexes are the B+ trees of temporary tables, so that temp_table_scan.c can read them. They
+ * never spill, and each value is a struct slice that points to the row. Rows are only ever added,
+ * in the order of the primary key. A changed table gets new copy_rows.
  */
 #ifndef CLUSTER_REPLICATED_COPY_ROWS_H
 #define CLUSTER_REPLICATED_COPY_ROWS_H
@@ -15,10 +16,10 @@ struct copy_rows {
     /* The copy to which the rows belong. It is NULL once they are discarded, and they are then
      * freed when their last user has finished (TABLE-COPY-3). */
     struct table_copy *copy;
-    uint32_t user_count;   /* The open scans of these rows, and the fiber that loads them. */
-    struct temp_heap heap; /* Holds the rows, the index entries and this struct. */
-    struct random random;
-    struct temp_index *indexes; /* Parallel to definition->indexes. */
+    uint32_t user_count; /* The open scans of these rows, and the fiber that loads them. */
+    struct arena arena;  /* Holds the rows and this struct. */
+    struct spill_pages pages;
+    struct spill_tree *indexes; /* Parallel to definition->indexes. */
 };
 
 /* Returns whether a copy has the entries of this index. FULLTEXT and multi-valued indexes are left
@@ -27,7 +28,7 @@ static inline bool copy_has_index(const struct index_definition *index) {
     return index->state == INDEX_PUBLIC && !index_has_key_list(index);
 }
 static inline uint64_t copy_rows_bytes(const struct copy_rows *rows) {
-    return rows->heap.arena.used_bytes;
+    return rows->arena.used_bytes + rows->pages.cached_bytes;
 }
 
 struct copy_rows *copy_rows_open(const struct table *table, struct chunk_source *source);

@@ -3,30 +3,34 @@
  * Each batch examines a bounded number of index entries, like one request to a shard. A program
  * that aggregates or sorts therefore returns a partial result for each batch. The statement may
  * insert and delete rows between two batches, so the scan remembers the last key that it has passed
- * instead of a pointer to an entry.
+ * instead of a cursor. For the same reason it copies the rows of a temporary table.
  */
 #include "base/grow.h"
 #include "base/work_budget.h"
+#include "base/yielding_copy.h"
 #include "cluster/temp_table/temp_table.h"
 #include "row/program/program.h"
 
-#define BATCH_ENTRIES  4096
-#define BATCH_ROWS_MAX 512
+#define BATCH_ENTRIES   4096
+#define BATCH_ROWS_MAX  512
+#define BATCH_BYTES_MAX (256 * KIB) /* The size of the copied rows at which a batch ends. */
 
 struct temp_scan {
-    const struct temp_index *index;
+    const struct spill_tree *indexes;
     struct reader positions;
     struct pack_range range; /* The range that is being scanned. */
     bool has_range, is_over;
-    uint32_t position; /* The index of `range` in the spec's positions. */
-    struct buffer passed;
+    uint32_t position;             /* The index of `range` in the spec's positions. */
+    struct buffer passed, current; /* The keys of the last entry, and of the one after it. */
+    struct buffer primary_key;
+    struct buffer long_row; /* Unlike the batch's arena, it counts as the statement's memory. */
 };
 
-enum status temp_scan_open(struct scan *scan, const struct temp_index *indexes) {
+enum status temp_scan_open(struct scan *scan, const struct spill_tree *indexes) {
     struct temp_scan *temp = arena_new(scan->arena, struct temp_scan);
-    temp->index = &indexes[scan->spec.index];
+    temp->indexes = indexes;
     temp->positions = reader_of(scan->spec.positions);
-    temp->passed = buffer_of(scan->arena);
+    temp->passed = temp->current = temp->primary_key = temp->long_row = buffer_of(scan->arena);
     scan->temp = temp;
     return scan_program_open(scan);
 }
@@ -50,46 +54,30 @@ static bool next_range(struct scan *scan, struct temp_scan *temp) {
     return true;
 }
 
-static enum temp_side upper_side(const struct pack_range *range) {
-    if (range->flags & RANGE_UPPER_OPEN) return TEMP_BEFORE;
-    return range->flags & RANGE_UPPER_PREFIX ? TEMP_AFTER_PREFIX : TEMP_AFTER;
+static struct spill_bound upper_bound(const struct pack_range *range) {
+    if (range->flags & RANGE_UPPER_NONE) return (struct spill_bound){.side = SPILL_AFTER_PREFIX};
+    if (range->flags & RANGE_UPPER_OPEN) return (struct spill_bound){range->upper, SPILL_BEFORE};
+    return (struct spill_bound){range->upper, range->flags & RANGE_UPPER_PREFIX ? SPILL_AFTER_PREFIX
+                                                                                : SPILL_AFTER};
 }
 
-static enum temp_side lower_side(const struct pack_range *range) {
-    return range->flags & RANGE_LOWER_OPEN ? TEMP_AFTER : TEMP_BEFORE;
+static struct spill_bound lower_bound(const struct pack_range *range) {
+    if (range->flags & RANGE_LOWER_NONE) return (struct spill_bound){.side = SPILL_BEFORE};
+    return (struct spill_bound){range->lower,
+                                range->flags & RANGE_LOWER_OPEN ? SPILL_AFTER : SPILL_BEFORE};
 }
 
-/* Returns the next entry in the scan's direction that has not been passed yet, or NULL. */
-static struct temp_entry *first_entry(const struct temp_scan *temp, const struct temp_index *index,
-                                      uint8_t flags) {
-    const struct pack_range *range = &temp->range;
-    struct slice passed = buffer_slice(&temp->passed);
-    if (flags & READ_DESCENDING) {
-        struct temp_entry *entry;
-        if (passed.size > 0)
-            entry = temp_index_seek(index, passed, TEMP_BEFORE);
-        else if (range->flags & RANGE_UPPER_NONE)
-            entry = temp_index_last(index);
-        else
-            entry = temp_index_seek(index, range->upper, upper_side(range));
-        return entry == index->head ? NULL : entry;
-    }
-    if (passed.size > 0) return temp_index_seek(index, passed, TEMP_AFTER)->next[0];
-    if (range->flags & RANGE_LOWER_NONE) return index->head->next[0];
-    return temp_index_seek(index, range->lower, lower_side(range))->next[0];
-}
-
-/* Returns the first entry beyond the range in the scan's direction. The scan stops when it reaches
- * this pointer, which saves a key comparison for each row. */
-static const struct temp_entry *end_entry(const struct temp_scan *temp,
-                                          const struct temp_index *index, uint8_t flags) {
-    const struct pack_range *range = &temp->range;
-    if (flags & READ_DESCENDING) {
-        if (range->flags & RANGE_LOWER_NONE) return index->head;
-        return temp_index_seek(index, range->lower, lower_side(range));
-    }
-    if (range->flags & RANGE_UPPER_NONE) return NULL;
-    return temp_index_seek(index, range->upper, upper_side(range))->next[0];
+/* Returns the row of the entry that the cursor has just passed. */
+static enum status entry_row(struct scan *scan, const struct spill_cursor *cursor,
+                             struct slice *row_out) {
+    struct slice value;
+    const enum status status = spill_cursor_value(cursor, &value);
+    if (status != STATUS_OK) return status;
+    *row_out = value;
+    if (scan->copy != NULL) memcpy(row_out, value.data, sizeof *row_out); /* See copy_rows.h. */
+    if (scan->copy != NULL || scan->spec.index == 0) return STATUS_OK;
+    buffer_replace(&scan->temp->primary_key, value);
+    return spill_tree_get(&scan->temp->indexes[0], buffer_slice(&scan->temp->primary_key), row_out);
 }
 
 /* ---- one batch ---- */
@@ -100,21 +88,38 @@ struct temp_batch {
     struct program_run *run;
     struct scan_row *rows;
     uint32_t count, count_max, examined;
+    size_t copied_bytes;
     bool is_collected, has_filter;
     bool is_alone; /* The batch holds one long row, and takes no other. */
 };
 
 /* Returns whether the batch must end before `row`, because it has reached its limit of rows or of
  * work. */
-static bool batch_is_full(const struct temp_batch *batch, const struct temp_row *row) {
+static bool batch_is_full(const struct temp_batch *batch, struct slice row) {
+    if (batch->copied_bytes >= BATCH_BYTES_MAX) return true;
     if (batch->examined == BATCH_ENTRIES || batch->count == batch->count_max) return true;
     if (batch->run == NULL || batch->examined == 0) return false;
-    return batch->is_alone || temp_row_bytes(row).size > STEP_WORK_MAX ||
+    return batch->is_alone || row.size > STEP_WORK_MAX ||
            program_work(batch->run)->spent >= STEP_WORK_MAX;
 }
 
-static enum status batch_row(struct temp_batch *batch, const struct temp_row *row) {
-    struct slice bytes = temp_row_bytes(row);
+/* Copies a row out of its page. A long row ends the batch, so one buffer serves all of them. */
+static enum status batch_copy(struct temp_batch *batch, struct slice *row_io) {
+    struct buffer *long_row = &batch->temp->long_row;
+    batch->copied_bytes += row_io->size;
+    if (row_io->size < BATCH_BYTES_MAX) {
+        *row_io = arena_copy(&batch->scan->scan_arena, *row_io);
+        return STATUS_OK;
+    }
+    if (row_io->size > long_row->capacity && !arena_has_room(long_row->arena, row_io->size))
+        return STATUS_FULL;
+    long_row->size = 0;
+    yielding_append(batch->scan->txn->waiter, long_row, *row_io);
+    *row_io = buffer_slice(long_row);
+    return spill_pages_trim(batch->temp->indexes->pages);
+}
+
+static enum status batch_row(struct temp_batch *batch, struct slice bytes) {
     struct scan_row *out = &batch->rows[batch->count];
     bool accepts = true;
     if (expiry_rejects(&batch->scan->expiry, batch->scan->spec.table->layout, bytes))
@@ -129,8 +134,6 @@ static enum status batch_row(struct temp_batch *batch, const struct temp_row *ro
         return program_collect_alone(batch->run, bytes);
     if (batch->is_collected) return program_collect(batch->run, bytes);
     batch->count++;
-    /* The row need not be copied, because it is immutable and outlives the statement
-     * (TEMP-TABLE-1). */
     *out = (struct scan_row){.ordinal = batch->temp->position, .bytes = bytes};
     if (batch->run == NULL) return STATUS_OK;
     struct buffer output = buffer_of(&batch->scan->scan_arena);
@@ -141,32 +144,35 @@ static enum status batch_row(struct temp_batch *batch, const struct temp_row *ro
 static enum status batch_range(struct temp_batch *batch, bool *is_end_out) {
     struct temp_scan *temp = batch->temp;
     const struct scan_spec *spec = &batch->scan->spec;
-    const struct temp_index *index = temp->index;
-    bool is_descending = (spec->flags & READ_DESCENDING) != 0;
-    struct temp_entry *entry = first_entry(temp, index, spec->flags), *last = NULL;
-    const struct temp_entry *end = end_entry(temp, index, spec->flags);
-    enum status status = STATUS_OK;
+    const bool is_descending = (spec->flags & READ_DESCENDING) != 0;
+    const enum spill_direction direction = is_descending ? SPILL_BACKWARD : SPILL_FORWARD;
+    const struct spill_bound lower = lower_bound(&temp->range), upper = upper_bound(&temp->range);
+    struct spill_bound start = is_descending ? upper : lower;
+    if (temp->passed.size > 0)
+        start = (struct spill_bound){buffer_slice(&temp->passed),
+                                     is_descending ? SPILL_BEFORE : SPILL_AFTER};
+    struct spill_cursor cursor;
+    struct slice key, row;
+    enum status status = spill_tree_seek(&temp->indexes[spec->index], start, &cursor);
     *is_end_out = true;
-    /* If the lower bound is above the upper bound, the range is empty and the loop would never
-     * reach `end`. */
-    if (entry != NULL && entry != end && end != NULL && end != index->head) {
-        int order = slice_compare(temp_entry_key(entry), temp_entry_key(end));
-        if (is_descending ? order < 0 : order > 0) return STATUS_OK;
-    }
-    while (entry != NULL && entry != end && status == STATUS_OK) {
-        if (batch_is_full(batch, entry->row)) {
+    while (status == STATUS_OK &&
+           (status = spill_cursor_step(&cursor, direction, &key)) == STATUS_OK) {
+        if (is_descending ? spill_key_is_before(key, &lower) : !spill_key_is_before(key, &upper))
+            break;
+        buffer_replace(&temp->current, key);
+        row = SLICE_EMPTY;
+        if (!batch_is_full(batch, row)) status = entry_row(batch->scan, &cursor, &row);
+        if (status != STATUS_OK) break;
+        if (batch_is_full(batch, row)) {
             *is_end_out = false;
             break;
         }
         batch->examined++;
-        status = batch_row(batch, entry->row);
-        last = entry;
-        entry = is_descending ? entry->previous : entry->next[0];
+        buffer_replace(&temp->passed, buffer_slice(&temp->current));
+        if (batch->scan->copy == NULL) status = batch_copy(batch, &row);
+        if (status == STATUS_OK) status = batch_row(batch, row);
     }
-    if (last == NULL) return status;
-    temp->passed.size = 0;
-    buffer_append(&temp->passed, temp_entry_key(last));
-    return status;
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 /* Fills the batch with the partial aggregates or the sorted rows that the scan's pushed-down
@@ -230,6 +236,8 @@ enum status temp_scan_next(struct scan *scan, struct scan_batch *batch_out) {
         bool is_limited = spec->row_limit != 0 && scan->rows_given >= spec->row_limit;
         if (is_limited && (program == NULL || !program_is_collected(program))) break;
         enum status status = batch_open(&batch, scan);
+        if (status == STATUS_OK && scan->copy == NULL)
+            status = temp_table_use(temp_table_of(spec->table), scan->txn->waiter);
         if (status == STATUS_OK) status = batch_run(&batch);
         if (status != STATUS_OK) {
             struct txn_error error = {.status = status, .table = spec->table, .index = spec->index};

@@ -458,7 +458,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 }
 
 void txn_undo_from(struct txn *txn, uint32_t statement) {
-    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement, txn->waiter);
+    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement);
     if (txn->phase != TXN_PHASE_OPEN) return;
     if (!PLANTED(CACHE_UNDONE)) row_cache_clear(txn);
     if (txn->charges != NULL) quota_undo_from(txn, statement);
@@ -876,9 +876,8 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
                                            : &txn->cluster->two_phase_commits,
                           txn->waiter->now_us - since_us);
     }
-    if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables, txn->waiter);
-    if (txn->temp_tables != NULL && status != STATUS_OK)
-        temp_undo_from(txn->temp_tables, 0, txn->waiter);
+    if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables);
+    if (txn->temp_tables != NULL && status != STATUS_OK) temp_undo_from(txn->temp_tables, 0);
     txn_free(txn, session_floor_out);
     return status;
 }
@@ -901,7 +900,7 @@ void txn_abort_and_wait(struct txn *txn) {
 
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
     txn_abandon(txn);
-    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, 0, txn->waiter);
+    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, 0);
     txn_free(txn, session_floor_out);
 }
 

@@ -30,9 +30,10 @@ enum status temporary_create(struct session *session, const struct table_definit
                              const struct table **table_out) {
     if (session->temp_tables == NULL)
         session->temp_tables =
-            temp_tables_open(session_cluster(session), &session->memory.temporary_meter.source);
+            temp_tables_open(session_cluster(session), &session->memory.temporary_meter.source,
+                             session->memory.spill_files);
     session->temp_tables_version++;
-    *table_out = temp_table_create(session->temp_tables, definition);
+    *table_out = temp_table_create(session->temp_tables, definition, memory_keep_bytes(session));
     if (*table_out != NULL) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_RECORD_FILE_FULL,
                              arena_text(session->frame->arena, definition->name));

@@ -87,19 +87,6 @@ struct session_state query_session_state(void *context) {
                                                          : value_slice(&zone)};
 }
 
-/* Returns the memory that an operator may use before it spills. Unless the session has lowered
- * tmp_table_size below its default, that includes a share of the daemon's free memory. The share is
- * at most a quarter of a statement's budget, because growing arrays need room too. */
-static uint64_t operator_bytes(const struct session *session) {
-    const uint64_t default_bytes = 16 * MIB, share_bytes_max = 64 * MIB, share_divisor = 16;
-    const uint64_t keep_bytes = session->settings->keep_bytes;
-    if (keep_bytes < default_bytes) return keep_bytes;
-    const uint64_t total = session->server->memory_bytes;
-    const uint64_t used = MIN(session->server->quotas.used[QUOTA_MEMORY_BYTES], total);
-    const uint64_t share_bytes = MIN((total - used) / share_divisor, share_bytes_max);
-    return MAX(keep_bytes, share_bytes);
-}
-
 static void exec_context_fill(const struct attempt *attempt, struct eval_context *eval,
                               struct exec_context *context) {
     struct session *session = attempt->session;
@@ -151,7 +138,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .clock_ns = session->server->options.clock_ns,
         .spill_files = session->memory.spill_files,
         .counts = &session->counts.executed,
-        .keep_bytes = operator_bytes(session),
+        .keep_bytes = memory_keep_bytes(session),
     };
 }
 

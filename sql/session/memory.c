@@ -32,6 +32,19 @@ void memory_set_totals(struct sql_server *server) {
 
 /* ---- limits ---- */
 
+/* Unless the session has lowered tmp_table_size below its default, it gets a share of the daemon's
+ * free memory. That is at most a quarter of a statement's budget, because growing arrays need
+ * room. */
+uint64_t memory_keep_bytes(const struct session *session) {
+    const uint64_t default_bytes = 16 * MIB, share_bytes_max = 64 * MIB, share_divisor = 16;
+    const uint64_t keep_bytes = session->settings->keep_bytes;
+    if (keep_bytes < default_bytes) return keep_bytes;
+    const uint64_t total = session->server->memory_bytes;
+    const uint64_t used = MIN(session->server->quotas.used[QUOTA_MEMORY_BYTES], total);
+    const uint64_t share_bytes = MIN((total - used) / share_divisor, share_bytes_max);
+    return MAX(keep_bytes, share_bytes);
+}
+
 static enum quota_verdict check_quota(const struct quota_holder *quota, uint64_t size) {
     const struct quota_limits *limits = &quota->quotas->limits[QUOTA_MEMORY_BYTES];
     uint64_t of_account = quota->account->used[QUOTA_MEMORY_BYTES] + size;
@@ -128,6 +141,10 @@ static void temporary_on_change(struct meter_owner *owner, enum meter_change cha
     (void)change;
     set_charge(&session->quota, QUOTA_TEMPORARY_BYTES,
                session->memory.temporary_meter.reported_bytes);
+    const uint64_t used_bytes = session->quota.account->used[QUOTA_TEMPORARY_BYTES];
+    session->memory.temporary_meter.source.is_short =
+        session->memory.meter->source.is_short ||
+        quota_check(&session->quota, QUOTA_TEMPORARY_BYTES, used_bytes) != QUOTA_FITS;
 }
 
 void memory_open_meters(struct session *session, struct meter *meter) {
@@ -179,7 +196,7 @@ enum status memory_require(struct session *session, size_t size) {
 
 static bool is_consequence(uint16_t error, const struct memory_refusal *refusal) {
     if (refusal->limit == MEMORY_OF_QUOTA && refusal->resource == QUOTA_SPILL_BYTES)
-        return error == ER_TEMP_FILE_WRITE_FAILURE;
+        return error == ER_TEMP_FILE_WRITE_FAILURE || error == ER_RECORD_FILE_FULL;
     return error == ER_QUERY_INTERRUPTED || error == ER_OUT_OF_SORTMEMORY ||
            error == ER_RECORD_FILE_FULL;
 }

@@ -79,6 +79,9 @@ void memory_explain_failure(struct session *session);
  * if the connection keeps growing beyond a memory limit (MEMORY-3). */
 void memory_settle(struct session *session);
 
+/* Returns the memory that an operator, a cursor or a temporary table may use before it spills. */
+uint64_t memory_keep_bytes(const struct session *session);
+
 /* Prepares memory.spill_files, which charges the server's spill files to the session's quota. */
 void spill_quota_open(struct session *session);
 

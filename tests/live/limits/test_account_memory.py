@@ -217,30 +217,33 @@ def test_the_variables_of_mysql_limit_connections(cluster, root, small_share):
 
 def fill_temporary(connection):
     run(connection, "CREATE TEMPORARY TABLE filled (t TEXT)")
-    for _ in range(200):
+    for _ in range(12):
         run(connection, f"INSERT INTO filled SELECT REPEAT('x', 1900) FROM {THOUSAND}")
 
 
-def test_five_connections_share_the_default_limit_of_temporary_tables(cluster):
+def test_five_connections_share_the_default_limit_of_temporary_tables(cluster, root):
     with contextlib.ExitStack() as stack:
         for _ in range(5):
-            hog = stack.enter_context(connect(cluster, "hog"))
-            number, message = refusal_of(fill_temporary, hog)
-            assert number == 1226 and "tessera_account_max_temporary_bytes" in message, f"{number}: {message}"
+            fill_temporary(stack.enter_context(connect(cluster, "hog")))
+        assert used(root, "temporary_bytes") < 50 * MIB and used(root, "spill_bytes") > 60 * MIB
         with connect(cluster, "other") as other:
             run(other, f"CREATE TEMPORARY TABLE own SELECT REPEAT('x', 8000) AS t FROM {THOUSAND}")
 
 
 def refused_rows_stay_refused(connection):
     refusal_of(fill_temporary, connection)
-    errors = [error_of(connection, "INSERT INTO filled VALUES (REPEAT('y', 60000))") for _ in range(120)]
+    insert = "INSERT INTO filled VALUES (REPEAT('y', 60000))"
+    errors = [error_of(connection, insert) for _ in range(120)]
     assert errors[100:] == [1226] * 20, f"{errors}"
-    run(connection, "CREATE TEMPORARY TABLE more (n INT)")
+    assert run(connection, "SELECT SUM(t LIKE 'x%') % 1000, SUM(t LIKE 'y%') FROM filled") == ((0, 120 - errors.count(1226)),)
+    run(connection, insert)
 
 
 def test_the_share_of_temporary_tables(cluster, root, small_share):
     run(root, "SET GLOBAL tessera_account_max_temporary_bytes = 8000000")
-    exhausts(cluster, "temporary_bytes", refused_rows_stay_refused)
+    exhausts(cluster, "temporary_bytes", repeated("DO 1", "CREATE TEMPORARY TABLE t{i} SELECT REPEAT('x', 30000) AS t"))
+    run(root, "SET GLOBAL tessera_account_max_spill_bytes = 12000000")
+    exhausts(cluster, "spill_bytes", refused_rows_stay_refused)
 
 
 def leave_unread(cluster, root):

@@ -265,9 +265,9 @@ def test_memory(tenants):
 
 
 def test_temporary_tables(tenants):
-    create = "CREATE TEMPORARY TABLE t{} SELECT REPEAT('x', 100000) AS a"
+    create = "CREATE TEMPORARY TABLE t{} SELECT REPEAT('x', 30000) AS a"  # This is too little to spill.
     with tenants.share("temporary_bytes", 4 << 20):
-        expect_refusal("temporary_bytes", repeat, tenants.connect("greedy"), create, 100)
+        expect_refusal("temporary_bytes", repeat, tenants.connect("greedy"), create, 150)
         repeat(tenants.connect("modest"), create, 2)
         expect_service(tenants)
         tenants.kill_greedy("temporary_bytes")

@@ -42,7 +42,7 @@ cluster_tests = [
 ]
 
 fixture_lib = static_library('cluster_fixture', 'fixture.c', 'fixture_tables.c', 'fixture_moves.c',
-    '../meta/fake_store.c',
+    '../meta/fake_store.c', '../sql/spill_memory.c',
     '../storage/fake_disk.c', dependencies: [cluster_dep, storage_dep, meta_dep])
 
 foreach name : cluster_tests

@@ -12,6 +12,9 @@
 #include "cluster/transaction.h"
 #include "cluster/write.h"
 #include "tests/unit/cluster/fixture_tables.h"
+#include "tests/unit/sql/spill_memory.h"
+
+static struct spill_memory disk;
 
 static const struct test_cluster_options small = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 2, .sql_nodes = 1};
@@ -23,9 +26,11 @@ static void create_unique(struct test_cluster_fiber *fiber) {
 /* Runs a fiber in a new cluster that has an ordinary table `t`. */
 static void run_beside_table(void (*run)(struct test_cluster_fiber *fiber)) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
+    spill_memory_open(&disk);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_unique, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, run, NULL);
     test_cluster_close(test_cluster);
+    cr_assert_eq(disk.open_count, 0);
 }
 
 /* ---- comparison with an ordinary table ---- */
@@ -93,9 +98,10 @@ static void run_transaction(struct test_cluster_fiber *fiber, struct pair *pair)
 }
 
 static void run_pair(struct test_cluster_fiber *fiber) {
-    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables =
+        temp_tables_open(fiber->cluster, fiber->arena.source, &disk.files);
     struct pair pair = {.tables = {test_cluster_table(fiber->cluster, "t")}};
-    pair.tables[1] = temp_table_create(temp_tables, pair.tables[0]->definition);
+    pair.tables[1] = temp_table_create(temp_tables, pair.tables[0]->definition, 0);
     random_open(&pair.random, 7);
     for (uint32_t i = 0; i < 150; i++) run_transaction(fiber, &pair);
     temp_tables_close(temp_tables);
@@ -107,11 +113,12 @@ Test(local, a_temporary_table_behaves_like_an_ordinary_one) { run_beside_table(r
 
 static void names(struct test_cluster_fiber *fiber) {
     const struct table *pool = test_cluster_table(fiber->cluster, "t");
-    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables =
+        temp_tables_open(fiber->cluster, fiber->arena.source, &disk.files);
     const struct slice u = SLICE_LITERAL("u"), t = SLICE_LITERAL("t");
     uint64_t first;
     cr_assert_null(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, t));
-    const struct table *own = temp_table_create(temp_tables, pool->definition);
+    const struct table *own = temp_table_create(temp_tables, pool->definition, 0);
     cr_assert_eq(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, t), own);
     cr_assert_null(temp_table_find(temp_tables, u, t));
     temp_table_rename(temp_tables, own, TEST_CLUSTER_DATABASE, u);
@@ -130,15 +137,17 @@ static void names(struct test_cluster_fiber *fiber) {
 
 Test(local, a_temporary_table_has_its_own_name_and_counter) { run_beside_table(names); }
 
-/* ---- the memory limit ---- */
+/* ---- spilled tables ---- */
 
 static void fill(struct test_cluster_fiber *fiber) {
-    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables =
+        temp_tables_open(fiber->cluster, fiber->arena.source, &disk.files);
     const struct table *own =
-        temp_table_create(temp_tables, test_cluster_table(fiber->cluster, "t")->definition);
+        temp_table_create(temp_tables, test_cluster_table(fiber->cluster, "t")->definition, 0);
     struct row_write writes[1000];
     enum status status = STATUS_OK;
     int64_t id = 0, value;
+    disk.bytes_max = 4 * MIB;
     while (status == STATUS_OK) { /* Each batch is a transaction of its own. */
         struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
         uint64_t floor;
@@ -167,3 +176,59 @@ static void fill(struct test_cluster_fiber *fiber) {
 }
 
 Test(local, a_full_session_gets_an_error_and_keeps_its_rows) { run_beside_table(fill); }
+
+/* Tries a lookup until no read or write of a file is cancelled. */
+static enum status get_again(struct test_cluster_fiber *fiber, struct txn *txn,
+                             const struct table *table, int64_t id, int64_t *value_out) {
+    enum status status;
+    do status = test_cluster_get(fiber, txn, table, id, value_out);
+    while (status == STATUS_CANCELLED);
+    return status;
+}
+
+static void interrupt(struct test_cluster_fiber *fiber) {
+    enum { ROW_COUNT = 4000 };
+    static int64_t committed[ROW_COUNT], now[ROW_COUNT], saved[ROW_COUNT]; /* 0 means no row. */
+    struct temp_tables *temp_tables =
+        temp_tables_open(fiber->cluster, fiber->arena.source, &disk.files);
+    const struct table *own =
+        temp_table_create(temp_tables, test_cluster_table(fiber->cluster, "t")->definition, 0);
+    struct random random;
+    uint64_t floor;
+    random_open(&random, 3);
+    disk.cancel_period = 17;
+    for (int64_t round = 0, value; round < 7; round++) {
+        struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+        uint32_t savepoint = 0;
+        for (int64_t id = 0; id < ROW_COUNT; id++) {
+            now[id] = committed[id];
+            CHECK(get_again(fiber, txn, own, id, &value) ==
+                  (now[id] ? STATUS_OK : STATUS_NOT_FOUND));
+            CHECK(now[id] == 0 || value == now[id]);
+        }
+        for (int64_t i = 0; i < ROW_COUNT; i++) {
+            if (i == ROW_COUNT / 2) savepoint = txn_savepoint(txn);
+            if (i == ROW_COUNT / 2) memcpy(saved, now, sizeof now);
+            /* A row returns to earlier values, so an entry that was not undone gives DUPLICATE. */
+            const int64_t id = (int64_t)random_below(&random, ROW_COUNT);
+            value = now[id] != 0 && i % 4 == 0 ? 0 : 1 + id + i % 3 * ROW_COUNT;
+            const enum status status = value == 0 ? test_cluster_delete(fiber, txn, own, id)
+                                       : now[id] == 0
+                                           ? test_cluster_insert(fiber, txn, own, id, value)
+                                           : test_cluster_update(fiber, txn, own, id, value);
+            CHECK(status == STATUS_OK || status == STATUS_CANCELLED);
+            if (status == STATUS_OK) now[id] = value;
+        }
+        if (round % 3 == 1) CHECK(txn_rollback_to(txn, savepoint) == STATUS_OK);
+        if (round % 3 == 2) {
+            txn_rollback(txn, &floor);
+            continue;
+        }
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
+        memcpy(committed, round % 3 == 1 ? saved : now, sizeof now);
+    }
+    cr_assert_gt(disk.call_count, 1000 * disk.cancel_period);
+    temp_tables_close(temp_tables);
+}
+
+Test(local, interrupted_writes_and_rollbacks_lose_no_row) { run_beside_table(interrupt); }
