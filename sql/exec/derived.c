@@ -12,19 +12,25 @@
  *   (EXEC-DERIVED-1) The rows are computed at the first step. They are computed again after a
  *       rewind only if the query is correlated.
  *   (EXEC-DERIVED-2) Rows that do not fit into memory go to a spill file and are returned after the
- *       others. A recursive CTE never spills, because its iterations start reading in the middle of
- *       its rows.
+ *       others. An iteration of a recursive CTE reads one range of that file while it appends the
+ *       next.
  *   (EXEC-DERIVED-3) A virtual table's conditions are evaluated as soon as the columns that they
  *       read are known, before the rest of the row is built. So a query about one of 50,000 tables
  *       builds one row.
  */
-#include "sql/exec/spill.h"
+#include "sql/exec/row_set.h"
+
+/* A position between two rows of a materialized table. */
+struct derived_position {
+    uint64_t row;
+    uint64_t offset; /* in the spill file; 0 among the rows in memory */
+};
 
 /* The read position of one reference to a materialized table. */
 struct derived_cursor {
-    uint64_t at;
+    uint64_t at, end; /* row numbers */
+    bool is_started;
     struct spill_reader reader;
-    struct arena *arena; /* holds the reader's buffer */
 };
 
 struct derived_stage {
@@ -34,14 +40,14 @@ struct derived_stage {
     struct arena *arena, *file_arena;
     struct spill *spill;   /* the rows that exceed memory, or NULL (EXEC-DERIVED-2) */
     struct row_store rows; /* the rows in memory, with the query's columns in order */
-    struct value_table seen;
+    struct row_set seen;   /* open only for a recursive CTE with UNION DISTINCT */
     struct value *items;
     /* the identity mapping 0, 1, 2, .., which makes row_store_add copy every element of `items` */
     uint32_t *places;
-    /* the range of `rows` that a recursive CTE's previous iteration added, which the next one reads
-     */
-    uint64_t round_from, round_to;
-    uint64_t rows_max, first; /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
+    /* the rows that a recursive CTE's previous iteration added, which the next one reads */
+    struct derived_position round_from, round_to;
+    struct derived_position start, end; /* the rows after the OFFSET */
+    uint64_t rows_max, first;           /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
     struct derived_cursor cursor;
     bool is_made;
 };
@@ -57,18 +63,11 @@ static void give_row(const struct bound_table *table, struct execution *executio
 
 /* ---- materializing ---- */
 
-static bool row_is_new(struct derived_stage *self) {
-    if (!self->stage.node->is_distinct) return true;
-    uint64_t hash = value_table_hash(&self->seen, self->items);
-    if (value_table_find(&self->seen, hash, self->items) != ROW_NONE) return false;
-    value_table_add(&self->seen, hash, self->items, self->rows.slot_count);
-    return true;
-}
-
 /* Appends the current row to the spill file, which it creates if necessary (EXEC-DERIVED-2). */
 static enum status row_to_file(struct derived_stage *self, struct execution *execution) {
     if (self->spill == NULL) {
         if (self->file_arena == NULL) self->file_arena = exec_arena_open(execution);
+        arena_reset(self->file_arena);
         enum status status = spill_open(execution, self->file_arena, &self->spill);
         if (status != STATUS_OK) return status;
         if (execution->context->counts != NULL) execution->context->counts->tables_on_disk++;
@@ -79,19 +78,25 @@ static enum status row_to_file(struct derived_stage *self, struct execution *exe
 }
 
 static enum status keep_row(struct derived_stage *self, struct execution *execution) {
-    if (!row_is_new(self)) return STATUS_OK;
-    bool is_plain = self->stage.node->step == NULL && self->rows.count > 0;
-    if (is_plain && exec_is_full(execution, self->arena)) return row_to_file(self, execution);
-    row_store_add(&self->rows, self->items, execution->context->waiter);
-    return STATUS_OK;
+    enum status status = STATUS_OK;
+    if (self->stage.node->is_distinct) {
+        status = row_set_add(&self->seen, self->items);
+        if (status != STATUS_OK || self->seen.count == self->end.row) return status;
+    }
+    if (self->spill != NULL || (self->rows.count > 0 && exec_is_full(execution, self->arena)))
+        status = row_to_file(self, execution);
+    else
+        row_store_add(&self->rows, self->items, execution->context->waiter);
+    if (self->spill != NULL) self->end.offset = spill_end(self->spill);
+    if (++self->end.row <= self->first) self->start = self->end;
+    return status;
 }
 
 /* Runs a query and stores its rows, up to self->rows_max. */
 static enum status keep_rows(struct derived_stage *self, struct execution *execution,
                              struct stage *root, const struct plan_query *query) {
     enum status status = STATUS_END;
-    while (self->rows.count < self->rows_max &&
-           (status = stage_step(root, execution)) == STATUS_OK) {
+    while (self->end.row < self->rows_max && (status = stage_step(root, execution)) == STATUS_OK) {
         for (uint32_t i = 0; i < query->item_count; i++) {
             self->items[i] = execution->slots[query->items[i].slot];
         }
@@ -123,8 +128,8 @@ static enum status make_rounds(struct derived_stage *self, struct execution *exe
     const struct plan_node *node = self->stage.node;
     for (uint32_t round = 0;; round++) {
         self->round_from = self->round_to;
-        self->round_to = self->rows.count;
-        bool is_done = self->round_from == self->round_to || self->rows.count >= self->rows_max;
+        self->round_to = self->end;
+        bool is_done = self->round_from.row == self->end.row || self->end.row >= self->rows_max;
         if (is_done) return STATUS_OK;
         if (round >= execution->context->cte_rounds_max) {
             return diagnostics_error(execution->eval->diagnostics, ER_CTE_MAX_RECURSION_DEPTH,
@@ -143,42 +148,42 @@ static enum status derived_make(struct derived_stage *self, struct execution *ex
     if (self->spill != NULL) spill_close(execution, self->spill);
     self->spill = NULL;
     row_store_open(&self->rows, self->arena, self->places, count);
-    value_table_open(&self->seen, self->arena, node->collations, count, 0);
-    value_table_set_waiter(&self->seen, execution->context->waiter);
-    self->round_from = self->round_to = 0;
+    if (node->is_distinct) row_set_clear(&self->seen);
+    self->start = self->end = self->round_to = (struct derived_position){0};
     enum status status = count_rows(self, execution);
     if (status == STATUS_OK) status = open_or_rewind(execution, node->query, &self->root);
     if (status == STATUS_OK) status = keep_rows(self, execution, self->root, node->query);
     if (status == STATUS_OK && node->step != NULL) status = make_rounds(self, execution);
     if (status == STATUS_OK && self->spill != NULL) status = spill_flush(execution, self->spill);
     self->is_made = status == STATUS_OK;
-    self->cursor.at = self->first;
     return status;
 }
 
-/* Returns the next row of the spill file, whose rows follow those in memory. */
-static enum status file_next(const struct derived_stage *rows, struct derived_cursor *cursor,
-                             struct execution *execution, const struct bound_table *table) {
-    if (cursor->at == rows->rows.count) {
-        if (cursor->arena == NULL) cursor->arena = exec_arena_open(execution);
-        arena_reset(cursor->arena);
-        spill_reader_open(&cursor->reader, rows->spill, cursor->arena);
-    }
-    cursor->at++;
-    struct packed_row *row;
-    enum status status = spill_read(execution, &cursor->reader, &row);
-    if (status == STATUS_OK) give_row(table, execution, row->values);
-    return status;
+static void cursor_start(struct derived_cursor *cursor, struct execution *execution,
+                         const struct derived_stage *rows, struct derived_position from,
+                         struct derived_position to) {
+    cursor->at = from.row;
+    cursor->end = to.row;
+    cursor->is_started = true;
+    cursor->reader.spill = rows->spill;
+    cursor->reader.arena = execution->arena;
+    spill_reader_seek(&cursor->reader, from.offset, to.offset);
 }
 
 /* Loads the cursor's next row into the slots of `table`. */
 static enum status row_next(const struct derived_stage *rows, struct derived_cursor *cursor,
                             struct execution *execution, const struct bound_table *table) {
-    if (cursor->at >= rows->rows.count) {
-        return rows->spill == NULL ? STATUS_END : file_next(rows, cursor, execution, table);
+    if (!cursor->is_started) cursor_start(cursor, execution, rows, rows->start, rows->end);
+    if (cursor->at == cursor->end) return STATUS_END;
+    const uint64_t at = cursor->at++;
+    if (at < rows->rows.count) {
+        give_row(table, execution, rows->rows.values + at * rows->rows.slot_count);
+        return STATUS_OK;
     }
-    give_row(table, execution, rows->rows.values + cursor->at++ * rows->rows.slot_count);
-    return STATUS_OK;
+    struct packed_row *row;
+    enum status status = spill_read(execution, &cursor->reader, &row);
+    if (status == STATUS_OK) give_row(table, execution, row->values);
+    return status;
 }
 
 static enum status derived_next(struct stage *stage, struct execution *execution) {
@@ -192,7 +197,7 @@ static enum status derived_next(struct stage *stage, struct execution *execution
 static void derived_rewind(struct stage *stage, struct execution *execution) {
     (void)execution;
     struct derived_stage *self = (struct derived_stage *)stage;
-    self->cursor.at = self->first;
+    self->cursor.is_started = false;
     if (stage->node->is_correlated) self->is_made = false;
 }
 
@@ -205,6 +210,9 @@ struct stage *exec_derived_open(struct execution *execution, const struct plan_n
     self->items = arena_array(execution->arena, struct value, count + 1);
     self->places = arena_array(execution->arena, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++) self->places[i] = i;
+    if (node->is_distinct)
+        row_set_open(&self->seen, execution,
+                     &(struct row_set_spec){node->collations, count, count, ROW_SET_DISTINCT});
     return &self->stage;
 }
 
@@ -213,7 +221,6 @@ struct stage *exec_derived_open(struct execution *execution, const struct plan_n
 struct cte_reuse_stage {
     struct stage stage;
     struct derived_cursor cursor;
-    bool is_started;
 };
 
 /* Returns the next row for a second or later reference to a CTE. The first reference computes the
@@ -230,14 +237,12 @@ static enum status cte_reuse_next(struct stage *stage, struct execution *executi
     struct derived_stage *rows = (struct derived_stage *)*owner;
     if (status == STATUS_OK && !rows->is_made) status = derived_make(rows, execution);
     if (status != STATUS_OK) return status;
-    if (!self->is_started) self->cursor.at = rows->first;
-    self->is_started = true;
     return row_next(rows, &self->cursor, execution, stage->node->table);
 }
 
 static void cte_reuse_rewind(struct stage *stage, struct execution *execution) {
     (void)execution;
-    ((struct cte_reuse_stage *)stage)->is_started = false;
+    ((struct cte_reuse_stage *)stage)->cursor.is_started = false;
 }
 
 struct stage *exec_cte_reuse_open(struct execution *execution, const struct plan_node *node) {
@@ -250,38 +255,19 @@ struct stage *exec_cte_reuse_open(struct execution *execution, const struct plan
 
 /* ---- the rows of the previous iteration ---- */
 
-struct work_stage {
-    struct stage stage;
-    uint64_t at;
-    bool is_started;
-};
-
 static enum status work_next(struct stage *stage, struct execution *execution) {
-    struct work_stage *self = (struct work_stage *)stage;
+    struct derived_cursor *cursor = &((struct cte_reuse_stage *)stage)->cursor;
     const struct derived_stage *owner =
         (const struct derived_stage *)execution->stages[stage->node->owner->number];
-    if (!self->is_started) self->at = owner->round_from;
-    self->is_started = true;
-    if (self->at == owner->round_to) return STATUS_END;
-    const struct bound_table *table = stage->node->table;
-    const struct value *values = owner->rows.values + self->at++ * owner->rows.slot_count;
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
-    }
-    return STATUS_OK;
-}
-
-static void work_rewind(struct stage *stage, struct execution *execution) {
-    (void)execution;
-    ((struct work_stage *)stage)->is_started = false;
+    if (!cursor->is_started)
+        cursor_start(cursor, execution, owner, owner->round_from, owner->round_to);
+    return row_next(owner, cursor, execution, stage->node->table);
 }
 
 struct stage *exec_cte_work_open(struct execution *execution, const struct plan_node *node) {
-    (void)node;
-    struct work_stage *self = arena_new(execution->arena, struct work_stage);
-    self->stage.next = work_next;
-    self->stage.rewind = work_rewind;
-    return &self->stage;
+    struct stage *stage = exec_cte_reuse_open(execution, node);
+    stage->next = work_next;
+    return stage;
 }
 
 /* ---- virtual tables ---- */

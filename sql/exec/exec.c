@@ -11,7 +11,7 @@
 #include "sql/exec/spill.h"
 #include "sql/sql.h"
 
-#include "base/spill_files.h"
+#include "base/spill_pages.h"
 #include "cluster/binlog/budget.h"
 #include "sql/common/binlog_budget.h"
 #include "sql/exec/match.h"
@@ -231,6 +231,22 @@ struct arena *exec_arena_open(struct execution *execution) {
     return &own->arena;
 }
 
+struct exec_pages {
+    struct spill_pages pages;
+    struct exec_pages *next;
+};
+
+struct spill_pages *exec_pages_open(struct execution *execution) {
+    struct exec_context *context = execution->context;
+    struct exec_pages *own = arena_new(context->arena, struct exec_pages);
+    const struct spill_options options = {context->arena->source, context->spill_files,
+                                          context->waiter, context->keep_bytes};
+    spill_pages_open(&own->pages, &options);
+    own->next = context->pages;
+    context->pages = own;
+    return &own->pages;
+}
+
 void exec_free_temporaries_slow(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     size_t before = arena->used_bytes;
@@ -276,6 +292,8 @@ void exec_abandon(struct exec_context *context) {
         spill->file = NULL;
     }
     context->spills = NULL;
+    for (; context->pages != NULL; context->pages = context->pages->next)
+        spill_pages_clear(&context->pages->pages);
     if (context->eval->regexps != NULL) regexps_close(context->eval->regexps);
     context->eval->regexps = NULL;
 }

@@ -113,6 +113,7 @@ struct exec_context {
     /* the bytes in all arenas of the execution at the last check of the memory budget */
     uint64_t held_bytes;
     struct spill *spills;
+    struct exec_pages *pages;      /* the results of exec_pages_open, which exec_abandon frees */
     struct early_scan *early_scan; /* the first scan, if exec_start_early has opened it; or NULL */
     struct exec_counts *counts;    /* the server's counters, or NULL */
     struct measure *measures;   /* one per node for EXPLAIN ANALYZE (measure.h); otherwise NULL */

@@ -8,16 +8,17 @@
  *   (EXEC-GROUP-1) Without GROUP BY there is exactly one group, even if the input is empty.
  *   - Keys are compared in their collations, and NULLs form a group like any other value.
  *   (EXEC-GROUP-2) WITH ROLLUP adds a group for each prefix of the keys, with the other keys NULL.
- *       Each row is added to its group at every level. The groups are returned sorted, each
- *       subtotal after the groups that it sums up. They cannot be spilled, so the statement's
- *       memory budget limits them.
+ *       Each row is added to its group at every level, and is spilled once for each level whose
+ *       group is not in memory. The finished groups are sorted, each subtotal after the groups that
+ *       it sums up.
  */
 #include "sql/exec/group.h"
 
 #include "base/yielding_copy.h"
-#include "base/yielding_sort.h"
 #include "row/text/collation.h"
+#include "sql/exec/collect_spill.h"
 #include "sql/exec/distinct_spill.h"
+#include "sql/exec/sorter.h"
 #include "sql/plan/shard_join.h"
 
 struct group_stage {
@@ -27,11 +28,15 @@ struct group_stage {
     struct partitions parts;
     /* spills the values of DISTINCT aggregates; NULL if there are none */
     struct distinct_spill *distinct_spill;
+    struct collect_spill **collect_spills; /* one for each aggregate; most are NULL */
     /* The hash table of groups. WITH ROLLUP adds a last key, the number of GROUP BY keys that are
      * not rolled up. The extra bytes of each row (value_table_note) hold the group's aggregate
      * states. */
     struct value_table groups;
-    uint32_t *order; /* the sorted order of a rollup's groups; otherwise NULL */
+    /* Sorts the groups of a rollup. A row has two values for each key, which are whether it is
+     * rolled up and its value. The level and the aggregates follow. */
+    struct sorter *rollup;
+    struct value *rollup_row;
     uint32_t at;
     struct value *keys; /* the keys of the current row */
     uint16_t *collations;
@@ -43,8 +48,7 @@ struct group_stage {
 
 /* Returns whether another group may be created in memory. */
 static bool has_room(const struct group_stage *self, const struct execution *execution) {
-    return self->groups.count == 0 || self->stage.node->group->has_rollup ||
-           partitions_has_room(&self->parts, execution, self->arena);
+    return self->groups.count == 0 || partitions_has_room(&self->parts, execution, self->arena);
 }
 
 /* Finds or creates the group for self->keys. Returns ROW_NONE if the group is new and memory is
@@ -91,6 +95,8 @@ static enum status group_add(struct group_stage *self, struct execution *executi
             group_merge_partial(states, plan, execution, i);
         else if (self->distinct_spill != NULL && aggregate_can_defer_distinct(&plan->aggregates[i]))
             status = distinct_spill_add(self->distinct_spill, execution, group, i);
+        else if (self->collect_spills[i] != NULL)
+            status = collect_spill_add(self->collect_spills[i], group, &states[i]);
         else
             status = aggregate_add(&plan->aggregates[i], &states[i], execution->eval);
     }
@@ -117,57 +123,26 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
         enum status status = expr_eval(plan->keys[i], execution->eval, &self->keys[i]);
         if (status != STATUS_OK) return status;
     }
-    uint32_t lowest = plan->has_rollup ? 0 : plan->key_count;
-    for (uint32_t level = plan->key_count + 1; level-- > lowest;) { /* each rollup level */
+    uint32_t lowest = plan->has_rollup ? 0 : plan->key_count, highest = plan->key_count;
+    /* The tag of a spilled row holds its level, below the hash. */
+    if (self->parts.reading != NULL) lowest = highest = (uint32_t)self->parts.tag;
+    enum status status = STATUS_OK;
+    for (uint32_t level = plan->key_count + 1; status == STATUS_OK && level-- > lowest;) {
         if (level < plan->key_count) self->keys[level] = value_null();
+        if (level > highest) continue;
         self->keys[plan->key_count] = value_of_int(level);
         uint32_t *group = &self->recent[values_fingerprint(self->keys, self->groups.key_count)];
+        uint64_t hash = 0;
         if (!has_keys(self, *group)) {
-            uint64_t hash = value_table_hash(&self->groups, self->keys);
+            hash = value_table_hash(&self->groups, self->keys);
             *group = group_find(self, execution, hash);
-            if (*group == ROW_NONE)
-                return partitions_add_slots(&self->parts, execution, self->stage.node->input, hash);
         }
-        enum status status = group_add(self, execution, *group);
-        if (status != STATUS_OK) return status;
+        status = *group != ROW_NONE
+                     ? group_add(self, execution, *group)
+                     : partitions_add_slots(&self->parts, execution, self->stage.node->input,
+                                            (hash ^ hash >> 32) << 32 | level);
     }
-    return STATUS_OK;
-}
-
-/* Orders the groups of a rollup by their keys. A rolled-up key sorts after all values of that key.
- */
-static int rollup_order(const void *a, const void *b, void *context) {
-    const struct group_stage *self = context;
-    const struct plan_group *plan = self->stage.node->group;
-    const struct value *left = *(struct value *const *)a;
-    const struct value *right = *(struct value *const *)b;
-    int64_t left_level = left[plan->key_count].i, right_level = right[plan->key_count].i;
-    for (uint32_t i = 0; i < plan->key_count; i++) {
-        bool is_left_rolled = i >= left_level, is_right_rolled = i >= right_level;
-        if (is_left_rolled != is_right_rolled) return is_left_rolled ? 1 : -1;
-        if (is_left_rolled) return 0;
-        uint16_t collation = plan->keys[i]->type.collation;
-        int order = value_compare_yielding(&left[i], &right[i], collation, self->waiter);
-        if (order != 0) return order;
-    }
-    return 0;
-}
-
-/* Sorts the groups of a rollup into self->order (EXEC-GROUP-2). */
-static enum status rollup_sort(struct group_stage *self, struct execution *execution) {
-    uint32_t count = self->groups.count;
-    struct yielding_sort sort = {.items = arena_array(self->arena, const void *, count + 1),
-                                 .count = count,
-                                 .compare = rollup_order,
-                                 .of = self,
-                                 .arena = self->arena,
-                                 .waiter = self->waiter};
-    for (uint32_t i = 0; i < count; i++) sort.items[i] = &self->groups.rows[i];
-    if (yielding_sort(&sort) != STATUS_OK) return exec_report_failure(execution, STATUS_CANCELLED);
-    self->order = arena_array(self->arena, uint32_t, count + 1);
-    for (uint32_t i = 0; i < count; i++)
-        self->order[i] = (uint32_t)((struct value *const *)sort.items[i] - self->groups.rows);
-    return STATUS_OK;
+    return status;
 }
 
 static enum status group_read(struct group_stage *self, struct execution *execution) {
@@ -185,8 +160,6 @@ static enum status group_read(struct group_stage *self, struct execution *execut
         uint32_t group = group_find(self, execution, 0);
         CHECK(group != ROW_NONE);
     }
-    status = plan->has_rollup ? rollup_sort(self, execution) : STATUS_OK;
-    if (status != STATUS_OK) return status;
     self->is_read = true;
     return self->distinct_spill == NULL ? STATUS_OK
                                         : distinct_spill_finish(self->distinct_spill, execution);
@@ -199,7 +172,8 @@ static void groups_forget(struct group_stage *self) {
                      plan->key_count + (plan->has_rollup ? 1 : 0),
                      plan->aggregate_count * sizeof(struct aggregate_state));
     value_table_set_waiter(&self->groups, self->waiter);
-    self->order = NULL;
+    for (uint32_t i = 0; i < plan->aggregate_count; i++)
+        if (self->collect_spills[i] != NULL) collect_spill_reset(self->collect_spills[i]);
     self->at = 0;
     self->is_read = false;
 }
@@ -213,6 +187,16 @@ static enum status next_part(struct group_stage *self, struct execution *executi
     return group_read(self, execution);
 }
 
+static void keys_give(const struct plan_group *plan, struct execution *execution,
+                      const struct value *keys) {
+    /* A repeated column has one slot. It keeps its value until its first key is rolled up. */
+    for (uint32_t i = plan->key_count; i-- > 0;) execution->slots[plan->key_slots[i]] = keys[i];
+    if (plan->has_level) {
+        struct value *level = &execution->slots[plan->level_slot];
+        *level = plan->has_rollup ? keys[plan->key_count] : value_of_int(plan->key_count);
+    }
+}
+
 static enum status group_next(struct stage *stage, struct execution *execution) {
     struct group_stage *self = (struct group_stage *)stage;
     const struct plan_group *plan = stage->node->group;
@@ -220,26 +204,75 @@ static enum status group_next(struct stage *stage, struct execution *execution) 
     if (status == STATUS_OK && self->at == self->groups.count) status = next_part(self, execution);
     if (status != STATUS_OK) return status;
     CHECK(self->at < self->groups.count);
-    uint32_t group = self->order != NULL ? self->order[self->at] : self->at;
-    self->at++;
-    const struct value *keys = self->groups.rows[group];
+    const uint32_t group = self->at++;
     struct aggregate_state *states = value_table_note(&self->groups, group);
-    /* A repeated column has one slot. It keeps its value until its first key is rolled up. */
-    for (uint32_t i = plan->key_count; i-- > 0;) execution->slots[plan->key_slots[i]] = keys[i];
-    if (plan->has_level) {
-        struct value *level = &execution->slots[plan->level_slot];
-        *level = plan->has_rollup ? keys[plan->key_count] : value_of_int(plan->key_count);
-    }
+    keys_give(plan, execution, self->groups.rows[group]);
     for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
-        status = aggregate_result(&plan->aggregates[i], &states[i], execution->eval,
-                                  &execution->slots[plan->aggregates[i].slot]);
+        if (self->collect_spills[i] != NULL)
+            status = collect_spill_complete(self->collect_spills[i], group, &states[i]);
+        if (status == STATUS_OK)
+            status = aggregate_result(&plan->aggregates[i], &states[i], execution->eval,
+                                      &execution->slots[plan->aggregates[i].slot]);
     }
     return status;
+}
+
+/* Computes all groups of a rollup, and sorts them (EXEC-GROUP-2). */
+static enum status rollup_sort(struct group_stage *self, struct execution *execution) {
+    const struct plan_group *plan = self->stage.node->group;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && (status = group_next(&self->stage, execution)) == STATUS_OK) {
+        const struct value *keys = self->groups.rows[self->at - 1], level = keys[plan->key_count];
+        struct value *row = self->rollup_row;
+        for (uint32_t i = 0; i < plan->key_count; i++) {
+            *row++ = value_of_int(i >= level.i);
+            *row++ = keys[i];
+        }
+        *row++ = level;
+        for (uint32_t i = 0; i < plan->aggregate_count; i++)
+            *row++ = execution->slots[plan->aggregates[i].slot];
+        status = sorter_add(self->rollup, self->rollup_row);
+        exec_free_temporaries(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
+    }
+    if (status != STATUS_END) return status;
+    groups_forget(self);
+    self->is_read = true;
+    return sorter_finish(self->rollup);
+}
+
+static enum status rollup_next(struct stage *stage, struct execution *execution) {
+    struct group_stage *self = (struct group_stage *)stage;
+    const struct plan_group *plan = stage->node->group;
+    const struct value *row;
+    enum status status = self->is_read ? STATUS_OK : rollup_sort(self, execution);
+    if (status == STATUS_OK) status = sorter_next(self->rollup, &row);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < plan->key_count; i++, row += 2) self->keys[i] = row[1];
+    self->keys[plan->key_count] = *row++;
+    keys_give(plan, execution, self->keys);
+    for (uint32_t i = 0; i < plan->aggregate_count; i++)
+        execution->slots[plan->aggregates[i].slot] = row[i];
+    return STATUS_OK;
+}
+
+static void rollup_open(struct group_stage *self, struct execution *execution) {
+    const struct plan_group *plan = self->stage.node->group;
+    const uint32_t key_count = 2 * plan->key_count;
+    struct sort_key *keys = arena_array(execution->arena, struct sort_key, key_count);
+    for (uint32_t i = 0; i < key_count; i++)
+        keys[i].collation = i % 2 == 0 ? COLLATION_BINARY : self->collations[i / 2];
+    const struct sorter_spec spec = {keys, key_count, key_count + 1 + plan->aggregate_count,
+                                     UINT64_MAX, SORTER_ALL};
+    self->rollup = sorter_open(execution, &spec);
+    self->rollup_row = arena_array(execution->arena, struct value, spec.value_count);
+    self->stage.next = rollup_next;
 }
 
 static void group_rewind(struct stage *stage, struct execution *execution) {
     struct group_stage *self = (struct group_stage *)stage;
     groups_forget(self);
+    if (self->rollup != NULL) sorter_reset(self->rollup, UINT64_MAX);
     partitions_reset(&self->parts, execution);
     if (self->distinct_spill != NULL) distinct_spill_reset(self->distinct_spill, execution);
     stage->input->rewind(stage->input, execution);
@@ -260,7 +293,12 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
     }
     self->collations[node->group->key_count] = COLLATION_BINARY; /* for the rollup level */
     self->distinct_spill = distinct_spill_open(execution, node->group, &self->groups);
+    self->collect_spills =
+        arena_array(execution->arena, struct collect_spill *, node->group->aggregate_count);
+    for (uint32_t i = 0; i < node->group->aggregate_count; i++)
+        self->collect_spills[i] = collect_spill_open(execution, &node->group->aggregates[i]);
     self->stage.node = node;
+    if (node->group->has_rollup) rollup_open(self, execution);
     groups_forget(self);
     return &self->stage;
 }

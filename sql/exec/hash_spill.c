@@ -68,7 +68,9 @@ enum status partitions_read_slots(struct partitions *parts, struct execution *ex
                                   const struct plan_node *node) {
     struct packed_row *row;
     enum status status = partitions_read(parts, execution, &row);
-    for (uint32_t i = 0; status == STATUS_OK && i < node->slot_count; i++)
+    if (status != STATUS_OK) return status;
+    parts->tag = row->tag;
+    for (uint32_t i = 0; i < node->slot_count; i++)
         execution->slots[node->slots[i]] = row->values[i];
     return status;
 }

@@ -1,9 +1,10 @@
 /* sql/exec/in_subquery.c: evaluates IN, ANY and ALL against a subquery that runs only once.
  *
- * The subquery's distinct rows are kept in two hash tables, one for the rows without NULL and one
- * for the rest. IN is true if the first table has a row that equals the operands. Otherwise it is
- * NULL if some row differs from the operands only where one side is NULL, and else false. For ANY
- * and ALL, only the least value, the greatest value and one NULL are kept and compared.
+ * The subquery's distinct rows are kept in two hash tables (row_set.h), one for the rows without
+ * NULL and one for the rest. IN is true if the first table has a row that equals the operands.
+ * Otherwise it is NULL if some row differs from the operands only where one side is NULL, and else
+ * false. For ANY and ALL, only the least value, the greatest value and one NULL are kept and
+ * compared.
  *
  *   (IN-SUBQUERY-1) A row found by hash is checked with the real comparison. Hashing only excludes
  *       rows that cannot be equal.
@@ -15,19 +16,20 @@
  */
 #include "sql/exec/in_subquery.h"
 
+#include "sql/exec/row_set.h"
+
 /* A hash index of all the subquery's rows on one column, built on first use. When IN finds no equal
  * row, it uses this to find the rows that differ only where one side is NULL (IN-SUBQUERY-2). */
 struct column_index {
-    struct value_table rows; /* each entry points at that column of a row in the set's tables */
+    struct row_set rows; /* each row has that column, and then the subquery's values */
     bool has_null, is_made;
 };
 
 struct member_set {
     const struct bound_subquery *subquery;
-    struct arena *arena;
     /* The subquery's distinct rows without a NULL, and those with one. Each row holds the values
      * converted for comparison, and then the values as the subquery returned them. */
-    struct value_table whole, with_null;
+    struct row_set whole, with_null;
     struct column_index *indexes; /* one for each column */
     uint32_t *slots;
     struct value *values; /* scratch space for the current row */
@@ -64,7 +66,6 @@ static struct member_set *set_open(struct execution *execution,
     struct member_set *set = arena_new(execution->arena, struct member_set);
     uint32_t count = subquery->column_count;
     set->subquery = subquery;
-    set->arena = exec_arena_open(execution);
     set->values = arena_array(execution->arena, struct value, 2 * count + 1);
     set->indexes = arena_array(execution->arena, struct column_index, count);
     set->slots = arena_array(execution->arena, uint32_t, count + 1);
@@ -73,13 +74,12 @@ static struct member_set *set_open(struct execution *execution,
         set->slots[i] = subquery->query->items[i].slot;
         collations[i] = subquery->comparisons[i]->collation;
     }
-    value_table_open(&set->whole, set->arena, collations, count, 0);
-    value_table_open(&set->with_null, set->arena, collations, count, 0);
-    value_table_set_waiter(&set->whole, execution->context->waiter);
-    value_table_set_waiter(&set->with_null, execution->context->waiter);
+    const struct row_set_spec spec = {collations, count, 2 * count, ROW_SET_DISTINCT};
+    row_set_open(&set->whole, execution, &spec);
+    row_set_open(&set->with_null, execution, &spec);
     for (uint32_t i = 0; i < count; i++) {
-        value_table_expect(&set->whole, &subquery->operands[i]->type);
-        value_table_expect(&set->whole, &subquery->inner_columns[i]->type);
+        value_table_expect(&set->whole.memory, &subquery->operands[i]->type);
+        value_table_expect(&set->whole.memory, &subquery->inner_columns[i]->type);
     }
     return set;
 }
@@ -108,12 +108,6 @@ static void ends_widen(struct ends *ends, const struct value *row, uint16_t coll
         end_move(&ends->greatest, row, waiter);
 }
 
-static void table_add_once(struct value_table *table, const struct value *row) {
-    uint64_t hash = value_table_hash(table, row);
-    if (value_table_find(table, hash, row) == ROW_NONE)
-        value_table_add(table, hash, row, 2 * table->key_count);
-}
-
 /* Adds the subquery's row in the slots to the set. If `ends` is not NULL, only the least and
  * greatest non-NULL values are kept. */
 static enum status set_add(struct member_set *set, struct execution *execution, struct ends *ends) {
@@ -125,13 +119,11 @@ static enum status set_add(struct member_set *set, struct execution *execution, 
         set->values[count + i] = execution->slots[set->slots[i]];
         set->indexes[i].has_null |= value_is_null(&set->values[i]);
     }
-    if (has_null)
-        table_add_once(&set->with_null, set->values);
-    else if (ends != NULL)
-        ends_widen(ends, set->values, set->whole.collations[0], set->whole.waiter);
+    if (ends != NULL && !has_null)
+        ends_widen(ends, set->values, set->whole.spec.collations[0], execution->context->waiter);
     else
-        table_add_once(&set->whole, set->values);
-    return exec_yield(execution);
+        status = row_set_load(has_null ? &set->with_null : &set->whole, set->values);
+    return status == STATUS_OK ? exec_yield(execution) : status;
 }
 
 static enum status set_read(struct member_set *set, struct execution *execution, struct stage *root,
@@ -142,7 +134,8 @@ static enum status set_read(struct member_set *set, struct execution *execution,
         if (status != STATUS_OK) return status;
         exec_free_temporaries(execution);
     }
-    return status == STATUS_END ? STATUS_OK : status;
+    if (status == STATUS_END) status = row_set_finish_load(&set->whole);
+    return status == STATUS_OK ? row_set_finish_load(&set->with_null) : status;
 }
 
 enum status member_set_make(struct execution *execution, const struct bound_subquery *subquery,
@@ -154,10 +147,9 @@ enum status member_set_make(struct execution *execution, const struct bound_subq
     struct ends ends = {.least.arena = exec_arena_open(execution),
                         .greatest.arena = exec_arena_open(execution)};
     enum status status = set_read(set, execution, root, &ends);
-    if (value_is_null(ends.least.values)) return status;
-    table_add_once(&set->whole, ends.least.values);
-    table_add_once(&set->whole, ends.greatest.values);
-    return status;
+    if (status != STATUS_OK || value_is_null(ends.least.values)) return status;
+    status = row_set_add(&set->whole, ends.least.values);
+    return status == STATUS_OK ? row_set_add(&set->whole, ends.greatest.values) : status;
 }
 
 /* ---- probing the set ---- */
@@ -170,11 +162,11 @@ static bool is_decided(const struct member_set *set, int truth) {
     return truth == (set->subquery->kind == SUBQUERY_ANY);
 }
 
-/* Compares the operands with one stored row, and updates the result so far. */
+/* Compares the operands with one row of the subquery, and updates the result so far. */
 static enum status row_compare(const struct member_set *set, struct execution *execution,
                                const struct value *row, int *truth_io) {
     uint32_t count = set->subquery->column_count;
-    for (uint32_t i = 0; i < count; i++) execution->slots[set->slots[i]] = row[count + i];
+    for (uint32_t i = 0; i < count; i++) execution->slots[set->slots[i]] = row[i];
     int truth;
     enum status status = exec_row_truth(execution, set->subquery, &truth);
     if (status != STATUS_OK) return status;
@@ -182,53 +174,47 @@ static enum status row_compare(const struct member_set *set, struct execution *e
     return exec_yield(execution);
 }
 
-static enum status compare_each(const struct member_set *set, struct execution *execution,
-                                const struct value_table *table, int *truth_io) {
-    enum status status = STATUS_OK;
-    for (uint32_t row = 0; row < table->count && status == STATUS_OK; row++) {
-        if (is_decided(set, *truth_io)) break;
-        status = row_compare(set, execution, table->rows[row], truth_io);
-    }
-    return status;
-}
-
-/* Compares the left operands of IN with each row that the hash table finds for them. A hit is only
- * a candidate, so the real comparison decides (IN-SUBQUERY-1). The table's keys are the columns
- * from `first` on. */
+/* Compares the left operands with each row that has these keys, or with all rows if `keys` is NULL.
+ * A hit is only a candidate, so the real comparison decides (IN-SUBQUERY-1). */
 static enum status compare_found(const struct member_set *set, struct execution *execution,
-                                 const struct value_table *table, uint32_t first, int *truth_io) {
-    const struct value *keys = set->values + first;
+                                 struct row_set *rows, const struct value *keys, int *truth_io) {
+    const struct value *row;
     enum status status = STATUS_OK;
-    uint32_t row = value_table_find(table, value_table_hash(table, keys), keys);
-    while (row != ROW_NONE) {
-        status = row_compare(set, execution, table->rows[row] - first, truth_io);
-        if (status != STATUS_OK || is_decided(set, *truth_io)) break;
-        row = value_table_find_older(table, row, keys);
-    }
-    return status;
+    row_set_search(rows, keys);
+    while (status == STATUS_OK && !is_decided(set, *truth_io) &&
+           (status = row_set_next(rows, &row)) == STATUS_OK)
+        status = row_compare(set, execution, row + rows->spec.key_count, truth_io);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
-static enum status index_add(struct value_table *index, struct execution *execution,
-                             const struct value_table *table, uint32_t column) {
+static enum status index_add(struct row_set *index, struct execution *execution,
+                             struct row_set *rows, uint32_t column) {
+    const uint32_t count = rows->spec.key_count;
+    struct value *entry = arena_array(execution->arena, struct value, 1 + count);
+    const struct value *row;
     enum status status = STATUS_OK;
-    for (uint32_t row = 0; row < table->count && status == STATUS_OK; row++) {
-        struct value *key = table->rows[row] + column;
-        value_table_add_placed(index, value_table_hash(index, key), key);
-        status = exec_yield(execution);
+    row_set_search(rows, NULL);
+    while (status == STATUS_OK && (status = row_set_next(rows, &row)) == STATUS_OK) {
+        entry[0] = row[column];
+        memcpy(entry + 1, row + count, count * sizeof *row);
+        status = row_set_load(index, entry);
+        if (status == STATUS_OK) status = exec_yield(execution);
     }
-    return status;
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status index_make(struct member_set *set, struct execution *execution,
                               uint32_t column) {
     struct column_index *index = &set->indexes[column];
     if (index->is_made) return STATUS_OK;
-    value_table_open(&index->rows, set->arena, &set->whole.collations[column], 1, 0);
-    value_table_set_waiter(&index->rows, set->whole.waiter);
-    value_table_expect(&index->rows, &set->subquery->operands[column]->type);
-    value_table_expect(&index->rows, &set->subquery->inner_columns[column]->type);
+    const struct row_set_spec spec = {&set->whole.spec.collations[column], 1,
+                                      1 + set->subquery->column_count, ROW_SET_ALL};
+    row_set_open(&index->rows, execution, &spec);
+    value_table_expect(&index->rows.memory, &set->subquery->operands[column]->type);
+    value_table_expect(&index->rows.memory, &set->subquery->inner_columns[column]->type);
     enum status status = index_add(&index->rows, execution, &set->whole, column);
     if (status == STATUS_OK) status = index_add(&index->rows, execution, &set->with_null, column);
+    if (status == STATUS_OK) status = row_set_finish_load(&index->rows);
     index->is_made = status == STATUS_OK;
     return status;
 }
@@ -237,16 +223,16 @@ static enum status index_make(struct member_set *set, struct execution *executio
  * (IN-SUBQUERY-2). If a left operand is NULL, the rows without NULL are candidates too, and `whole`
  * is their table. Otherwise `whole` is a null pointer. */
 static enum status compare_unknown(struct member_set *set, struct execution *execution,
-                                   const struct value_table *whole, int *truth_io) {
+                                   struct row_set *whole, int *truth_io) {
     for (uint32_t i = 0; i < set->subquery->column_count; i++) {
         if (set->indexes[i].has_null || value_is_null(&set->values[i])) continue;
         enum status status = index_make(set, execution, i);
         if (status != STATUS_OK) return status;
-        return compare_found(set, execution, &set->indexes[i].rows, i, truth_io);
+        return compare_found(set, execution, &set->indexes[i].rows, &set->values[i], truth_io);
     }
-    enum status status = compare_each(set, execution, &set->with_null, truth_io);
+    enum status status = compare_found(set, execution, &set->with_null, NULL, truth_io);
     if (status != STATUS_OK || whole == NULL) return status;
-    return compare_each(set, execution, whole, truth_io);
+    return compare_found(set, execution, whole, NULL, truth_io);
 }
 
 static enum status truth_of_in(struct member_set *set, struct execution *execution, int *truth_io) {
@@ -254,7 +240,7 @@ static enum status truth_of_in(struct member_set *set, struct execution *executi
     enum status status = side_eval(set, execution, set->subquery->operands, &has_null);
     if (status != STATUS_OK) return status;
     if (has_null) return compare_unknown(set, execution, &set->whole, truth_io);
-    status = compare_found(set, execution, &set->whole, 0, truth_io);
+    status = compare_found(set, execution, &set->whole, set->values, truth_io);
     if (status != STATUS_OK || *truth_io != 0 || set->with_null.count == 0) return status;
     return compare_unknown(set, execution, NULL, truth_io);
 }
@@ -262,6 +248,7 @@ static enum status truth_of_in(struct member_set *set, struct execution *executi
 enum status member_set_truth(struct member_set *set, struct execution *execution, int *truth_out) {
     *truth_out = set->subquery->kind == SUBQUERY_ALL ? 1 : 0;
     if (set->subquery->kind == SUBQUERY_IN) return truth_of_in(set, execution, truth_out);
-    enum status status = compare_each(set, execution, &set->whole, truth_out);
-    return status == STATUS_OK ? compare_each(set, execution, &set->with_null, truth_out) : status;
+    enum status status = compare_found(set, execution, &set->whole, NULL, truth_out);
+    return status == STATUS_OK ? compare_found(set, execution, &set->with_null, NULL, truth_out)
+                               : status;
 }

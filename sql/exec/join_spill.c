@@ -129,6 +129,5 @@ void join_spill_seek(const struct join_spill *spill, uint64_t hash, struct spill
     const struct join_directory *entry = spill->directory;
     for (uint32_t level = 0; entry->children != NULL; level++)
         entry = &entry->children[partitions_index(hash, level)];
-    reader->at = entry->from;
-    reader->end = entry->to;
+    spill_reader_seek(reader, entry->from, entry->to);
 }

@@ -7,7 +7,7 @@
  *   rows --> piece, piece, piece, ..          (memory)  --+
  *              \ full: merged \                            +--> heap of runs --> rows in order
  *               file run, file run, ..                   --+
- *                 \ too many: merged into one file run
+ *                 \ too many of one level: merged into a run of the next
  *
  *   (SORTER-1) The sort is stable. Each row's tag is its number in the input, and breaks ties.
  *   (SORTER-2) The sorter never blocks other fibers for longer than one pass over one piece.
@@ -22,6 +22,8 @@
  *   (SORTER-6) With SORTER_FIRST, duplicates are dropped when a piece is sorted and when file runs
  *       are merged. Once memory holds more than a few rows, a hash table rejects duplicates as they
  *       are added, so that no two pieces share a key.
+ *   (SORTER-7) A merge needs a buffer for each file run, which holds at least one row. So fewer
+ *       runs are merged at once if rows are long or memory is short.
  */
 #include "sql/exec/sorter.h"
 
@@ -32,7 +34,8 @@
 #include "row/text/collation.h"
 
 #define PIECE_ROWS         4096
-#define FILE_RUNS_MAX      64 /* each needs a 64 KiB read buffer, so 4 MiB in all */
+#define FAN_IN_MAX         64
+#define MERGE_BYTES_MIN    MIB /* the read buffers that a merge may always have (SORTER-7) */
 #define KEEP_FEW_MAX       8192
 #define KEEP_MORE          1024
 #define REST_ROWS_MAX      (2 * KEEP_FEW_MAX + KEEP_MORE) /* most rows that are sorted at once */
@@ -51,6 +54,7 @@ struct run {
     uint64_t at, end;        /* for a run in memory, its remaining range in sorter.rows */
     struct spill *spill;     /* the run's file, or NULL for a run in memory */
     struct spill_reader reader;
+    uint32_t level; /* how many merges of files have led to it */
 };
 
 struct run_list {
@@ -61,9 +65,9 @@ struct run_list {
 struct sorter {
     struct execution *execution;
     struct sorter_spec spec;
-    /* `arena` holds the rows, `other` is the spare for keep_top_rows, and `read_arena` holds the
-     * buffers of the file readers. */
-    struct arena *arena, *other, *read_arena;
+    /* `arena` holds the rows, `other` is the spare for keep_top_rows, and the last two hold the
+ * buffers of the files. */
+    struct arena *arena, *other, *read_arena, *write_arena;
     struct abbreviated_item *rows, *spare; /* each item points to a struct packed_row */
     enum key_kind key_kind;
     /* the keys of the rows in memory, for dropping duplicates (SORTER-6); lives in `arena` */
@@ -71,13 +75,13 @@ struct sorter {
     uint16_t *collations; /* the collation of each sort key */
     struct arena *given_arena;
     uint64_t count, capacity, piece_start; /* rows[piece_start ..) are not sorted yet */
-    uint64_t added, given;
+    uint64_t added, given, row_bytes_max;
     /* In a top-N sort, the last of the N best rows so far. Rows that sort after it are dropped at
      * once (SORTER-4). */
     struct packed_row *last_kept;
     struct run_list memory_runs, file_runs;
     struct run **heap;
-    uint32_t heap_count;
+    uint32_t heap_count, heap_capacity;
     /* the limit is small, so only the first spec.keep rows are kept while rows are added (SORTER-4)
      */
     bool is_top_n;
@@ -303,7 +307,10 @@ static enum status heap_add(struct sorter *sorter, struct run_list *list) {
 static enum status heap_make(struct sorter *sorter, struct run_list *memory,
                              struct run_list *files) {
     uint32_t count = (memory == NULL ? 0 : memory->count) + (files == NULL ? 0 : files->count);
-    sorter->heap = arena_array(sorter->execution->arena, struct run *, count + 1);
+    if (count > sorter->heap_capacity) {
+        sorter->heap_capacity = 2 * count;
+        sorter->heap = arena_array(sorter->execution->arena, struct run *, sorter->heap_capacity);
+    }
     sorter->heap_count = 0;
     if (files != NULL && files->count > 0) {
         if (sorter->read_arena == NULL) sorter->read_arena = exec_arena_open(sorter->execution);
@@ -346,8 +353,8 @@ static enum status heap_step(struct sorter *sorter) {
 /* Merges the runs of the heap into a new spill file. */
 static enum status heap_write(struct sorter *sorter, struct spill **out) {
     struct execution *execution = sorter->execution;
-    struct arena *arena = exec_arena_open(execution);
-    enum status status = spill_open(execution, arena, out);
+    if (sorter->write_arena == NULL) sorter->write_arena = exec_arena_open(execution);
+    enum status status = spill_open(execution, sorter->write_arena, out);
     uint64_t wanted = sorter->spec.keep;
     while (status == STATUS_OK && sorter->heap_count > 0 && wanted-- > 0) {
         status = spill_add(execution, *out, sorter->heap[0]->next);
@@ -356,18 +363,48 @@ static enum status heap_write(struct sorter *sorter, struct spill **out) {
     }
     if (status == STATUS_OK) status = spill_flush(execution, *out);
     if (execution->context->counts != NULL) execution->context->counts->sort_merges++;
-    arena_close(arena);
+    arena_close(sorter->write_arena);
     return status;
 }
 
-static enum status files_merge(struct sorter *sorter) {
-    struct spill *spill;
-    enum status status = heap_make(sorter, NULL, &sorter->file_runs);
-    if (status == STATUS_OK) status = heap_write(sorter, &spill);
+/* Returns how many file runs are merged at once (SORTER-7). */
+static uint32_t fan_in(const struct sorter *sorter) {
+    const uint64_t bytes =
+        sorter->arena->source->is_short ? 0 : sorter->execution->context->keep_bytes / 4;
+    const uint64_t count =
+        MAX(bytes, MERGE_BYTES_MIN) / MAX(sorter->row_bytes_max, SPILL_BLOCK_BYTES);
+    return (uint32_t)MIN(MAX(count, (uint64_t)2), (uint64_t)FAN_IN_MAX);
+}
+
+/* Merges the newest file runs, which are the shortest, into one. */
+static enum status files_merge(struct sorter *sorter, uint32_t count) {
+    struct run_list *all = &sorter->file_runs;
+    struct run_list newest = {.items = all->items + all->count - count, .count = count};
+    struct run merged = {0};
+    enum status status = heap_make(sorter, NULL, &newest);
+    if (status == STATUS_OK) status = heap_write(sorter, &merged.spill);
     if (status != STATUS_OK) return status;
-    file_runs_close(sorter);
-    run_add(sorter, &sorter->file_runs)->spill = spill;
+    for (uint32_t i = 0; i < count; i++) {
+        spill_close(sorter->execution, newest.items[i].spill);
+        merged.level = MAX(merged.level, newest.items[i].level);
+    }
+    /* If the fan-in has shrunk, older runs of a lower level are left over, and only join in. */
+    merged.level = MAX(merged.level, newest.items[0].level + 1);
+    arena_reset(sorter->read_arena);
+    newest.items[0] = merged;
+    all->count -= count - 1;
     return STATUS_OK;
+}
+
+/* Merges runs only with those of their own level, so that a row is written once for each level. */
+static enum status files_merge_levels(struct sorter *sorter) {
+    const struct run_list *all = &sorter->file_runs;
+    const uint32_t count = fan_in(sorter);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && all->count >= count &&
+           all->items[all->count - count].level <= all->items[all->count - 1].level)
+        status = files_merge(sorter, count);
+    return status;
 }
 
 static enum status memory_write(struct sorter *sorter) {
@@ -381,7 +418,7 @@ static enum status memory_write(struct sorter *sorter) {
     sorter->count = sorter->piece_start = 0;
     yielding_arena_reset(sorter->execution->context->waiter, sorter->arena);
     seen_forget(sorter);
-    return sorter->file_runs.count < FILE_RUNS_MAX ? STATUS_OK : files_merge(sorter);
+    return files_merge_levels(sorter);
 }
 
 /* ---- top-N ---- */
@@ -430,7 +467,10 @@ static void rows_grow(struct sorter *sorter) {
 /* After a row was added, does what has become due: spills the rows to a file, drops those beyond a
  * top-N limit, or sorts the latest rows into a run. */
 static enum status rows_settle(struct sorter *sorter) {
-    bool is_full = exec_is_full(sorter->execution, sorter->arena);
+    /* Under a tiny limit, the runs grow to one block, so that not every row costs a file. */
+    const bool is_full =
+        exec_is_full(sorter->execution, sorter->arena) &&
+        (sorter->arena->used_bytes >= SPILL_BLOCK_BYTES || sorter->count >= sorter->added / 8);
     if (is_full && sorter->is_top_n) { /* even the first N rows do not fit */
         sorter->is_top_n = false;
         sorter->last_kept = NULL;
@@ -457,6 +497,7 @@ enum status sorter_add(struct sorter *sorter, const struct value *values) {
     struct packed_row *row =
         row_pack(sorter->execution, sorter->arena, values, sorter->spec.value_count, tag);
     sorter->rows[sorter->count++] = (struct abbreviated_item){head, row};
+    sorter->row_bytes_max = MAX(sorter->row_bytes_max, (uint64_t)row->size);
     if (is_hashed) value_table_add_placed(&sorter->seen, hash, row->values);
     return rows_settle(sorter);
 }
@@ -467,7 +508,13 @@ enum status sorter_finish(struct sorter *sorter) {
     CHECK(!sorter->is_finished);
     sorter->is_finished = true;
     piece_sort(sorter);
-    return heap_make(sorter, &sorter->memory_runs, &sorter->file_runs);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && sorter->file_runs.count > 0 &&
+           sorter->file_runs.count > fan_in(sorter))
+        status =
+            files_merge(sorter, MIN(fan_in(sorter), sorter->file_runs.count - fan_in(sorter) + 1));
+    return status == STATUS_OK ? heap_make(sorter, &sorter->memory_runs, &sorter->file_runs)
+                               : status;
 }
 
 enum status sorter_next(struct sorter *sorter, const struct value **values_out) {

@@ -6,10 +6,10 @@
  * values, and returns the row inside its buffer without a copy. That is why buffers and rows are
  * aligned to 16 bytes.
  *
- *   (EXEC-SPILL-2) Each writer and reader has one buffer of BLOCK_BYTES. A larger row is written
- *       directly, and makes the reader's buffer grow.
- *   (EXEC-SPILL-3) A reader is opened only on a flushed file, and ends at the size that the file
- *       had then.
+ *   (EXEC-SPILL-2) Each writer and reader has one buffer of SPILL_BLOCK_BYTES. A larger row is
+ *       written directly, and makes the reader's buffer grow.
+ *   (EXEC-SPILL-3) A reader ends at the size that the file had when it was opened. It also sees the
+ *       rows that are still in the writer's buffer.
  *   (EXEC-SPILL-4) Many operators that each stay within their own limit can together exceed the
  *       statement's budget. So they spill earlier once half of that budget is in use. They also do
  *       when the connection is short of memory (ARENA-3), since many statements may be sorting at
@@ -22,13 +22,12 @@
 
 #include "base/spill_files.h"
 
-#define BLOCK_BYTES ((size_t)64 * 1024)
 /* Once a statement has used half of its memory budget, each operator spills beyond 1/16 of the
  * budget (EXEC-SPILL-4). */
 #define SHORT_SHARE 16
 /* An operator spills beyond this size while its connection is short of memory. */
 #define SHORT_KEEP_BYTES (512 * KIB)
-static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is read or written in one call");
+static_assert(SPILL_BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is read or written in one call");
 
 /* ---- packed rows ---- */
 
@@ -63,8 +62,8 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
     yielding_copy(waiter, tail, slice_of(from, size));
 }
 
-struct packed_row *row_pack(struct execution *execution, struct arena *arena,
-                            const struct value *values, uint32_t count, uint64_t tag) {
+struct packed_row *row_pack_yielding(struct waiter *waiter, struct arena *arena,
+                                     const struct value *values, uint32_t count, uint64_t tag) {
     size_t size = packed_size(values, count);
     /* The bit fields cannot overflow, because the values already fit into the statement's memory.
      */
@@ -79,10 +78,10 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
         uint32_t alias = value_first_alias(values, i);
         row->values[i].bytes = alias < i ? row->values[alias].bytes : tail;
         if (alias < i) continue;
-        tail_write(execution->context->waiter, &values[i], tail);
+        tail_write(waiter, &values[i], tail);
         tail += tail_size(&values[i]);
     }
-    waiter_count(execution->context->waiter, size);
+    waiter_count(waiter, size);
     return row;
 }
 
@@ -101,16 +100,20 @@ static void row_fix_pointers(struct packed_row *row) {
     }
 }
 
-struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
-                                 const struct packed_row *row) {
-    struct packed_row *copy = arena_alloc(arena, row->size);
-    yielding_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
-    waiter_count(execution->context->waiter, row->size / 4);
+struct packed_row *row_unpack(struct waiter *waiter, struct arena *arena, struct slice bytes) {
+    struct packed_row *copy = arena_alloc(arena, bytes.size);
+    yielding_copy(waiter, (uint8_t *)copy, bytes);
+    waiter_count(waiter, bytes.size / 4);
     row_fix_pointers(copy);
     return copy;
 }
 
 /* ---- files ---- */
+
+bool spill_is_due(const struct arena *arena, uint64_t keep_bytes) {
+    if (arena->source->is_short) keep_bytes = MIN(keep_bytes, SHORT_KEEP_BYTES);
+    return arena->used_bytes > keep_bytes;
+}
 
 bool exec_is_full(const struct execution *execution, const struct arena *arena) {
     const struct exec_context *context = execution->context;
@@ -119,25 +122,23 @@ bool exec_is_full(const struct execution *execution, const struct arena *arena) 
      * within their own limits could together exceed it (EXEC-SPILL-4). */
     if (budget_bytes != 0 && context->held_bytes > budget_bytes / 2)
         keep_bytes = MIN(keep_bytes, budget_bytes / SHORT_SHARE);
-    if (arena->source->is_short) keep_bytes = MIN(keep_bytes, SHORT_KEEP_BYTES);
-    return context->spill_files != NULL && arena->used_bytes > keep_bytes;
+    return context->spill_files != NULL && spill_is_due(arena, keep_bytes);
 }
 
-static enum status spill_failed(struct execution *execution, enum status status) {
-    if (status == STATUS_FULL) {
-        return diagnostics_error(execution->eval->diagnostics, ER_TEMP_FILE_WRITE_FAILURE);
-    }
-    return exec_report_failure(execution, status);
+enum status spill_report(struct diagnostics *diagnostics, enum status status) {
+    if (status == STATUS_OK || status == STATUS_END) return status;
+    return status == STATUS_FULL ? diagnostics_error(diagnostics, ER_TEMP_FILE_WRITE_FAILURE)
+                                 : diagnostics_status(diagnostics, status);
 }
 
 enum status spill_open(struct execution *execution, struct arena *arena, struct spill **out) {
     struct exec_context *context = execution->context;
     struct spill *spill = arena_new(execution->arena, struct spill);
     enum status status = context->spill_files->open(context->spill_files, &spill->file);
-    if (status != STATUS_OK) return spill_failed(execution, status);
+    if (status != STATUS_OK) return spill_report(execution->eval->diagnostics, status);
     spill->next = context->spills;
     context->spills = spill;
-    spill->block = arena_alloc(arena, BLOCK_BYTES);
+    spill->block = arena_alloc(arena, SPILL_BLOCK_BYTES);
     *out = spill;
     if (context->counts != NULL) context->counts->files++;
     return STATUS_OK;
@@ -147,10 +148,10 @@ static enum status file_append(struct execution *execution, struct spill *spill,
                                struct slice bytes) {
     struct spill_files *files = execution->context->spill_files;
     while (bytes.size > 0) {
-        size_t piece = MIN(bytes.size, BLOCK_BYTES);
+        size_t piece = MIN(bytes.size, SPILL_BLOCK_BYTES);
         const struct spill_piece part = {spill->size, slice_part(bytes, 0, piece)};
         enum status status = files->write(files, spill->file, &part, 1);
-        if (status != STATUS_OK) return spill_failed(execution, status);
+        if (status != STATUS_OK) return spill_report(execution->eval->diagnostics, status);
         spill->size += piece;
         bytes = slice_part(bytes, piece, bytes.size);
         waiter_count(execution->context->waiter, piece / 4);
@@ -169,10 +170,10 @@ enum status spill_add(struct execution *execution, struct spill *spill,
                       const struct packed_row *row) {
     CHECK(spill->file != NULL && row->size % 16 == 0);
     enum status status = STATUS_OK;
-    if (row->size > BLOCK_BYTES - spill->used) status = spill_flush(execution, spill);
+    if (row->size > SPILL_BLOCK_BYTES - spill->used) status = spill_flush(execution, spill);
     if (status != STATUS_OK) return status;
     spill->row_count++;
-    if (row->size > BLOCK_BYTES) {
+    if (row->size > SPILL_BLOCK_BYTES) {
         /* A row that is larger than the buffer is written directly (EXEC-SPILL-2). */
         return file_append(execution, spill, slice_of((const uint8_t *)row, row->size));
     }
@@ -190,8 +191,16 @@ void spill_close(struct execution *execution, struct spill *spill) {
 /* ---- reading ---- */
 
 void spill_reader_open(struct spill_reader *reader, struct spill *spill, struct arena *arena) {
-    CHECK(spill->used == 0); /* the file must be flushed (EXEC-SPILL-3) */
-    *reader = (struct spill_reader){.spill = spill, .arena = arena, .end = spill->size};
+    *reader = (struct spill_reader){.spill = spill, .arena = arena, .end = spill_end(spill)};
+}
+
+/* Reads bytes from the file, and from the writer's buffer beyond its end (EXEC-SPILL-3). */
+static enum status file_read(struct spill_files *files, const struct spill *spill, uint64_t at,
+                             uint8_t *to, size_t size) {
+    const size_t stored = MIN(size, spill->size - MIN(at, spill->size));
+    if (stored < size)
+        memcpy(to + stored, spill->block + (at + stored - spill->size), size - stored);
+    return stored == 0 ? STATUS_OK : files->read(files, spill->file, at, to, stored);
 }
 
 /* Reads from the file until the buffer has at least `need` unconsumed bytes. The file must have
@@ -203,7 +212,8 @@ static enum status reader_fill(struct execution *execution, struct spill_reader 
     uint8_t *block = reader->block;
     if (reader->capacity < need) {
         /* Grow by at least half, because the old buffers stay in the arena until it is reset. */
-        reader->capacity = MAX(MAX(need, BLOCK_BYTES), reader->capacity + reader->capacity / 2);
+        reader->capacity =
+            MAX(MAX(need, SPILL_BLOCK_BYTES), reader->capacity + reader->capacity / 2);
         block = arena_alloc(reader->arena, reader->capacity);
     }
     if (left > 0) memmove(block, reader->block + reader->from, left);
@@ -211,13 +221,13 @@ static enum status reader_fill(struct execution *execution, struct spill_reader 
     reader->from = 0;
     reader->to = left;
     struct spill_files *files = execution->context->spill_files;
-    while (reader->to < need || (reader->at < reader->end && reader->to < BLOCK_BYTES)) {
+    while (reader->to < need || (reader->at < reader->end && reader->to < SPILL_BLOCK_BYTES)) {
         size_t room = reader->capacity - reader->to;
-        size_t piece = (size_t)MIN((uint64_t)MIN(room, BLOCK_BYTES), reader->end - reader->at);
+        size_t piece =
+            (size_t)MIN((uint64_t)MIN(room, SPILL_BLOCK_BYTES), reader->end - reader->at);
         CHECK(piece > 0);
-        enum status status =
-            files->read(files, reader->spill->file, reader->at, block + reader->to, piece);
-        if (status != STATUS_OK) return spill_failed(execution, status);
+        enum status status = file_read(files, reader->spill, reader->at, block + reader->to, piece);
+        if (status != STATUS_OK) return spill_report(execution->eval->diagnostics, status);
         reader->at += piece;
         reader->to += piece;
         waiter_count(execution->context->waiter, piece / 4);

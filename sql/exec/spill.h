@@ -22,12 +22,23 @@ struct packed_row {
 static_assert(sizeof(struct packed_row) == 16, "values are aligned in blocks of rows");
 
 /* Copies the values into a packed row in `arena`. It may yield while it copies long values. */
-struct packed_row *row_pack(struct execution *execution, struct arena *arena,
-                            const struct value *values, uint32_t count, uint64_t tag);
-struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
-                                 const struct packed_row *row);
+struct packed_row *row_pack_yielding(struct waiter *waiter, struct arena *arena,
+                                     const struct value *values, uint32_t count, uint64_t tag);
+static inline struct packed_row *row_pack(struct execution *execution, struct arena *arena,
+                                          const struct value *values, uint32_t count,
+                                          uint64_t tag) {
+    return row_pack_yielding(execution->context->waiter, arena, values, count, tag);
+}
+/* Copies the bytes of a packed row, which need not be aligned, into a usable row in `arena`. */
+struct packed_row *row_unpack(struct waiter *waiter, struct arena *arena, struct slice bytes);
+static inline struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
+                                               const struct packed_row *row) {
+    return row_unpack(execution->context->waiter, arena, slice_of(row, row->size));
+}
 
 /* ---- files ---- */
+
+#define SPILL_BLOCK_BYTES ((size_t)64 * 1024) /* the buffer of each writer and reader */
 
 struct spill {
     struct spill_file *file; /* NULL once it is closed */
@@ -41,12 +52,18 @@ struct spill {
 /* Returns whether an operator must start to spill, because its arena exceeds the limit and the
  * session can create spill files (EXEC-SPILL-1). */
 bool exec_is_full(const struct execution *execution, const struct arena *arena);
+/* Returns whether the arena exceeds keep_bytes, or a lower limit while memory is short. */
+bool spill_is_due(const struct arena *arena, uint64_t keep_bytes);
+/* Reports the failure of a spill file in the diagnostics. OK and END are only passed on. */
+MUST_USE enum status spill_report(struct diagnostics *diagnostics, enum status status);
+/* Opens a buffer pool for base/spill_tree.h, which is freed with the execution. */
+struct spill_pages *exec_pages_open(struct execution *execution);
 /* Creates a spill file. Its write buffer lives in `arena`, and is not needed after spill_flush. */
 MUST_USE enum status spill_open(struct execution *execution, struct arena *arena,
                                 struct spill **out);
 MUST_USE enum status spill_add(struct execution *execution, struct spill *spill,
                                const struct packed_row *row);
-/* Writes out the buffered rows. It must be called before the file is read. */
+/* Writes out the buffered rows. */
 MUST_USE enum status spill_flush(struct execution *execution, struct spill *spill);
 void spill_close(struct execution *execution, struct spill *spill);
 
@@ -60,6 +77,14 @@ struct spill_reader {
 };
 /* Starts to read the file from its beginning. The read buffer is allocated in `arena`. */
 void spill_reader_open(struct spill_reader *reader, struct spill *spill, struct arena *arena);
+/* Returns the offset of the next row that will be added. */
+static inline uint64_t spill_end(const struct spill *spill) { return spill->size + spill->used; }
+/* Makes the reader return the rows between two results of spill_end. */
+static inline void spill_reader_seek(struct spill_reader *reader, uint64_t from, uint64_t to) {
+    reader->at = from;
+    reader->end = to;
+    reader->from = reader->to = 0;
+}
 /* Returns the next row, or STATUS_END after the last one. The row is valid until the next call. */
 MUST_USE enum status spill_read(struct execution *execution, struct spill_reader *reader,
                                 struct packed_row **row_out);
@@ -88,6 +113,7 @@ struct partitions {
     struct spill *reading; /* the current input file; NULL while the operator's input is read */
     uint32_t level;        /* the recursion depth of the current input */
     uint64_t added_count;  /* rows spilled from the current input */
+    uint64_t tag;          /* the hash of the row that partitions_read_slots has read last */
 };
 /* Returns whether a new key of the current input may be stored in `arena`. If not, the caller must
  * spill its row with partitions_add. */

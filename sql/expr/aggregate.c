@@ -10,9 +10,9 @@
  * Variances", Stanford report STAN-CS-79-773, 1979).
  *
  * DISTINCT keeps one entry for each combination of values in a hash table (sql/expr/value_table.h),
- * and GROUP_CONCAT keeps one for each row. An entry holds the arguments and then the ORDER BY keys.
- * GROUP_CONCAT sorts the entries when its result is read. The JSON aggregates are in
- * aggregate_json.c.
+ * and GROUP_CONCAT keeps one for each row that may reach its result. An entry holds the arguments
+ * and then the ORDER BY keys. GROUP_CONCAT sorts the entries when its result is read. The JSON
+ * aggregates are in aggregate_json.c.
  */
 #include "sql/expr/aggregate.h"
 
@@ -68,8 +68,27 @@ static bool is_repeated(const struct bound_aggregate *aggregate, struct aggregat
     return false;
 }
 
-static void entry_add(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                      const struct value *values) {
+/* Returns the limit of GROUP_CONCAT's result. It is capped by max_allowed_packet, because a longer
+ * value could not be sent. */
+static uint64_t concat_bytes_max(const struct eval_context *context) {
+    uint64_t packet_bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
+    return MIN(context->group_concat_bytes_max, packet_bytes_max);
+}
+
+/* Returns whether GROUP_CONCAT's result is cut before any entry that sorts after those so far. */
+static bool concat_is_full(const struct bound_aggregate *aggregate,
+                           const struct aggregate_state *state,
+                           const struct eval_context *context) {
+    return aggregate_kind_of(aggregate) == AGGREGATE_KIND_GROUP_CONCAT &&
+           state->text_bytes > concat_bytes_max(context) + aggregate->separator.size;
+}
+
+static void concat_add(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                       const struct value *values) {
+    uint64_t bytes = aggregate->separator.size;
+    for (uint32_t i = 0; i < aggregate->arg_count; i++) bytes += values[i].size;
+    state->text_bytes += bytes;
+    if (aggregate->is_distinct || (bytes == 0 && state->entries != NULL)) return;
     if (state->entries == NULL) entries_open(aggregate, state);
     value_table_add(state->entries, 0, values, entry_width(aggregate));
 }
@@ -222,9 +241,7 @@ static void add_values(const struct bound_aggregate *aggregate, struct aggregate
     case AGGREGATE_KIND_ANY_VALUE:
         if (state->count == 1) state->value = value_copy(&values[0], state->arena);
         return;
-    case AGGREGATE_KIND_GROUP_CONCAT:
-        if (!aggregate->is_distinct) entry_add(aggregate, state, values);
-        return;
+    case AGGREGATE_KIND_GROUP_CONCAT: concat_add(aggregate, state, values); return;
     case AGGREGATE_KIND_STD_POP:
     case AGGREGATE_KIND_STD_SAMP:
     case AGGREGATE_KIND_VAR_POP:
@@ -263,7 +280,12 @@ enum status aggregate_add(const struct bound_aggregate *aggregate, struct aggreg
     if (width > 1) values = arena_array(context->arena, struct value, width);
     enum status status = entry_eval(aggregate, context, values);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    if (aggregate->is_distinct && is_repeated(aggregate, state, values)) return STATUS_OK;
+    if (kind == AGGREGATE_KIND_GROUP_CONCAT && aggregate->order_count == 0 &&
+        concat_is_full(aggregate, state, context))
+        return STATUS_OK;
+    if (aggregate->is_distinct && kind != AGGREGATE_KIND_MIN && kind != AGGREGATE_KIND_MAX &&
+        is_repeated(aggregate, state, values))
+        return STATUS_OK;
     if (is_of_bit_strings(aggregate)) return add_bit_string(aggregate, state, context, values);
     if (kind == AGGREGATE_KIND_JSON_OBJECT) {
         status = aggregate_json_key(context, &values[0]);
@@ -283,7 +305,11 @@ enum status aggregate_eval_unseen(const struct bound_aggregate *aggregate,
                                   const struct aggregate_state *state, struct eval_context *context,
                                   struct value *args_out) {
     enum status status = entry_eval(aggregate, context, args_out);
-    if (status != STATUS_OK || state->entries == NULL) return status;
+    if (status != STATUS_OK) return status;
+    if (aggregate_kind_of(aggregate) == AGGREGATE_KIND_JSON_OBJECT)
+        return aggregate_json_key(context, &args_out[0]);
+    if (aggregate->order_count == 0 && concat_is_full(aggregate, state, context)) return STATUS_END;
+    if (!aggregate->is_distinct || state->entries == NULL) return STATUS_OK;
     uint64_t hash = value_table_hash(state->entries, args_out);
     return value_table_find(state->entries, hash, args_out) == ROW_NONE ? STATUS_OK : STATUS_END;
 }
@@ -291,6 +317,27 @@ enum status aggregate_eval_unseen(const struct bound_aggregate *aggregate,
 void aggregate_add_unseen(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                           const struct value *args) {
     add_values(aggregate, state, args);
+}
+
+bool aggregate_collects(const struct bound_aggregate *aggregate) {
+    const enum aggregate_kind kind = aggregate_kind_of(aggregate);
+    return kind == AGGREGATE_KIND_GROUP_CONCAT || kind >= AGGREGATE_KIND_JSON_ARRAY;
+}
+
+void aggregate_resume(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                      struct arena *arena) {
+    state->arena = arena;
+    if (state->entries != NULL) state->entries->arena = arena;
+    if (state->array != NULL) state->array->text.arena = state->array->tags.arena = arena;
+    /* The entries so far may sort after all that follow. */
+    if (aggregate->order_count > 0) state->text_bytes = 0;
+}
+
+void aggregate_add_sorted(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                          const struct eval_context *context, const struct value *args) {
+    if (concat_is_full(aggregate, state, context)) return;
+    if (!aggregate->is_distinct || !is_repeated(aggregate, state, args))
+        add_values(aggregate, state, args);
 }
 
 /* ---- merging partial results from shards ---- */
@@ -483,13 +530,6 @@ static int entry_order(const void *a, const void *b, void *of) {
         if (order != 0) return by->is_descending ? -order : order;
     }
     return 0;
-}
-
-/* Returns the limit of GROUP_CONCAT's result. It is capped by max_allowed_packet, because a longer
- * value could not be sent. */
-static uint64_t concat_bytes_max(const struct eval_context *context) {
-    uint64_t packet_bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
-    return MIN(context->group_concat_bytes_max, packet_bytes_max);
 }
 
 /* Truncates GROUP_CONCAT's result to its limit at a character boundary, with the warning

@@ -76,7 +76,10 @@ struct aggregate_state {
     struct arena *arena;
     struct waiter *waiter; /* the fiber that yields during long work, or NULL */
     uint64_t count;        /* number of values added, or of rows for COUNT(*) */
-    uint64_t bits;
+    union {
+        uint64_t bits;
+        uint64_t text_bytes; /* the length of GROUP_CONCAT's entries, each with a separator */
+    };
     __int128 whole;         /* sum of the integers, or of the coefficients of small decimals */
     struct decimal decimal; /* sum of the decimals that are not in `whole` */
     /* `sum` is the sum of doubles. For STD and VARIANCE it is the mean, and `squares` is the sum of
@@ -98,14 +101,22 @@ MUST_USE enum status aggregate_add(const struct bound_aggregate *aggregate,
 /* Returns whether this is COUNT, SUM or AVG with DISTINCT. The order of their values does not
  * matter, so the executor may spill the values, remove duplicates itself, and add them later. */
 bool aggregate_can_defer_distinct(const struct bound_aggregate *aggregate);
-/* Evaluates the current row's arguments into args_out without adding them. Returns STATUS_END if
- * the state has already seen these values, or one of them is NULL. */
+/* Returns whether this is GROUP_CONCAT or a JSON aggregate, whose state grows with each row. */
+bool aggregate_collects(const struct bound_aggregate *aggregate);
+/* Evaluates the current row's arguments and ORDER BY keys into args_out without adding them.
+ * Returns STATUS_END if they cannot change the result, as for a NULL or a repeated value. */
 MUST_USE enum status aggregate_eval_unseen(const struct bound_aggregate *aggregate,
                                            const struct aggregate_state *state,
                                            struct eval_context *context, struct value *args_out);
 /* Adds values that the caller has already deduplicated. The state does not remember them. */
 void aggregate_add_unseen(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                           const struct value *args);
+/* Lets the state of a collecting aggregate allocate from another arena. The executor then adds the
+ * values that it has deferred, sorted by the aggregate's ORDER BY, and reads the result. */
+void aggregate_resume(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                      struct arena *arena);
+void aggregate_add_sorted(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                          const struct eval_context *context, const struct value *args);
 /* Adds a partial COUNT, SUM, MIN, MAX or ANY_VALUE that a shard computed. For AVG, `partial` is a
  * sum and `count` is its number of values. Otherwise `count` is NULL. */
 void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_state *state,

@@ -12,12 +12,6 @@
 #include "base/yielding_copy.h"
 #include "sql/expr/json/args.h"
 
-/* A document that is being concatenated from others: its normalized text, and the tags that mark
- * values such as dates and decimals. */
-struct json_assembly {
-    struct buffer text, tags;
-};
-
 static struct json_assembly assembly_of(struct arena *arena) {
     return (struct json_assembly){buffer_of(arena), buffer_of(arena)};
 }
@@ -74,16 +68,24 @@ void aggregate_json_add_member(struct aggregate_state *state, const struct value
     static const uint16_t collation = COLLATION_BINARY;
     if (state->entries == NULL) {
         state->entries = arena_new(state->arena, struct value_table);
-        value_table_open(state->entries, state->arena, &collation, 1, 0);
+        value_table_open(state->entries, state->arena, &collation, 1, sizeof(struct buffer));
         value_table_set_waiter(state->entries, state->waiter);
     }
     uint64_t hash = value_table_hash(state->entries, member);
     uint32_t row = value_table_find(state->entries, hash, member);
     if (row == ROW_NONE) {
         value_table_add(state->entries, hash, member, 2);
-    } else {
-        state->entries->rows[row][1] = value_copy_yielding(&member[1], state->arena, state->waiter);
+        return;
     }
+    /* The replacements of a member share one buffer, so that memory does not grow with the rows. */
+    struct buffer *bytes = value_table_note(state->entries, row);
+    struct value *value = &state->entries->rows[row][1];
+    *value = member[1];
+    if (value_is_null(value)) return;
+    bytes->arena = state->arena;
+    bytes->size = 0;
+    yielding_append(state->waiter, bytes, value_slice(value));
+    value->bytes = bytes->data;
 }
 
 static int member_order(const void *a, const void *b, void *of) {

@@ -12,6 +12,12 @@ MUST_USE enum status aggregate_entries(const struct aggregate_state *state,
 
 /* ---- aggregate_json.c ---- */
 
+/* A document that is being concatenated from others: its normalized text, and the tags that mark
+ * values such as dates and decimals. */
+struct json_assembly {
+    struct buffer text, tags;
+};
+
 /* Appends a JSON value or SQL NULL to the array of JSON_ARRAYAGG. */
 void aggregate_json_add_item(struct aggregate_state *state, const struct value *item);
 /* Converts a member name of JSON_OBJECTAGG to utf8mb4 in place. Fails for NULL and for a binary

@@ -81,6 +81,16 @@ Test(exec_spill, sorts_give_the_same_order) {
     expect_same("SELECT id, wide FROM t ORDER BY name, id LIMIT 1500");
 }
 
+Test(exec_spill, a_sort_of_many_runs_needs_few_passes_and_little_memory) {
+    open_table();
+    world->spill_files = &spill.files;
+    world->keep_bytes = 1024;
+    world->budget_bytes = 4 * MIB;
+    expect("SELECT id FROM t ORDER BY RPAD(10000 - id, 1000, 'x') LIMIT 2047, 1", "1");
+    cr_expect_lt(spill.bytes_written, 5 * 2048 * 1100);
+    expect("SELECT id FROM t WHERE id <= 50 ORDER BY REPEAT(99 - id, 100000) LIMIT 49, 1", "1");
+}
+
 Test(exec_spill, a_small_limit_needs_no_file) {
     open_table();
     world->spill_files = &spill.files;
@@ -120,6 +130,53 @@ Test(exec_spill, groups_give_the_same_rows) {
     expect_same("SELECT wide, d, COUNT(*) FROM t GROUP BY wide, d ORDER BY wide");
     expect_same(
         "SELECT COUNT(*), SUM(n) FROM (SELECT k, name, COUNT(*) n FROM t GROUP BY k, name) x");
+}
+
+Test(exec_spill, rollups_give_the_same_rows_in_the_same_order) {
+    open_table();
+    world->mode = 0; /* GROUP_CONCAT may be cut. */
+    expect_same("SELECT k, id % 3 m, GROUPING(k), COUNT(*), COUNT(DISTINCT name), MAX(d) FROM t "
+                "GROUP BY k, m WITH ROLLUP");
+    expect_same(
+        "SELECT wide, SUM(id), GROUP_CONCAT(id ORDER BY id DESC) FROM t GROUP BY wide WITH ROLLUP");
+    expect_same("SELECT (SELECT SUM(id) FROM t WHERE id > a.id GROUP BY k WITH ROLLUP LIMIT 299, "
+                "1) FROM t a WHERE id < 4 ORDER BY id");
+}
+
+Test(exec_spill, collecting_aggregates_give_the_same_values) {
+    open_table();
+    world->mode = 0; /* GROUP_CONCAT may be cut. */
+    expect_same(
+        "SELECT GROUP_CONCAT(wide ORDER BY id DESC), GROUP_CONCAT(DISTINCT k ORDER BY k) FROM t");
+    /* The order of the warnings follows that of the groups, so only a single group is cut. */
+    for (int group_count = 1; group_count < 20; group_count += 18)
+        expect_same(arena_printf(
+            &world->arena,
+            "SELECT id %% %d g, GROUP_CONCAT(name, k SEPARATOR ''), GROUP_CONCAT(DISTINCT name), "
+            "GROUP_CONCAT(id ORDER BY name), JSON_ARRAYAGG(d), JSON_OBJECTAGG(name, k) FROM "
+            "(SELECT * FROM t ORDER BY id LIMIT 9999) x GROUP BY g ORDER BY g",
+            group_count));
+}
+
+Test(exec_spill, in_subqueries_give_the_same_truth) {
+    open_table();
+    expect_same("SELECT id FROM t WHERE UPPER(wide) NOT IN (SELECT wide FROM t WHERE k > 9) OR id "
+                "= 1 ORDER BY id");
+    expect_same("SELECT id * 3e0 IN (SELECT id + k FROM t) FROM t ORDER BY id");
+    expect_same(
+        "SELECT (k, name) IN (SELECT k + id % 2, name FROM t WHERE id % 3) FROM t ORDER BY id");
+    expect_same("SELECT (k, NULLIF(id, 7)) IN (SELECT k, NULLIF(id * 2, 50) FROM t) FROM t WHERE "
+                "id < 99 ORDER BY id");
+}
+
+Test(exec_spill, recursive_ctes_give_the_same_rows) {
+    open_table();
+    expect_same("WITH RECURSIVE r AS (SELECT 1 n, wide FROM t WHERE id = 9 UNION ALL SELECT n + 1, "
+                "wide FROM r WHERE n < 900 LIMIT 700 OFFSET 150) SELECT * FROM r");
+    expect_same("WITH RECURSIVE r (n) AS (SELECT 1 UNION SELECT n * 2 % 5003 FROM r UNION SELECT n "
+                "* 3 % 5003 FROM r) SELECT n, (SELECT COUNT(*) FROM r) FROM r ORDER BY n");
+    expect_same("SELECT (WITH RECURSIVE r (n) AS (SELECT id FROM t WHERE k > a.id UNION SELECT n "
+                "DIV 2 FROM r) SELECT SUM(n) FROM r) FROM t a WHERE id < 4 ORDER BY id");
 }
 
 Test(exec_spill, distinct_gives_the_same_rows) {
