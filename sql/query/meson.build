@@ -2,6 +2,7 @@ sources = files(
     'answer.c',
     'backup_lock.c',
     'charset_sink.c',
+    'cursor.c',
     'entry.c',
     'full_disk.c',
     'gtid_next.c',

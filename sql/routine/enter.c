@@ -96,7 +96,7 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
                                 .arena = arena,
                                 .diagnostics_arena = frame_add_arena(session)};
     run->variables = arena_alloc_zeroed(arena, (ast->variables.count + 1) * sizeof *run->variables);
-    run->cursors = arena_alloc_zeroed(arena, (ast->cursors.count + 1) * sizeof *run->cursors);
+    run->cursors = arena_alloc_zeroed(arena, ast->cursors.count * sizeof *run->cursors);
     run->handled = arena_alloc_zeroed(arena, (ast->handlers.count + 1) * sizeof *run->handled);
     routine_clear_diagnostics(run);
     run->is_inner = session->transaction->is_running;
@@ -111,10 +111,15 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
     return run;
 }
 
+static void cursors_close(struct routine_run *run) {
+    for (uint32_t i = 0; i < run->ast->cursors.count; i++) result_cursor_close(&run->cursors[i]);
+}
+
 void routine_close(struct routine_run *run) {
     struct session *session = run->session;
     CHECK(session->run == run && session->frame == run->frame);
     if (has_savepoint_level(run)) transaction_leave_savepoint_level(session);
+    cursors_close(run);
     session->run = run->caller;
     frame_pop(session); /* This also frees `run`. */
 }
@@ -122,6 +127,7 @@ void routine_close(struct routine_run *run) {
 void routine_abandon(struct session *session, struct frame *frame) {
     if (frame->run == NULL) return;
     if (has_savepoint_level(frame->run)) transaction_leave_savepoint_level(session);
+    cursors_close(frame->run);
     session->run = frame->run->caller;
     routine_release(session, frame->run->routine);
     frame->run = NULL;

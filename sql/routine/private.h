@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "cluster/dictionary/ddl.h"
 #include "sql/catalog/catalog.h"
+#include "sql/query/cursor.h"
 #include "sql/routine/routine.h"
 
 /* A compiled stored program. All sessions of a SQL daemon share it, so running it changes only the
@@ -113,15 +114,6 @@ struct frame_triggers {
     struct slice *keys; /* The key of each trigger in the cache of compiled programs. */
 };
 
-struct routine_cursor {
-    struct arena *arena; /* Holds the result rows. NULL until the cursor is first opened. */
-    struct recorder rows;
-    enum status (*keep_row)(struct result_sink *sink, const struct value *values, uint32_t count);
-    struct diagnostics *diagnostics;
-    uint64_t at;
-    uint8_t is_open;
-};
-
 /* The state of a handler that has been activated. */
 struct routine_handled {
     struct diagnostics diagnostics;
@@ -141,7 +133,7 @@ struct routine_run {
     struct principal definer;
     struct arena *arena; /* Memory that lasts for the whole run. */
     struct kept_value *variables;
-    struct routine_cursor *cursors;
+    struct result_cursor *cursors;
     struct routine_handled *handled; /* One entry for each declared handler. */
     /* The conditions of the current statement, allocated in diagnostics_arena. */
     struct diagnostics diagnostics;

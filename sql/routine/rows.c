@@ -1,8 +1,7 @@
 /* rows.c: SELECT .. INTO and cursors, which read query results into a program's variables.
  *
- *   (ROUTINE-ROWS-1) OPEN materializes the whole result of a cursor in the cursor's own arena. The
- *       rows stay until the cursor is closed, its block is entered again, or the program ends. A
- *       result above the statement's memory limit fails with ER_OUT_OF_SORTMEMORY (1038).
+ *   (ROUTINE-ROWS-1) OPEN materializes the whole result of a cursor (sql/query/cursor.h). The rows
+ *       stay until the cursor is closed, its block is entered again, or the program ends.
  */
 #include "sql/dml/dml.h"
 #include "sql/query/transaction.h"
@@ -65,66 +64,52 @@ enum status routine_select_into(struct routine_run *run, const struct query *que
 
 /* ---- cursors ---- */
 
-static void close_cursor(struct routine_cursor *cursor) {
-    if (cursor->is_open) arena_reset(cursor->arena);
-    cursor->is_open = 0;
-}
-
-/* Stores one row of a cursor, within the memory limit (ROUTINE-ROWS-1). */
-static enum status keep_row(struct result_sink *sink, const struct value *values, uint32_t count) {
-    struct routine_cursor *cursor = CONTAINER_OF(sink, struct routine_cursor, rows.sink);
-    if (!arena_over_budget(cursor->arena)) return cursor->keep_row(sink, values, count);
-    return diagnostics_error_text(cursor->diagnostics, ER_OUT_OF_SORTMEMORY,
-                                  "The cursor needs more memory than the limit for one statement");
-}
-
 /* Runs the cursor's query with its rows redirected from the client into the cursor. */
 static enum status open_cursor(struct routine_run *run, uint32_t number) {
     struct session *session = run->session;
-    struct routine_cursor *cursor = &run->cursors[number];
+    struct result_cursor *cursor = &run->cursors[number];
     const struct ast_fragment *fragment = &run->ast->cursors.items[number].query;
-    if (cursor->is_open) return diagnostics_error(&run->diagnostics, ER_SP_CURSOR_ALREADY_OPEN);
+    if (result_cursor_is_open(cursor))
+        return diagnostics_error(&run->diagnostics, ER_SP_CURSOR_ALREADY_OPEN);
     enum status allowed = routine_check_reads(run, fragment);
     if (allowed != STATUS_OK) return allowed;
-    if (cursor->arena == NULL) cursor->arena = frame_add_arena(session);
     const struct query query =
         routine_bind(run, fragment, &run->routine->queries[run->ast->steps.count + number]);
     struct result_sink *client = session->frame->sink;
-    recorder_open(&cursor->rows, cursor->arena, UINT64_MAX);
-    cursor->keep_row = cursor->rows.sink.row;
-    cursor->rows.sink.row = keep_row;
-    cursor->diagnostics = &run->diagnostics;
-    cursor->is_open = 1;
-    cursor->at = 0;
-    session->frame->sink = &cursor->rows.sink;
+    result_cursor_open(cursor, session);
+    session->frame->sink = &cursor->recorder.sink;
     enum status status = query_run(session, &query);
     session->frame->sink = client;
     run->answer.has_rows = 0;
-    if (status != STATUS_OK) close_cursor(cursor);
+    if (status != STATUS_OK) result_cursor_close(cursor);
     return status;
 }
 
-static enum status fetch(struct routine_run *run, struct routine_cursor *cursor) {
+static enum status fetch(struct routine_run *run, struct result_cursor *cursor) {
     struct diagnostics *diagnostics = &run->diagnostics;
-    if (!cursor->is_open) return diagnostics_error(diagnostics, ER_SP_CURSOR_NOT_OPEN);
-    if (cursor->rows.column_count != routine_step_now(run)->targets.count)
+    if (!result_cursor_is_open(cursor))
+        return diagnostics_error(diagnostics, ER_SP_CURSOR_NOT_OPEN);
+    if (cursor->recorder.column_count != routine_step_now(run)->targets.count)
         return diagnostics_error(diagnostics, ER_SP_WRONG_NO_OF_FETCH_ARGS);
-    if (cursor->at == cursor->rows.row_count)
-        return diagnostics_error(diagnostics, ER_SP_FETCH_NO_DATA);
-    return assign_row(run, &cursor->rows, cursor->rows.rows[cursor->at++]);
+    if (!result_cursor_has_row(cursor)) return diagnostics_error(diagnostics, ER_SP_FETCH_NO_DATA);
+    const struct value *row;
+    const enum status status = result_cursor_fetch(cursor, &row);
+    return status == STATUS_OK ? assign_row(run, &cursor->recorder, row) : status;
 }
 
 enum status routine_cursor_step(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     if (step->kind == AST_STEP_ENTER) {
-        for (uint32_t i = step->number; i < step->target; i++) close_cursor(&run->cursors[i]);
+        for (uint32_t i = step->number; i < step->target; i++)
+            result_cursor_close(&run->cursors[i]);
         return STATUS_OK;
     }
-    struct routine_cursor *cursor = &run->cursors[step->number];
+    struct result_cursor *cursor = &run->cursors[step->number];
     routine_clear_diagnostics(run);
     if (step->kind == AST_STEP_OPEN) return open_cursor(run, step->number);
     if (step->kind == AST_STEP_FETCH) return fetch(run, cursor);
-    if (!cursor->is_open) return diagnostics_error(&run->diagnostics, ER_SP_CURSOR_NOT_OPEN);
-    close_cursor(cursor);
+    if (!result_cursor_is_open(cursor))
+        return diagnostics_error(&run->diagnostics, ER_SP_CURSOR_NOT_OPEN);
+    result_cursor_close(cursor);
     return STATUS_OK;
 }

@@ -15,6 +15,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
+#include "sql/query/cursor.h"
 #include "sql/query/table_lock.h"
 #include "sql/statement/statement.h"
 
@@ -262,28 +263,25 @@ static enum status put_text(struct handler_read *read) {
 
 /* Remembers where the next READ continues: at the last row that was read or, if the rows ran out,
  * beyond that end of the index (HANDLER-3). */
-static void keep_position(struct handler_read *read, const struct recorder *recorder,
-                          uint64_t wanted_count) {
+static void keep_position(struct handler_read *read, const struct result_cursor *rows,
+                          const struct value *last_row, uint64_t wanted_count) {
     struct open_table *open = read->open;
     bool is_one_key = read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
     if (wanted_count == 0) return;
     open->index_id = read->index->id;
-    open->position = recorder->row_count > 0 ? POSITION_AT_ROW : POSITION_NONE;
-    if (recorder->row_count < wanted_count && !is_one_key) open->position = end_ahead(read);
+    open->position = rows->row_count > 0 ? POSITION_AT_ROW : POSITION_NONE;
+    if (rows->row_count < wanted_count && !is_one_key) open->position = end_ahead(read);
     if (open->position != POSITION_AT_ROW) return;
-    const struct value *row = recorder->rows[recorder->row_count - 1];
-    const struct value *values = row + recorder->column_count - read->column_count;
+    const struct value *values = last_row + rows->recorder.column_count - read->column_count;
     if (open->place.used_bytes > 0) arena_reset(&open->place);
     open->values = arena_array(&open->place, struct value, read->column_count);
     for (uint32_t i = 0; i < read->column_count; i++)
         open->values[i] = value_copy(&values[i], &open->place);
 }
 
-static enum status run_select(struct handler_read *read) {
+static enum status select_and_send(struct handler_read *read, struct result_cursor *rows) {
     struct session *session = read->session;
-    struct recorder recorder;
     struct answer answer = {0};
-    recorder_open(&recorder, session->frame->arena, UINT64_MAX);
     const struct query query = {.text = buffer_slice(&read->text),
                                 .parameters = read->parameters,
                                 .parameter_types = read->types,
@@ -291,7 +289,7 @@ static enum status run_select(struct handler_read *read) {
                                 .is_own = 1,
                                 .is_translated = 1};
     struct frame *frame = frame_push(session);
-    frame->sink = &recorder.sink;
+    frame->sink = &rows->recorder.sink;
     frame->answer = &answer;
     enum status status = query_run(session, &query);
     frame_pop(session);
@@ -299,11 +297,22 @@ static enum status run_select(struct handler_read *read) {
     if (status == STATUS_OK && read->ast->limit.count != NULL)
         status = query_eval(session, read->ast->limit.count, &wanted);
     if (status != STATUS_OK) return status;
-    uint32_t shown = recorder.column_count - read->column_count;
-    answer_columns(session, recorder.columns, shown);
-    for (uint64_t i = 0; i < recorder.row_count && status == STATUS_OK; i++)
-        status = answer_row(session, recorder.rows[i], shown);
-    if (status == STATUS_OK) keep_position(read, &recorder, wanted.u);
+    const uint32_t shown = rows->recorder.column_count - read->column_count;
+    const struct value *row = NULL;
+    answer_columns(session, rows->recorder.columns, shown);
+    while (status == STATUS_OK && result_cursor_has_row(rows)) {
+        status = result_cursor_fetch(rows, &row);
+        if (status == STATUS_OK) status = answer_row(session, row, shown);
+    }
+    if (status == STATUS_OK) keep_position(read, rows, row, wanted.u);
+    return status;
+}
+
+static enum status run_select(struct handler_read *read) {
+    struct result_cursor rows = {0};
+    result_cursor_open(&rows, read->session);
+    const enum status status = select_and_send(read, &rows);
+    result_cursor_close(&rows);
     return status;
 }
 

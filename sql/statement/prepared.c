@@ -7,9 +7,8 @@
  *
  *   (PREPARED-1) A prepared query keeps its normalised text and the literals that were taken out of
  *       it. It therefore finds its plan in the cache without being parsed again.
- *   (PREPARED-2) A cursor materializes the whole result in the statement's cursor arena, where it
- *       stays until the statement is reset, closed or executed again. That arena may exceed a
- *       statement's usual budget, because drivers read large tables through cursors.
+ *   (PREPARED-2) A cursor materializes the whole result (sql/query/cursor.h), which stays until the
+ *       statement is reset, closed or executed again.
  *   (PREPARED-3) Unqualified names refer to the database that was selected when the statement was
  *       prepared, regardless of any later USE.
  *   (PREPARED-4) The client's values are converted to the types that the placeholders have in their
@@ -22,6 +21,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
+#include "sql/query/cursor.h"
 #include "sql/query/read_group.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/user_variable.h"
@@ -45,17 +45,11 @@ struct prepared_statement {
     uint64_t schema_version;
     uint32_t temp_tables_version;
     struct statement_digest *digest; /* It is NULL until the first COM_STMT_EXECUTE. */
-    struct arena cursor_arena;
-    struct recorder cursor;
-    uint64_t cursor_at;
-    uint8_t has_cursor, is_executing, is_close_pending;
+    struct result_cursor cursor;
+    uint8_t is_executing, is_close_pending;
 };
 
 /* ---- memory ---- */
-
-/* A cursor may use this many times the memory limit of one statement, within the connection's
- * limits. */
-#define CURSOR_SHARE 8
 
 void prepared_open_all(struct session *session) {
     struct prepared_list *list = session->prepared =
@@ -66,7 +60,7 @@ void prepared_open_all(struct session *session) {
 
 static void prepared_free(struct prepared_statement *prepared) {
     digest_release(prepared->digest);
-    arena_close(&prepared->cursor_arena);
+    result_cursor_close(&prepared->cursor);
     struct arena arena = prepared->arena;
     arena_close(&arena);
 }
@@ -157,8 +151,6 @@ static enum status prepared_new(struct session *session, struct slice text,
     prepared->arena = arena;
     prepared->text = arena_copy(&prepared->arena, text);
     prepared->database = arena_copy(&prepared->arena, session->frame->database);
-    arena_open(&prepared->cursor_arena, session_source(session),
-               CURSOR_SHARE * session->server->statement_bytes_max);
     enum status status = prepared_parse(session, prepared);
     if (status == STATUS_OK) status = memory_require(session, 0);
     if (status != STATUS_OK) {
@@ -444,31 +436,23 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
     return status;
 }
 
-static void cursor_close(struct prepared_statement *prepared) {
-    if (!prepared->has_cursor) return;
-    prepared->has_cursor = 0;
-    arena_reset(&prepared->cursor_arena);
-}
-
 /* Executes the statement into its cursor, and sends only the columns to the client (PREPARED-2). */
 static enum status cursor_run(struct session *session, struct prepared_statement *prepared,
                               const struct value *values) {
     struct result_sink *sink = session->frame->sink;
-    recorder_open(&prepared->cursor, &prepared->cursor_arena, UINT64_MAX);
-    session->frame->sink = &prepared->cursor.sink;
+    result_cursor_open(&prepared->cursor, session);
+    session->frame->sink = &prepared->cursor.recorder.sink;
     enum status status = prepared_run(session, prepared, values);
     session->frame->sink = sink;
     bool has_rows = status == STATUS_OK && session->frame->answer->has_rows;
     if (has_rows) status = memory_require(session, 0);
     if (status != STATUS_OK || !has_rows) {
-        arena_close(&prepared->cursor_arena);
+        result_cursor_close(&prepared->cursor);
         return status;
     }
-    prepared->has_cursor = 1;
-    prepared->cursor_at = 0;
     session->record->counts[STATEMENT_ROWS_SENT] = prepared->cursor.row_count;
     session->frame->answer->end_flags = RESULT_CURSOR_EXISTS;
-    sink->columns(sink, prepared->cursor.columns, prepared->cursor.column_count);
+    sink->columns(sink, prepared->cursor.recorder.columns, prepared->cursor.recorder.column_count);
     return STATUS_OK;
 }
 
@@ -511,7 +495,7 @@ void prepared_begin_execution(struct session *session, struct prepared_statement
         frame_pop(session);
     }
     statement_record_identify(session, prepared->digest);
-    cursor_close(prepared);
+    result_cursor_close(&prepared->cursor);
 }
 
 bool prepared_look_ahead(struct session *session, const struct pipelined_command *command,
@@ -548,18 +532,21 @@ void session_fetch(struct session *session, struct prepared_statement *prepared,
     session->counts.tallies[TALLY_stmt_fetch]++;
     statement_begin(session, sink, prepared->text, COMMAND_EXECUTE);
     enum status status = STATUS_OK;
-    struct recorder *cursor = &prepared->cursor;
-    if (!prepared->has_cursor) {
+    struct result_cursor *cursor = &prepared->cursor;
+    if (!result_cursor_is_open(cursor)) {
         status = diagnostics_error(session->frame->diagnostics, ER_STMT_HAS_NO_OPEN_CURSOR,
                                    (unsigned long)prepared->id);
     } else {
         session->frame->answer->has_rows = 1;
-        charset_sink_expect(session, cursor->columns, cursor->column_count);
+        charset_sink_expect(session, cursor->recorder.columns, cursor->recorder.column_count);
         for (uint32_t i = 0; i < row_count && status == STATUS_OK; i++) {
-            if (prepared->cursor_at == cursor->row_count) break;
-            status = answer_row(session, cursor->rows[prepared->cursor_at++], cursor->column_count);
+            const struct value *row;
+            if (!result_cursor_has_row(cursor)) break;
+            status = result_cursor_fetch(cursor, &row);
+            if (status == STATUS_OK)
+                status = answer_row(session, row, cursor->recorder.column_count);
         }
-        bool is_over = prepared->cursor_at == cursor->row_count;
+        bool is_over = !result_cursor_has_row(cursor);
         session->frame->answer->end_flags = is_over ? RESULT_LAST_ROW_SENT : RESULT_CURSOR_EXISTS;
     }
     answer_send(session, status);
@@ -568,7 +555,7 @@ void session_fetch(struct session *session, struct prepared_statement *prepared,
 
 void session_statement_reset(struct session *session, struct prepared_statement *prepared) {
     session->counts.tallies[TALLY_stmt_reset]++;
-    cursor_close(prepared);
+    result_cursor_close(&prepared->cursor);
 }
 
 void session_statement_close(struct session *session, uint32_t statement_id) {
