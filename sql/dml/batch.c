@@ -9,7 +9,7 @@
  *
  * Some statements must read all their rows before they write any. They keep their writes in the
  * batch, and spill them to a file when they exceed an operator's memory limit. These writes are
- * later sent in ordinary pieces, unless the rows may reference each other through a foreign key.
+ * later sent in ordinary pieces.
  */
 #include "base/grow.h"
 #include "base/yielding_copy.h"
@@ -33,6 +33,8 @@
 /* After IGNORE has skipped a duplicate, the next request carries this many rows. The number doubles
  * with each request that succeeds. */
 #define PIECE_FIRST 8
+/* More kept writes spill however short they are, because exec_is_full misses their array. */
+#define KEPT_ROWS_MAX 16384
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
@@ -60,11 +62,15 @@ static void add_to_journal(struct dml_batch *batch, const struct row_write *writ
     journal_add_write(journal, (uint32_t)batch->table->definition->id, before, write->row);
 }
 
-void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
+static void batch_append(struct dml_batch *batch, const struct row_write *write) {
     batch->writes = array_grow(batch->execution->arena, batch->writes, batch->count,
                                &batch->capacity, sizeof *batch->writes);
     batch->writes[batch->count++] = *write;
     batch->bytes += write->row.size + write->old_row.size;
+}
+
+void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
+    batch_append(batch, write);
     struct binlog_journal *journal = batch->execution->context->journal;
     if (journal != NULL) add_to_journal(batch, write, journal);
 }
@@ -124,24 +130,56 @@ bool dml_batch_is_full(const struct dml_batch *batch) {
 
 /* ---- spilling writes to a file ---- */
 
-enum status dml_batch_spill(struct dml_batch *batch) {
+static bool must_spill(const struct dml_batch *batch) {
+    const struct exec_context *context = batch->execution->context;
+    if (context->spill_files == NULL) return false;
+    if (batch->spill_file != NULL || batch->count >= KEPT_ROWS_MAX) return true;
+    if (!batch->is_one_change) return exec_is_full(batch->execution, batch->arena);
+    /* Writes that stay in memory are sent as one batch, whose requests copy them several times. */
+    if (batch->count > 1 && batch->bytes > BATCH_BYTES_MAX) return true;
+    return batch->count > cluster_batch_rows(context->cluster, BATCH_ROWS_MAX) &&
+           exec_is_full(batch->execution, batch->arena);
+}
+
+static enum status writes_spill(struct dml_batch *batch, struct spill *file,
+                                const struct row_write *writes, uint32_t count) {
     struct execution *execution = batch->execution;
-    if (batch->spill_file == NULL && !exec_is_full(execution, batch->arena)) return STATUS_OK;
-    enum status status = batch->spill_file != NULL
-                             ? STATUS_OK
-                             : spill_open(execution, execution->arena, &batch->spill_file);
-    for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
-        const struct row_write *write = &batch->writes[i];
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        const struct row_write *write = &writes[i];
         const struct value rows[] = {value_of_binary(write->row), value_of_binary(write->old_row)};
         const struct arena_mark mark = arena_mark(batch->arena);
-        status = spill_add(execution, batch->spill_file,
+        status = spill_add(execution, file,
                            row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
         arena_release(batch->arena, &mark);
         if (status == STATUS_OK) status = exec_yield(execution);
     }
+    return status;
+}
+
+static void batch_empty(struct dml_batch *batch) {
     batch->count = 0;
     batch->bytes = 0;
     arena_reset(batch->arena);
+}
+
+static enum status files_open(struct dml_batch *batch) {
+    struct execution *execution = batch->execution;
+    const enum status status = spill_open(execution, execution->arena, &batch->spill_file);
+    /* IGNORE checks separable writes before it sends them, so their checks need not wait. */
+    const bool defers = (execution->eval->mode & EVAL_IGNORE) != 0 ? dml_batch_is_inseparable(batch)
+                                                                   : batch->is_one_change;
+    return status == STATUS_OK && defers
+               ? spill_open(execution, execution->arena, &batch->unchecked)
+               : status;
+}
+
+enum status dml_batch_spill(struct dml_batch *batch) {
+    if (!must_spill(batch)) return STATUS_OK;
+    enum status status = batch->spill_file != NULL ? STATUS_OK : files_open(batch);
+    if (status == STATUS_OK)
+        status = writes_spill(batch, batch->spill_file, batch->writes, batch->count);
+    batch_empty(batch);
     return status;
 }
 
@@ -154,7 +192,7 @@ static enum status read_spilled_write(struct dml_batch *batch) {
         .kind = (enum row_write_kind)row->tag,
         .row = yielding_arena_copy(waiter, batch->arena, value_slice(&row->values[0])),
         .old_row = yielding_arena_copy(waiter, batch->arena, value_slice(&row->values[1]))};
-    dml_batch_add(batch, &write);
+    batch_append(batch, &write);
     return exec_yield(batch->execution);
 }
 
@@ -169,6 +207,21 @@ enum status dml_batch_read_spilled(struct dml_batch *batch) {
     spill_close(execution, batch->spill_file);
     batch->spill_file = NULL;
     return STATUS_OK;
+}
+
+enum status dml_batch_revisit(struct dml_batch *batch, struct spill *file,
+                              enum status (*visit)(struct dml_batch *batch)) {
+    enum status status = STATUS_OK;
+    batch->reader.spill = file;
+    spill_reader_seek(&batch->reader, 0, spill_end(file));
+    for (uint64_t left = file->row_count; left > 0 && status == STATUS_OK; left--) {
+        status = read_spilled_write(batch);
+        if (status != STATUS_OK || (left > 1 && !dml_batch_is_full(batch))) continue;
+        status = visit(batch);
+        batch_empty(batch);
+        exec_free_temporaries(batch->execution);
+    }
+    return status;
 }
 
 /* ---- duplicates ---- */
@@ -282,8 +335,9 @@ static enum status batch_write(struct dml_batch *batch, struct write_spec *spec,
         txn_await_sync(batch->execution->context->txn);
     if (batch->table->definition->shadow != NULL && batch->mirror == NULL)
         batch->mirror = dml_mirror_open(batch->execution, batch->table);
-    const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,
-                                        batch->mirror};
+    const struct dml_sending sending = {batch->execution->context->txn,
+                                        batch->unchecked == NULL ? batch->foreign_keys : NULL,
+                                        arena, batch->mirror};
     const struct arena_mark mark = arena_mark(arena);
     const struct waiter *waiter = batch->execution->context->waiter;
     const uint64_t since_us = waiter->now_us;
@@ -351,7 +405,8 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     enum status status = batch_write(batch, spec, batch->arena);
     if (status == STATUS_OK) {
         batch->written += spec->count;
-        return STATUS_OK;
+        if (batch->unchecked == NULL) return STATUS_OK;
+        return writes_spill(batch, batch->unchecked, batch->writes + at, spec->count);
     }
     if (status != STATUS_DUPLICATE) return exec_report_failure(batch->execution, status);
     *clean_out = txn_error(txn)->op;

@@ -12,7 +12,8 @@
  *   (FOREIGN-KEY-2) Children are looked up after the parent is written. The scan sees all earlier
  *       writes of the transaction, but not the rows that the actions write while it runs.
  *   (FOREIGN-KEY-3) A batch counts as one change, so rows that reference each other can be inserted
- *       or deleted together.
+ *       or deleted together. If such rows of an UPDATE or DELETE have spilled, all are written
+ *       first. They are then read again to check their parents, and once more for their children.
  *   (FOREIGN-KEY-4) An ON UPDATE action acts as RESTRICT if the same cascade has already changed
  *       the child table. A cascade may be 15 actions deep.
  *   (FOREIGN-KEY-5) The keys of at most PIECE_WRITES writes are looked up at a time, because every
@@ -558,6 +559,19 @@ static enum status send_children(const struct dml_sending *sending, const struct
     return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
 }
 
+static enum status enforce_all_children(struct dml_foreign_keys *foreign_keys,
+                                        const struct write_spec *spec) {
+    enum status status = STATUS_OK;
+    uint32_t step = dml_children_follow_singly(foreign_keys, spec) ? 1 : PIECE_WRITES;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += step) {
+        struct write_spec piece = piece_at(spec, at);
+        piece.count = MIN(piece.count, step);
+        status = dml_children_enforce(foreign_keys, &piece);
+        arena_reset(foreign_keys->arena);
+    }
+    return status;
+}
+
 static enum status send_with_foreign_keys(const struct dml_sending *sending,
                                           const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
@@ -571,14 +585,30 @@ static enum status send_with_foreign_keys(const struct dml_sending *sending,
     /* The images are written before the actions run, because those may change the same rows. */
     if (status == STATUS_OK && sending->mirror != NULL)
         status = dml_mirror_writes(sending->mirror, spec);
-    uint32_t step = dml_children_follow_singly(foreign_keys, spec) ? 1 : PIECE_WRITES;
-    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += step) {
-        struct write_spec piece = piece_at(spec, at);
-        piece.count = MIN(piece.count, step);
-        status = dml_children_enforce(foreign_keys, &piece);
-        arena_reset(foreign_keys->arena);
-    }
-    return status;
+    return status == STATUS_OK ? enforce_all_children(foreign_keys, spec) : status;
+}
+
+static struct write_spec spec_of(const struct dml_batch *batch) {
+    return (struct write_spec){
+        .table = batch->table, .writes = batch->writes, .count = batch->count};
+}
+
+static enum status visit_parents(struct dml_batch *batch) {
+    const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys,
+                                        batch->arena, NULL};
+    const struct write_spec spec = spec_of(batch);
+    return check_all_parents(&sending, &spec, NULL);
+}
+
+static enum status visit_children(struct dml_batch *batch) {
+    const struct write_spec spec = spec_of(batch);
+    return enforce_all_children(batch->foreign_keys, &spec);
+}
+
+enum status dml_foreign_keys_catch_up(struct dml_batch *batch) {
+    enum status status = dml_batch_revisit(batch, batch->unchecked, visit_parents);
+    if (status == STATUS_OK) status = dml_batch_revisit(batch, batch->unchecked, visit_children);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(batch->execution, status);
 }
 
 static enum status send_mirrored(const struct dml_sending *sending, const struct write_spec *spec) {

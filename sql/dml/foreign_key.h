@@ -23,6 +23,9 @@ struct dml_sending {
  * removed keys, and otherwise fails with ER_ROW_IS_REFERENCED_2 (1451) if a child exists. These
  * errors go to the diagnostics. The statuses of cluster/ are returned unreported. */
 MUST_USE enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec);
+/* Enforces the foreign keys for the writes in batch->unchecked, as dml_send would have for all of
+ * them together (FOREIGN-KEY-3). Errors go to the diagnostics. */
+MUST_USE enum status dml_foreign_keys_catch_up(struct dml_batch *batch);
 /* Implements IGNORE: removes the writes that would violate a foreign key, with a warning for each.
  * *count_io is the number of writes before and after. */
 MUST_USE enum status dml_foreign_keys_filter(struct dml_foreign_keys *foreign_keys,

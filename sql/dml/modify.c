@@ -16,32 +16,36 @@
  *   (DML-MODIFY-4) A row whose bytes stay the same counts as matched but not as changed, and is not
  *       written.
  *   (DML-MODIFY-6) The memory of a row is freed with its batch. Writes that must wait for the end
- *       of the scan spill to a file, unless the statement may need them again (KEEP_IN_MEMORY). A
- *       join with one target remembers the keys that it has changed. When these fill the memory,
- *       source rows with other keys spill to files too (sql/exec/hash_spill.c).
+ *       of the scan spill to a file. A join remembers the keys of its target rows in a B+ tree,
+ *       which spills too. Writes that a second alias may revise wait in another one
+ *       (KEEP_REVISABLE).
  *   (DML-MODIFY-7) An assignment sees the earlier assignments to its own table, and the original
  *       values of other tables. So `SET a.x = b.x, b.x = a.x` swaps the two values.
  */
+#include "base/spill_tree.h"
 #include "base/yielding_copy.h"
 #include "cluster/counters.h"
 #include "cluster/monitor/tables.h"
-#include "row/text/collation.h"
 #include "sql/dml/foreign_key.h"
 
 #define CLIENT_FOUND_ROWS 2
 
-/* Records that the join has produced a target row (DML-MODIFY-3). It is stored in a hash table
- * under the row's primary key. */
+/* Records that the join has produced a target row (DML-MODIFY-3). */
 struct seen_row {
-    uint64_t seen; /* Bit t is set if target t has processed the row. */
-    /* The position of the row's write in the batch, counted from 1. It is 0 if there is none. */
-    uint32_t place;
+    uint64_t seen;  /* Bit t is set if target t has processed the row. */
+    uint64_t place; /* The number of the row's write, counted from 1. It is 0 if there is none. */
 };
 
-/* Decides when rows are written: whenever a batch is full (KEEP_BATCH), after the scan with
- * spilling to a file (KEEP_ALL), or after the scan without spilling (KEEP_IN_MEMORY). See
+/* The key of one of the two rows of a write that may be revised. */
+struct revisable_key {
+    uint8_t place[8]; /* Big-endian, so that the writes keep their order. */
+    uint8_t first_alias;
+    uint8_t is_new;
+};
+
+/* Decides when rows are written: whenever a batch is full (KEEP_BATCH), or after the scan. See
  * DML-MODIFY-2, DML-MODIFY-5 and DML-MODIFY-6. */
-enum keeping { KEEP_BATCH, KEEP_ALL, KEEP_IN_MEMORY };
+enum keeping { KEEP_BATCH, KEEP_ALL, KEEP_REVISABLE };
 
 struct modification {
     struct execution *execution;
@@ -50,8 +54,10 @@ struct modification {
      * and `raises_to` are indexed by it, so that aliases of one table share an entry. */
     uint32_t *first_aliases;
     struct dml_batch *batches; /* The pending writes of each table. */
-    /* For each table, the rows that the join has produced. NULL if there is no join. */
-    struct value_table *seen;
+    /* For each table, a struct seen_row for each primary key. NULL if there is no join. */
+    struct spill_tree *seen;
+    struct buffer seen_key;      /* The primary key of the current row. */
+    struct spill_tree revisable; /* The rows of the writes under KEEP_REVISABLE. */
     /* For each table, the largest value that was assigned to its AUTO_INCREMENT column. */
     uint64_t *raises_to;
     struct value *values; /* The current row, indexed by column. */
@@ -59,39 +65,9 @@ struct modification {
     enum dml_null on_null;
     enum keeping keeping;
     struct slot_image source; /* A copy of the join's current row, from before any assignment. */
-    struct partitions parts;  /* Source rows that were spilled to files (DML-MODIFY-6). */
 };
 
 /* ---- one row ---- */
-
-/* Returns whether `seen`, the hash table of the target rows that the join has produced, may take
- * another key. With several targets it always may, because only a join with one target can spill to
- * files (DML-MODIFY-6). */
-static bool has_room(const struct modification *modification, const struct value_table *seen) {
-    return seen->count == 0 || modification->plan->bound->target_count > 1 ||
-           partitions_has_room(&modification->parts, modification->execution, seen->arena);
-}
-
-/* Finds or creates the record of a target row in the hash table. Returns END if memory is full and
- * the source row was spilled to a file instead. */
-static enum status seen_row_of(struct modification *modification, uint32_t target, struct slice row,
-                               struct seen_row **out) {
-    const struct table *table = modification->plan->bound->targets[target].table->base;
-    struct value_table *seen = &modification->seen[modification->first_aliases[target]];
-    struct buffer bytes = buffer_of(modification->execution->eval->arena);
-    key_of_row(table->index_keys[0], row, &bytes);
-    struct value key = value_of_binary(buffer_slice(&bytes));
-    uint64_t hash = value_table_hash(seen, &key);
-    uint32_t found = value_table_find(seen, hash, &key);
-    if (found == ROW_NONE && !has_room(modification, seen)) {
-        enum status status = partitions_add_slots(&modification->parts, modification->execution,
-                                                  modification->plan->source, hash);
-        return status == STATUS_OK ? STATUS_END : status;
-    }
-    if (found == ROW_NONE) found = value_table_add(seen, hash, &key, 1);
-    *out = value_table_note(seen, found);
-    return STATUS_OK;
-}
 
 /* Records a value assigned to the AUTO_INCREMENT column, because the table's sequence must be
  * raised above it. */
@@ -148,78 +124,154 @@ static struct slice keep_old_row(const struct modification *modification, struct
     return yielding_arena_copy(batch->execution->context->waiter, batch->arena, row);
 }
 
-/* Adds the update or delete of one target row to its batch. `seen` is NULL unless the statement is
- * a join. */
+static struct revisable_key revisable_key_of(uint32_t first_alias, uint64_t place) {
+    struct revisable_key key = {.first_alias = (uint8_t)first_alias, .is_new = 1};
+    store_be64(key.place, place);
+    return key;
+}
+
+/* Returns a copy of the row that an earlier alias has produced. */
+static enum status revisable_get(struct modification *modification, struct revisable_key key,
+                                 struct slice *row_out) {
+    const struct execution *execution = modification->execution;
+    const enum status status =
+        spill_tree_get(&modification->revisable, slice_of(&key, sizeof key), row_out);
+    if (status == STATUS_OK)
+        *row_out =
+            yielding_arena_copy(execution->context->waiter, execution->eval->arena, *row_out);
+    return spill_report(execution->eval->diagnostics, status);
+}
+
+static enum status revisable_put(struct modification *modification, struct revisable_key key,
+                                 const struct row_write *write) {
+    struct spill_tree *tree = &modification->revisable;
+    enum status status = spill_tree_put(tree, slice_of(&key, sizeof key), write->row);
+    key.is_new = 0;
+    if (status == STATUS_OK)
+        status = spill_tree_put(tree, slice_of(&key, sizeof key), write->old_row);
+    dml_batch_free_rows(&modification->batches[key.first_alias]);
+    return spill_report(modification->execution->eval->diagnostics, status);
+}
+
+/* Moves the revisable writes to their batches, after the scan has ended. */
+static enum status revisable_finish(struct modification *modification) {
+    struct execution *execution = modification->execution;
+    struct row_write write = {.kind = ROW_UPDATE};
+    struct spill_cursor cursor;
+    struct slice key_bytes, row;
+    enum status status =
+        spill_tree_seek(&modification->revisable, (struct spill_bound){0}, &cursor);
+    while (status == STATUS_OK &&
+           (status = spill_cursor_step(&cursor, SPILL_FORWARD, &key_bytes)) == STATUS_OK &&
+           (status = spill_cursor_value(&cursor, &row)) == STATUS_OK) {
+        const struct revisable_key *key = (const struct revisable_key *)key_bytes.data;
+        struct dml_batch *batch = &modification->batches[key->first_alias];
+        write.old_row = write.row;
+        write.row = yielding_arena_copy(execution->context->waiter, batch->arena, row);
+        if (!key->is_new) continue;
+        dml_batch_add(batch, &write);
+        status = dml_batch_spill(batch);
+        if (status == STATUS_OK) status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
+    }
+    return status == STATUS_END ? STATUS_OK : spill_report(execution->eval->diagnostics, status);
+}
+
+/* Adds the update or delete of one target row to the pending writes. */
 static enum status write_target(struct modification *modification, uint32_t target,
                                 struct slice old_row, struct seen_row *seen) {
-    struct dml_batch *batch = &modification->batches[modification->first_aliases[target]];
+    const uint32_t first_alias = modification->first_aliases[target];
+    struct dml_batch *batch = &modification->batches[first_alias];
     const struct bound_table *table = modification->plan->bound->targets[target].table;
-    bool is_delete = modification->plan->bound->is_delete != 0;
-    bool is_written = seen != NULL && seen->place > 0;
-    if (is_delete && is_written) return STATUS_OK;
-    /* The earlier write is still in the batch, because an UPDATE of a table under two aliases keeps
-     * all its writes in memory until the scan ends (KEEP_IN_MEMORY). */
-    struct row_write *earlier = is_written ? &batch->writes[seen->place - 1] : NULL;
+    const bool is_delete = modification->plan->bound->is_delete != 0;
     struct row_write write = {.kind = is_delete ? ROW_DELETE : ROW_UPDATE, .old_row = old_row};
-    if (!is_delete) {
-        struct slice from = earlier != NULL ? earlier->row : write.old_row;
-        enum status status = update_target(modification, target, from, &write.row);
+    enum status status = STATUS_OK;
+    modification->matched++;
+    modification->execution->eval->diagnostics->row_number = (uint32_t)modification->matched;
+    if (is_delete) {
+        if (seen->place > 0) return STATUS_OK;
+        status = dml_fire_write(modification->execution, table, AST_BEFORE, &write);
+    } else {
+        struct slice from = old_row;
+        if (seen->place > 0)
+            status = revisable_get(modification, revisable_key_of(first_alias, seen->place), &from);
+        if (status == STATUS_OK) status = update_target(modification, target, from, &write.row);
         if (status == STATUS_END) /* The row is unchanged, but its AFTER triggers still run. */
             return dml_fire_write(modification->execution, table, AST_AFTER, &write);
-        if (status != STATUS_OK) return status;
-    } else {
-        enum status status = dml_fire_write(modification->execution, table, AST_BEFORE, &write);
-        if (status != STATUS_OK) return status;
     }
+    if (status != STATUS_OK) return status;
     modification->changed++;
-    if (earlier != NULL) {
-        earlier->row = write.row;
-        return STATUS_OK;
-    }
+    if (seen->place == 0) seen->place = modification->matched;
+    if (modification->keeping == KEEP_REVISABLE)
+        return revisable_put(modification, revisable_key_of(first_alias, seen->place), &write);
     write.old_row = keep_old_row(modification, batch, old_row);
     dml_batch_add(batch, &write);
-    if (seen != NULL) seen->place = batch->count;
     return STATUS_OK;
 }
 
+/* Writes a row of a join, unless this target has had it before (DML-MODIFY-3). */
+static enum status write_once(struct modification *modification, uint32_t target,
+                              struct slice old_row) {
+    const struct eval_context *eval = modification->execution->eval;
+    const uint32_t first_alias = modification->first_aliases[target];
+    struct spill_tree *tree = &modification->seen[first_alias];
+    struct buffer *key = &modification->seen_key;
+    struct seen_row seen = {0};
+    struct slice found;
+    key->size = 0;
+    key_of_row(modification->batches[first_alias].table->index_keys[0], old_row, key);
+    enum status status = spill_tree_get(tree, buffer_slice(key), &found);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
+        return spill_report(eval->diagnostics, status);
+    if (status == STATUS_OK) memcpy(&seen, found.data, sizeof seen);
+    if ((seen.seen & UINT64_C(1) << target) != 0) return STATUS_OK;
+    seen.seen |= UINT64_C(1) << target;
+    status = write_target(modification, target, old_row, &seen);
+    if (status != STATUS_OK) return status;
+    return spill_report(eval->diagnostics,
+                        spill_tree_put(tree, buffer_slice(key), slice_of(&seen, sizeof seen)));
+}
+
 static enum status modify_target(struct modification *modification, uint32_t target) {
-    struct execution *execution = modification->execution;
-    const struct value *bytes = &execution->slots[modification->plan->row_slots[target]];
+    const struct value *bytes =
+        &modification->execution->slots[modification->plan->row_slots[target]];
     /* The target is on the inner side of an outer join, and no row matched. */
     if (value_is_null(bytes)) return STATUS_OK;
-    struct slice old_row = value_slice(bytes);
-    struct seen_row *seen = NULL;
-    if (modification->seen != NULL) {
-        enum status status = seen_row_of(modification, target, old_row, &seen);
-        if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-        if ((seen->seen & UINT64_C(1) << target) != 0) return STATUS_OK;
-        seen->seen |= UINT64_C(1) << target;
-    }
-    modification->matched++;
-    execution->eval->diagnostics->row_number = (uint32_t)modification->matched;
-    return write_target(modification, target, old_row, seen);
+    if (modification->seen != NULL) return write_once(modification, target, value_slice(bytes));
+    return write_target(modification, target, value_slice(bytes), &(struct seen_row){0});
 }
 
 /* ---- all rows ---- */
 
+/* Runs the AFTER triggers of the batch's first writes. */
+static enum status fire_after(struct dml_batch *batch, uint32_t count) {
+    const struct modification *modification = batch->context;
+    const struct bound_table *table =
+        modification->plan->bound->targets[batch - modification->batches].table;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        struct arena *arena = batch->execution->eval->arena;
+        const struct arena_mark mark = arena_mark(arena);
+        status = dml_fire_write(batch->execution, table, AST_AFTER, &batch->writes[i]);
+        arena_release(arena, &mark);
+    }
+    return status;
+}
+
+static enum status fire_all_after(struct dml_batch *batch) {
+    return fire_after(batch, batch->count);
+}
+
 /* Sends the batch and runs the AFTER triggers of its writes. No trigger runs if IGNORE skipped a
  * write, so a caller with both IGNORE and triggers must use send_each. */
 static enum status send_and_fire(struct modification *modification, struct dml_batch *batch) {
-    const struct bound_table *table =
-        modification->plan->bound->targets[batch - modification->batches].table;
-    const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
     uint64_t ignored = batch->ignored;
     enum status status = dml_batch_send(batch, WRITE_PART);
     modification->changed -= batch->ignored - ignored;
-    bool is_fired = dml_has_triggers(modification->execution) && batch->ignored == ignored;
-    for (uint32_t i = 0; i < count && is_fired && status == STATUS_OK; i++) {
-        struct arena *arena = modification->execution->eval->arena;
-        const struct arena_mark mark = arena_mark(arena);
-        status = dml_fire_write(modification->execution, table, AST_AFTER, &writes[i]);
-        arena_release(arena, &mark);
-    }
-    return status;
+    bool is_fired = dml_has_triggers(modification->execution) && batch->ignored == ignored &&
+                    batch->unchecked == NULL;
+    return status == STATUS_OK && is_fired ? fire_after(batch, count) : status;
 }
 
 /* Sends the writes one at a time. With IGNORE and triggers we must know which rows were skipped,
@@ -262,7 +314,7 @@ static enum status after_target(struct modification *modification, uint32_t targ
             return STATUS_OK;
         return flush_target(modification, first_alias);
     case KEEP_ALL: return dml_batch_spill(batch);
-    case KEEP_IN_MEMORY: return STATUS_OK;
+    case KEEP_REVISABLE: return STATUS_OK;
     }
     UNREACHABLE();
 }
@@ -306,6 +358,7 @@ static enum status target_open(struct modification *modification, uint32_t targe
     struct dml_batch *batch = &modification->batches[target];
     uint32_t first_alias = modification->first_aliases[target] = first_alias_of(bound, target);
     dml_batch_open(batch, execution, table);
+    batch->context = modification;
     batch->found_by = index_of_target(modification->plan, target);
     batch->arena = exec_arena_open(execution);
     batch->foreign_keys = dml_foreign_keys_open(execution, table, NULL);
@@ -313,24 +366,22 @@ static enum status target_open(struct modification *modification, uint32_t targe
     enum status status = STATUS_OK;
     if (modification->plan->takes_keys || dml_has_triggers(execution))
         status = dml_foreign_keys_find_cycle(batch->foreign_keys, &batch->is_one_change);
-    if (batch->is_one_change || (first_alias != target && !bound->is_delete))
-        modification->keeping = KEEP_IN_MEMORY;
-    else if (bound->target_count > 1 && batch->foreign_keys != NULL)
+    if (first_alias != target && !bound->is_delete)
+        modification->keeping = KEEP_REVISABLE;
+    else if (batch->is_one_change || (bound->target_count > 1 && batch->foreign_keys != NULL))
         modification->keeping = MAX(modification->keeping, (enum keeping)KEEP_ALL);
     return status;
 }
 
 static void join_open(struct modification *modification) {
-    static const uint16_t of_bytes = COLLATION_BINARY;
     struct execution *execution = modification->execution;
     uint32_t count = modification->plan->bound->target_count;
     slot_image_open(&modification->source, execution->arena, modification->plan->source);
-    modification->seen = arena_array(execution->arena, struct value_table, count);
-    for (uint32_t i = 0; i < count; i++) {
-        value_table_open(&modification->seen[i], exec_arena_open(execution), &of_bytes, 1,
-                         sizeof(struct seen_row));
-        value_table_set_waiter(&modification->seen[i], execution->context->waiter);
-    }
+    struct spill_pages *pages = exec_pages_open(execution);
+    modification->seen = arena_array(execution->arena, struct spill_tree, count);
+    for (uint32_t i = 0; i < count; i++) modification->seen[i] = spill_tree_of(pages);
+    modification->seen_key = buffer_of(execution->arena);
+    modification->revisable = spill_tree_of(pages);
 }
 
 static enum status targets_open(struct modification *modification) {
@@ -365,13 +416,20 @@ static bool has_pending_children(const struct modification *modification, uint32
 
 /* Sends all pending writes of the target, including those that were spilled to a file. */
 static enum status flush_kept(struct modification *modification, uint32_t target) {
+    struct dml_batch *batch = &modification->batches[target];
     enum status status;
     do {
         exec_free_temporaries(modification->execution);
         status = flush_target(modification, target);
-    } while (status == STATUS_OK &&
-             (status = dml_batch_read_spilled(&modification->batches[target])) == STATUS_OK);
-    return status == STATUS_END ? STATUS_OK : status;
+    } while (status == STATUS_OK && (status = dml_batch_read_spilled(batch)) == STATUS_OK);
+    if (status != STATUS_END) return status;
+    if (batch->unchecked == NULL) return STATUS_OK;
+    status = dml_foreign_keys_catch_up(batch);
+    if (status == STATUS_OK && dml_has_triggers(batch->execution))
+        status = dml_batch_revisit(batch, batch->unchecked, fire_all_after);
+    spill_close(batch->execution, batch->unchecked);
+    batch->unchecked = NULL;
+    return status;
 }
 
 /* Sends the pending writes of all targets, child tables before their parents. The last pass over
@@ -379,6 +437,8 @@ static enum status flush_kept(struct modification *modification, uint32_t target
 static enum status flush_all(struct modification *modification) {
     uint32_t count = modification->plan->bound->target_count;
     enum status status = STATUS_OK;
+    if (modification->keeping == KEEP_REVISABLE) status = revisable_finish(modification);
+    if (modification->seen != NULL) spill_pages_clear(modification->seen->pages);
     for (uint32_t round = 0; round < count; round++)
         for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
             if (round + 1 == count || !has_pending_children(modification, i))
@@ -386,30 +446,12 @@ static enum status flush_all(struct modification *modification) {
     return status;
 }
 
-/* Loads the next source row into the slots. When the source is exhausted, it continues with the
- * rows that were spilled to files (DML-MODIFY-6). */
-static enum status source_step(struct modification *modification, struct stage *root) {
-    struct execution *execution = modification->execution;
-    struct partitions *parts = &modification->parts;
-    for (;;) {
-        enum status status =
-            parts->reading == NULL
-                ? stage_step(root, execution)
-                : partitions_read_slots(parts, execution, modification->plan->source);
-        if (status != STATUS_END) return status;
-        status = partitions_next(parts, execution);
-        if (status != STATUS_OK) return status;
-        arena_reset(modification->seen->arena);
-        value_table_clear(modification->seen);
-    }
-}
-
 static enum status modify_rows(struct modification *modification) {
     struct execution *execution = modification->execution;
     struct stage *root;
     enum status status = targets_open(modification);
     if (status == STATUS_OK) status = stage_open(execution, modification->plan->source, &root);
-    while (status == STATUS_OK && (status = source_step(modification, root)) == STATUS_OK) {
+    while (status == STATUS_OK && (status = stage_step(root, execution)) == STATUS_OK) {
         status = modify_row(modification);
         if (status == STATUS_OK) status = exec_yield(execution);
         exec_free_temporaries(execution);

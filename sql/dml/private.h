@@ -198,7 +198,7 @@ struct dml_batch {
     /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
      * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */
     enum status (*redraw)(struct dml_batch *batch, uint32_t at, uint32_t index);
-    void *context;       /* The state of `redraw`. */
+    void *context;       /* The owner's state, for its callbacks. */
     struct arena *arena; /* Holds the encoded rows of the writes. */
     struct row_write *writes;
     uint32_t count, capacity;
@@ -211,6 +211,8 @@ struct dml_batch {
     /* The rows may reference each other, so all are written before their foreign keys are checked.
      */
     bool is_one_change;
+    /* If such writes have spilled, this file has those that were sent and not yet checked. */
+    struct spill *unchecked;
 };
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table);
@@ -237,6 +239,9 @@ MUST_USE enum status dml_batch_spill(struct dml_batch *batch);
 /* Refills an empty batch with the next spilled writes, in their original order. Returns END if none
  * are left. */
 MUST_USE enum status dml_batch_read_spilled(struct dml_batch *batch);
+/* Passes the writes of `file` to `visit`, one batch at a time. The batch must be empty. */
+MUST_USE enum status dml_batch_revisit(struct dml_batch *batch, struct spill *file,
+                                       enum status (*visit)(struct dml_batch *batch));
 static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
     return batch->count == 0 && batch->spill_file == NULL;
 }
