@@ -116,6 +116,7 @@ live_tests = {
     'limits/limits': [],
     'limits/long_values': ['extended'],
     'limits/quotas': [],
+    'limits/spill': [],
     'limits/yielding': ['extended'],
     'monitoring/audit_log': [],
     'monitoring/cluster': [],
