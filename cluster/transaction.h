@@ -143,6 +143,7 @@ enum statement_reads {
     /* Acts as READS_LOCKED under REPEATABLE READ and SERIALIZABLE, and as READS_SNAPSHOT under the
      * weaker isolation levels. */
     READS_LOCKED_IF_REPEATABLE,
+    READS_SALVAGE, /* As READS_SNAPSHOT, but scans omit the rows that are lost to damage (R17). */
 };
 void txn_set_reads(struct txn *txn, enum statement_reads reads);
 /* A nearest read sees every commit that was acknowledged this long before it began. */

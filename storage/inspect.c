@@ -481,5 +481,6 @@ bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const s
 }
 
 bool inspect_is_damaged(const struct store *store) {
-    return store->directory.damage != NULL || store->common.disks.own.is_damaged;
+    return store->directory.damage != NULL || store->common.disks.own.is_damaged ||
+           lsm_damaged_file(store->common.lsm) != 0;
 }

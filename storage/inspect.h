@@ -172,5 +172,21 @@ const struct fragment *inspect_fragment_of(const struct store *store, uint16_t s
 
 /* Returns whether the store has found damage in its files, at its start or since. */
 bool inspect_is_damaged(const struct store *store);
+/* Makes a recovered store check all its files without pauses. */
+void inspect_verify_files(struct store *store);
+/* The primary keys that an unreadable block may have had, as in struct lsm_interval. The table id
+ * is 0 for a key space that belongs to no table. */
+struct inspect_loss {
+    uint16_t shard;
+    uint32_t table_id;
+    struct slice lower, upper;
+};
+struct inspect_losses {
+    struct inspect_loss *list;
+    uint32_t count, capacity;
+};
+/* Reads a file, and adds its losses. Returns false if no tree has the file. */
+bool inspect_add_losses(const struct store *store, uint64_t file_number, struct task_disk *disk,
+                        struct arena *arena, struct inspect_losses *losses_io);
 
 #endif

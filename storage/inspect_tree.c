@@ -11,12 +11,16 @@
  * the entries of a secondary index can be computed from the rows. Pending versions are ignored,
  * because the tree receives a version when it is stamped.
  */
+#include "base/grow.h"
 #include "base/hash.h"
 #include "row/format/stub.h"
 #include "storage/inspect.h"
 #include "storage/inspect_rows.h"
+#include "storage/lsm/merge.h"
+#include "storage/lsm/view.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_repair.h"
 
 #define READ_WORK 64 /* Opening the files of a key space costs as much as this many rows. */
 
@@ -143,6 +147,7 @@ static const char *index_difference(struct tree_check *check) {
     }
     if (check->sums[check->snapshot_count - 1] != 0) return "the newest versions differ";
     if (sums_differ(check)) return "a live snapshot sees other versions";
+    if (fragment->index_health != INDEXES_SOUND) return NULL; /* The counts await a reindex. */
     if ((check->index > 0 || !fragment->has_dropped_columns) &&
         bytes != fragment->indexes[check->index].stored_bytes)
         return "the count of stored bytes is wrong"; /* FRAGMENT-PERSIST-4 */
@@ -176,6 +181,7 @@ static const char *fragment_difference(struct tree_check *check, const struct fr
         return unreadable;
     for (; check->index < fragment->index_count; check->index++) {
         if (fragment->schema->definition->indexes[check->index].state != INDEX_PUBLIC) continue;
+        if (check->index > 0 && fragment->index_health != INDEXES_SOUND) break;
         const char *difference = index_difference(check);
         if (difference == NULL && fragment_has_cold_rows(fragment))
             difference = cold_difference(check);
@@ -218,4 +224,51 @@ struct inspect_trees inspect_trees_of(const struct store *store, struct task_dis
         return (struct inspect_trees){text, difference == unreadable, check.work};
     }
     return (struct inspect_trees){.work = check.work};
+}
+
+/* ---- damage ---- */
+
+void inspect_verify_files(struct store *store) {
+    if (store->common.is_recovered) lsm_verify_all(store->common.lsm);
+}
+
+static void file_add_losses(const struct shard *shard, const struct sorted_file *file,
+                            struct task_disk *disk, struct arena *arena,
+                            struct inspect_losses *losses) {
+    struct verify_task survey = {.file = file};
+    struct buffer result = buffer_of(arena);
+    const enum status status = survey_task_run(&survey.task, disk, &result);
+    CHECK(status == STATUS_OK);
+    for (struct reader blocks = reader_of(buffer_slice(&result)); reader_left(&blocks) > 0;) {
+        (void)reader_varint(&blocks);
+        const struct slice lower = reader_slice(&blocks), upper = reader_slice(&blocks);
+        for (uint64_t space = full_key_space(lower); space <= full_key_space(upper); space++) {
+            const struct space_use use = fragments_find_space(shard->fragments, space);
+            if (use.index > 0 || sorted_file_space(file, space).entry_count == 0) continue;
+            struct inspect_loss loss = {.shard = shard->id, .table_id = use.table_id};
+            if (space == full_key_space(lower))
+                loss.lower = slice_part(lower, FULL_KEY_SPACE_BYTES, lower.size);
+            if (space == full_key_space(upper))
+                loss.upper = slice_part(upper, FULL_KEY_SPACE_BYTES, upper.size);
+            losses->list =
+                array_grow(arena, losses->list, losses->count, &losses->capacity, sizeof loss);
+            losses->list[losses->count++] = loss;
+        }
+    }
+}
+
+bool inspect_add_losses(const struct store *store, uint64_t file_number, struct task_disk *disk,
+                        struct arena *arena, struct inspect_losses *losses_io) {
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct lsm_view view = lsm_tree_view(store->shards[i]->tree);
+        for (const struct sorted_run *run = view.runs;
+             view.run_count > 0 && run < view.runs + view.run_count; run++) {
+            for (uint32_t k = 0; k < run->count; k++) {
+                if (run->files[k]->number != file_number) continue;
+                file_add_losses(store->shards[i], run->files[k], disk, arena, losses_io);
+                return true;
+            }
+        }
+    }
+    return false;
 }

@@ -83,6 +83,8 @@
     M(76, COVER, cover, DONE, follower_read_on_cover)                                              \
     M(77, COPY_READ, copy_read, NONE, replica_on_copy_read)                                        \
     M(78, COPY_PIECE, copy_piece, NONE, copy_fetch_on_piece)                                       \
+    M(246, REPAIR_READ, repair_read, NONE, range_repair_on_read)                                   \
+    M(247, REPAIR_ROWS, repair_rows, NONE, range_repair_on_rows)                                   \
     M(205, LOG_FETCH, log_fetch, LOG_RECORDS, feed_on_fetch)                                       \
     M(150, HAND_OVER, hand_over, NONE, hand_over_on_message)                                       \
     M(151, CHECK_SUCCESSOR, check_successor, NONE, hand_over_on_message)                           \

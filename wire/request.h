@@ -76,6 +76,7 @@
  *     until       The cursor at which the scan ends, or empty.
  *     may_yield   If it is 1, the sender needs all rows. A snapshot read then goes on for many
  *                 steps, until its reply is full (T13).
+ *     omits_lost  If it is 1, a scan omits the rows that no replica can read (R17).
  *
  * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
  * the position if the entry is empty.
@@ -104,7 +105,9 @@
     F(bytes, parameters)                                                                           \
     F(bytes, joins)                                                                                \
     F(bytes, positions)                                                                            \
-    F(bytes, resume) F(bytes, until) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
+    F(bytes, resume)                                                                               \
+    F(bytes, until)                                                                                \
+    F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) F(u8, omits_lost, FORMAT_LEVEL_0_10)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,

@@ -302,6 +302,7 @@ enum copy_use cluster_copy_use(struct cluster *cluster, const struct table *tabl
 static bool scan_reads_snapshot(struct txn *txn, const struct scan_spec *spec) {
     const struct txn_shard *system = txn_shard_find(txn, SHARD_SYSTEM);
     return spec->lock_mode == LOCK_NONE && !txn_reads_lock(txn) && !txn_reads_dirty(txn) &&
+           !txn->omits_lost &&
            (system == NULL || (system->written_tables & txn_table_bit(spec->table)) == 0);
 }
 

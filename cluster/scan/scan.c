@@ -327,6 +327,7 @@ static enum status part_request(struct scan_part *part) {
     bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
     part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
+    message->read.omits_lost = txn->omits_lost;
     if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
     part->cache = (struct cache_request){0};
     if (scan_is_counted(scan))

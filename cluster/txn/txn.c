@@ -314,7 +314,7 @@ static uint32_t txn_next_number(struct txn *txn) {
 void txn_begin_statement(struct txn *txn) {
     if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
     txn->statement_first = txn_next_number(txn);
-    txn->has_batch = txn->reads_lock = txn->reads_nearest = false;
+    txn->has_batch = txn->reads_lock = txn->reads_nearest = txn->omits_lost = false;
     txn->error = (struct txn_error){0};
     txn_end_statement(txn);
 }
@@ -345,6 +345,7 @@ void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
 
 void txn_set_reads(struct txn *txn, enum statement_reads reads) {
     bool is_repeatable = txn->options.isolation >= ISOLATION_REPEATABLE_READ;
+    txn->omits_lost = reads == READS_SALVAGE;
     txn->reads_lock =
         reads == READS_LOCKED || (reads == READS_LOCKED_IF_REPEATABLE && is_repeatable);
 }

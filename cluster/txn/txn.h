@@ -116,6 +116,7 @@ struct txn {
     uint32_t attempt_round;
     /* The savepoint at txn_begin_attempt, to which txn_undo_attempt rolls back. */
     uint32_t attempt_savepoint;
+    bool omits_lost;    /* See READS_SALVAGE. */
     bool reads_lock;    /* Reads without a locking clause take shared locks (txn_set_reads). */
     bool reads_nearest; /* The current statement may read from this zone (txn_read_nearest). */
     /* The transaction has sent a request outside such a statement, or has locked or written. */

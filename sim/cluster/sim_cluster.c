@@ -472,6 +472,12 @@ void sim_cluster_damage_sorted(struct sim_cluster *sim_cluster, uint32_t store) 
     sim_cluster->checker.is_corrupted[store] = true;
 }
 
+uint64_t sim_cluster_damage_one(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_cluster->checker.is_corrupted[store] = true;
+    return sim_disk_damage_one(
+        sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store)));
+}
+
 void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store) {
     sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
                           SIM_DISK_IS_NEW);

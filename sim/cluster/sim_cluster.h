@@ -187,6 +187,10 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
 void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store);
 /* Likewise with sim_disk_damage_sorted. */
 void sim_cluster_damage_sorted(struct sim_cluster *sim_cluster, uint32_t store);
+/* Likewise with sim_disk_damage_one. */
+uint64_t sim_cluster_damage_one(struct sim_cluster *sim_cluster, uint32_t store);
+/* Compares the LSM trees of a storage node with its memory (L3, L6). */
+void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index);
 void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store);
 /* Allows the controller or a storage node to stop once, because it has the wrong files. */
 void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process);

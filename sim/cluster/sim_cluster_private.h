@@ -84,7 +84,5 @@ extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_s
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);
-/* Compares the LSM trees of a storage node with its memory (L3, L6). */
-void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index);
 
 #endif

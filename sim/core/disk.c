@@ -564,20 +564,29 @@ bool sim_disk_corrupt(struct sim_disk *disk) {
     return true;
 }
 
-void sim_disk_damage_sorted(struct sim_disk *disk) {
-    for (uint32_t i = 0; i < disk->count; i++) {
-        struct file *file = disk->files[i];
-        if (file->name.kind != DISK_SORTED || file->size == 0 || file->flipped_bits != 0) continue;
-        file->flipped_at = random_below(sim_random(disk->sim), file->size);
-        file->flipped_bits = (uint8_t)(1u << random_below(sim_random(disk->sim), 8));
-        file->bytes[file->flipped_at] ^= file->flipped_bits;
-    }
+static bool file_damage(struct sim_disk *disk, struct file *file) {
+    if (file->name.kind != DISK_SORTED || file->size == 0 || file->flipped_bits != 0) return false;
+    file->flipped_at = random_below(sim_random(disk->sim), file->size);
+    file->flipped_bits = (uint8_t)(1u << random_below(sim_random(disk->sim), 8));
+    file->bytes[file->flipped_at] ^= file->flipped_bits;
+    return true;
 }
 
-void sim_disk_heal(struct sim_disk *disk) {
+void sim_disk_damage_sorted(struct sim_disk *disk) {
+    for (uint32_t i = 0; i < disk->count; i++) (void)file_damage(disk, disk->files[i]);
+}
+
+uint64_t sim_disk_damage_one(struct sim_disk *disk) {
+    if (disk->count == 0) return 0;
+    struct file *file = disk->files[random_below(sim_random(disk->sim), disk->count)];
+    return file_damage(disk, file) ? file->name.number : 0;
+}
+
+void sim_disk_heal(struct sim_disk *disk, uint64_t number) {
     for (uint32_t i = 0; i < disk->count; i++) {
         struct file *file = disk->files[i];
-        if (file->flipped_bits != 0) file->bytes[file->flipped_at] ^= file->flipped_bits;
+        if (file->flipped_bits == 0 || (number != 0 && file->name.number != number)) continue;
+        file->bytes[file->flipped_at] ^= file->flipped_bits;
         file->flipped_bits = 0;
     }
 }

@@ -46,6 +46,9 @@ bool sim_disk_corrupt(struct sim_disk *disk);
 /* Between these two calls, reads find one wrong bit in each sorted file that exists at the
  * first. */
 void sim_disk_damage_sorted(struct sim_disk *disk);
-void sim_disk_heal(struct sim_disk *disk);
+/* Does that to a random file and returns its number, or returns 0. */
+uint64_t sim_disk_damage_one(struct sim_disk *disk);
+/* The number 0 stands for all files. */
+void sim_disk_heal(struct sim_disk *disk, uint64_t number);
 
 #endif

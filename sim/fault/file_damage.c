@@ -1,6 +1,7 @@
 /* file_damage.c: damages the sorted files of a healthy cluster under load.
  *
- *   (FILE-DAMAGE-1) A node that finds damage is rebuilt if its peers are healthy.
+ *   (FILE-DAMAGE-1) The cluster heals whenever each row has one intact copy, also if daemons crash
+ *       before or during the repair. Unless a transaction's blocks are hit, none is rebuilt.
  *   (FILE-DAMAGE-2) If all disks return wrong bits, a replica of each shard keeps its files. The
  *       disks then heal, so the audit must find every row.
  */
@@ -9,14 +10,57 @@
 #include "sim/core/disk.h"
 #include "sim/fault/outage.h"
 
-#define POLL_US    100000
-#define NOTICE_US  500000
-#define ENDURE_US  1500000
-#define REBUILD_US 15000000 /* Hand-overs may wait 10 s for old snapshots. */
+#define POLL_US   100000
+#define NOTICE_US 500000
+#define ENDURE_US 1500000
+#define REPAIR_US 30000000 /* Hand-overs may wait 10 s for old snapshots. */
+#define FLIPS_MAX 200
 
-static bool has_found_damage(const struct sim *sim, uint32_t store) {
-    const struct store *machine = sim_machine_of(sim, (uint16_t)(NODE_STORAGE_FIRST + store));
-    return machine != NULL && inspect_is_damaged(machine);
+static struct store *store_of(struct sim_cluster *sim_cluster, uint32_t store) {
+    return sim_machine_of(sim_cluster_sim(sim_cluster), (uint16_t)(NODE_STORAGE_FIRST + store));
+}
+
+static struct sim_disk *disk_of(struct sim_cluster *sim_cluster, uint32_t store) {
+    return sim_disk_of(sim_cluster_sim(sim_cluster),
+                       sim_cluster_process_of_store(sim_cluster, store));
+}
+
+/* Returns whether a store is down, knows of damage, or has a tree that cannot be read. */
+static bool is_damaged(struct sim_cluster *sim_cluster, uint32_t index) {
+    struct store *store = store_of(sim_cluster, index);
+    if (store == NULL || inspect_is_damaged(store)) return true;
+    struct chunk_source source = sim_cluster_scratch();
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    const bool is_unreadable =
+        inspect_trees_of(store, sim_disk_task_disk(disk_of(sim_cluster, index)), &arena)
+            .is_unreadable;
+    arena_close(&arena);
+    if (is_unreadable) inspect_verify_files(store);
+    return is_unreadable;
+}
+
+static void await_repair(struct sim_cluster *sim_cluster) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint32_t count = sim_cluster_options(sim_cluster)->store_count;
+    const uint64_t end_us = sim_now(sim) + REPAIR_US;
+    for (uint32_t sound = 0; sound < count || !outage_is_in_sync(sim_cluster);) {
+        if (sim_cluster_history(sim_cluster)->found != FOUND_NOTHING) return;
+        if (sim_now(sim) >= end_us) {
+            history_violation(sim_cluster_history(sim_cluster), FOUND_DISK,
+                              "the cluster does not heal although each row has an intact copy, "
+                              "after %u sound nodes",
+                              sound);
+            return;
+        }
+        sim_run_for(sim, POLL_US);
+        for (sound = 0; sound < count && !is_damaged(sim_cluster, sound);) sound++;
+    }
+    /* Older checkpoints still name damaged files, and the later scripts expect intact ones. */
+    for (uint32_t i = 0; i < count; i++) {
+        sim_cluster_check_trees(sim_cluster, i);
+        sim_disk_heal(disk_of(sim_cluster, i), 0);
+    }
 }
 
 static void damage_one(struct sim_cluster *sim_cluster, struct random *random) {
@@ -29,15 +73,68 @@ static void damage_one(struct sim_cluster *sim_cluster, struct random *random) {
         sim_kill(sim, process);
         sim_start(sim, process);
     }
-    sim_run_for(sim, NOTICE_US);
-    sim_disk_heal(sim_disk_of(sim, process));
-    sim_run_for(sim, 2 * POLL_US);
-    const uint64_t end_us = sim_now(sim) + REBUILD_US;
-    while (has_found_damage(sim, store) && sim_now(sim) < end_us) sim_run_for(sim, POLL_US);
-    if (has_found_damage(sim, store))
+    await_repair(sim_cluster);
+}
+
+static bool begins_before_end(const struct inspect_loss *a, const struct inspect_loss *b) {
+    return b->upper.size == 0 || slice_compare(a->lower, b->upper) < 0;
+}
+
+/* Returns whether a replica has lost none of these keys. `losses` has a list for each store. */
+static bool has_intact_copy(const struct sim_cluster_options *options,
+                            const struct inspect_losses *losses, const struct inspect_loss *loss) {
+    uint32_t damaged_count = 0;
+    for (uint32_t store = 0; store < options->store_count; store++) {
+        bool overlaps = false;
+        for (uint32_t i = 0; i < losses[store].count; i++) {
+            const struct inspect_loss *other = &losses[store].list[i];
+            overlaps |= other->shard == loss->shard && other->table_id == loss->table_id &&
+                        begins_before_end(other, loss) && begins_before_end(loss, other);
+        }
+        damaged_count += overlaps;
+    }
+    return loss->table_id != 0 && damaged_count < options->replica_count;
+}
+
+/* Flips bits on all disks at one instant, but takes back those that would cost a row. */
+static void flip_apart(struct sim_cluster *sim_cluster, struct random *random) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    struct chunk_source source = sim_cluster_scratch();
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    struct inspect_losses *losses =
+        arena_array(&arena, struct inspect_losses, options->store_count);
+    for (uint64_t left = options->store_count * (1 + random_below(random, FLIPS_MAX)); left > 0;
+         left--) {
+        const uint32_t store = (uint32_t)(left % options->store_count),
+                       before = losses[store].count;
+        struct sim_disk *disk = disk_of(sim_cluster, store);
+        const uint64_t number = sim_cluster_damage_one(sim_cluster, store);
+        if (number == 0) continue;
+        bool is_kept = inspect_add_losses(store_of(sim_cluster, store), number,
+                                          sim_disk_task_disk(disk), &arena, &losses[store]);
+        for (uint32_t i = before; i < losses[store].count && is_kept; i++)
+            is_kept = has_intact_copy(options, losses, &losses[store].list[i]);
+        if (is_kept) continue;
+        losses[store].count = before;
+        sim_disk_heal(disk, number);
+    }
+    arena_close(&arena);
+}
+
+static void damage_apart(struct sim_cluster *sim_cluster, struct random *random) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint64_t wipes = sim_counts(sim)->wipes;
+    flip_apart(sim_cluster, random);
+    if (random_chance(random, 0.6)) {
+        if (random_chance(random, 0.5)) sim_run_for(sim, random_below(random, NOTICE_US));
+        outage_kill_controller_and_stores(sim_cluster);
+        outage_start_all(sim_cluster);
+    }
+    await_repair(sim_cluster);
+    if (sim_counts(sim)->wipes != wipes)
         history_violation(sim_cluster_history(sim_cluster), FOUND_DISK,
-                          "node %u keeps a damaged file although its peers are healthy",
-                          NODE_STORAGE_FIRST + store);
+                          "a node has discarded its directory because of a few blocks");
 }
 
 static void damage_all(struct sim_cluster *sim_cluster) {
@@ -52,17 +149,19 @@ static void damage_all(struct sim_cluster *sim_cluster) {
         return;
     }
     outage_kill_controller_and_stores(sim_cluster);
-    for (uint32_t i = 0; i < options->store_count; i++)
-        sim_disk_heal(sim_disk_of(sim, sim_cluster_process_of_store(sim_cluster, i)));
+    for (uint32_t i = 0; i < options->store_count; i++) sim_disk_heal(disk_of(sim_cluster, i), 0);
     outage_start_all(sim_cluster);
+    await_repair(sim_cluster);
 }
 
 void file_damage_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     struct random random = seed_stream(seed, "file damage actions");
     if (!outage_await_in_sync(sim_cluster)) return;
-    if (sim_cluster_options(sim_cluster)->replica_count > 1 && random_chance(&random, 0.6))
+    const bool has_peers = sim_cluster_options(sim_cluster)->replica_count > 1;
+    if (random_chance(&random, has_peers ? 0.6 : 0.3))
+        damage_apart(sim_cluster, &random);
+    else if (has_peers && random_chance(&random, 0.5))
         damage_one(sim_cluster, &random);
     else
         damage_all(sim_cluster);
-    (void)outage_await_in_sync(sim_cluster);
 }

@@ -393,6 +393,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
     alter.validates = ast->validation == AST_YES;
+    alter.omits_lost = ast->omits_lost;
     alter.only_drops_keys = only_drops_keys(&ast->actions);
     ddl_place_open(&alter, ast->actions.count);
     alter.rename_to = new_name_of(&ast->actions);

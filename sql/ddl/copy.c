@@ -73,6 +73,12 @@ static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
     if (targets.count == 0) return NULL;
     struct ast_query *query = ast_make_select(arena, &sources, &from, NULL);
     query->order = order_of(alter);
+    if (alter->omits_lost) { /* Only a scan of the rows themselves can omit some. */
+        struct ast_index_hint *none = arena_new(arena, struct ast_index_hint);
+        *none = (struct ast_index_hint){.action = AST_HINT_USE, .scope = AST_HINT_FOR_ALL};
+        query->body->select->from.items[0]->hints = (struct ast_index_hints){none, 1, 1};
+        query->order = (struct ast_orders){0};
+    }
     const struct ast_statement *statement = ast_make_insert(arena, &to, &targets, query);
     statement->insert->copies_generated = true;
     return statement;
@@ -196,6 +202,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .next_number = MAX(copy->definition->auto_increment, (uint64_t)1),
                                .keeps_zero = alter_keeps_zero(alter),
                                .trusts_rows = alter_trusts_rows(alter),
+                               .omits_lost = alter->omits_lost,
                                .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);

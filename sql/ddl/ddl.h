@@ -107,6 +107,7 @@ struct ddl_alter {
     bool only_drops_keys;   /* All actions of the statement are DROP KEY. */
     bool leaves_columns;    /* The hidden columns of the dropped keys are kept (ALTER-SLOTS-1). */
     bool validates;         /* The statement has WITH VALIDATION. */
+    bool omits_lost;        /* The copy gives up the rows that are lost to damage (R17). */
     bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
     bool is_forced;         /* The statement has FORCE or ENGINE, which ask for a rebuild. */
     bool repartitions;      /* The statement has PARTITION BY or REMOVE PARTITIONING. */

@@ -23,6 +23,7 @@ struct exec_copy {
     uint8_t keeps_zero;
     /* CHECK constraints and VIRTUAL columns without a key refuse no row (ALTER-VALUES-2). */
     uint8_t trusts_rows;
+    bool omits_lost; /* The rows that are lost to damage are given up (R17). */
     /* For each foreign key, whether the copied rows must be checked against it. NULL for none. */
     const uint8_t *checked_keys;
     struct slice shown_table; /* The name that the new table will have, for error messages. */

@@ -282,7 +282,8 @@ static enum transaction_use use_of(const struct query *query, const struct bound
 static enum statement_reads reads_of(const struct session *session, const struct query *query,
                                      const struct bound_statement *bound) {
     if (bound->kind == BOUND_QUERY) return query->is_expression ? READS_LOCKED : READS_SNAPSHOT;
-    if (session->frame->copy != NULL) return READS_SNAPSHOT;
+    if (session->frame->copy != NULL)
+        return session->frame->copy->omits_lost ? READS_SALVAGE : READS_SNAPSHOT;
     if (bound->kind == BOUND_INSERT)
         return bound->insert->query != NULL ? READS_LOCKED_IF_REPEATABLE : READS_LOCKED;
     bool is_plain_update = !bound->modify->is_delete && bound->modify->source->table_count == 1;

@@ -4,7 +4,9 @@
  *       its promise already holds. Privileges and table definitions, for example, are always read
  *       from the current dictionary.
  */
+#include "base/format_level.h"
 #include "cluster/binlog/client.h"
+#include "cluster/cluster.h"
 #include "cluster/statistics.h"
 #include "row/table/partition.h"
 #include "row/text/collation.h"
@@ -157,8 +159,9 @@ static void maintain_columns(struct session *session) {
 
 struct maintenance {
     const char *op;
-    bool checks; /* CHECK and REPAIR read the whole table. */
-    bool counts; /* ANALYZE refreshes the statistics. */
+    bool checks;   /* CHECK and REPAIR read the whole table. */
+    bool counts;   /* ANALYZE refreshes the statistics. */
+    bool salvages; /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
 };
 
 /* Counts the table's rows through one of its indexes. */
@@ -265,6 +268,11 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     } else if (what->checks) {
         const char *damage = NULL;
         status = check_table(session, found, &damage);
+        const struct value note[] = {row[0], row[1], text_value("warning"),
+                                     text_value("Any rows that no replica could read were given "
+                                                "up. The binlog has no events for them.")};
+        if (status == STATUS_OK && what->salvages)
+            status = answer_row(session, note, ARRAY_COUNT(note));
         if (status != STATUS_OK) return status;
         if (damage != NULL) row[2] = text_value("error");
         if (damage != NULL) row[3] = text_value(damage);
@@ -314,47 +322,80 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
                           : ddl_alter_table_run(session, statement);
 }
 
-/* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
- * OPTIMIZE also does so if it has used row versions, which a rebuild makes available again. Other
- * tables have nothing to gain, because the shards reclaim space continuously. */
-static enum status rebuild_table(struct session *session, enum ast_kind kind,
-                                 const struct ast_name *name) {
-    struct slice database;
-    enum status status = catalog_database(session, name->schema, &database);
-    if (status != STATUS_OK) return status;
-    const struct table *table = catalog_find(session, database, name->object);
-    if (table == NULL) return STATUS_OK;
-    if (!cluster_has_lost_entries(session_cluster(session), table) &&
-        (kind == AST_REPAIR_TABLE || table_row_version(table->definition) == 0))
-        return STATUS_OK;
+static bool has_option(const struct ast_maintain *maintain, const char *word) {
+    for (uint32_t i = 0; i < maintain->options.count; i++)
+        if (slice_is_word(maintain->options.items[i], word)) return true;
+    return false;
+}
+
+static enum status force_run(struct session *session, struct ast_alter_table alter) {
     struct ast_alter force = {.kind = AST_ALTER_FORCE};
-    struct ast_alter_table alter = {.table = *name, .actions = {.items = &force, .count = 1}};
+    alter.actions = (struct ast_alters){.items = &force, .count = 1};
     const struct ast_statement statement = {.kind = AST_ALTER_TABLE, .alter_table = &alter};
-    status = read_only_check(session);
+    enum status status = read_only_check(session);
     if (status == STATUS_OK) status = table_lock_pass_ddl(session, &statement);
     if (status == STATUS_OK) status = ddl_alter_table_run(session, &statement);
     session->frame->answer->info = SLICE_EMPTY;
     return status;
 }
 
+/* Copies a table without its lost rows (R17). The copy fails at damage for which the replicas are
+ * still being asked, so it is tried a few times. */
+static enum status salvage_table(struct session *session, const struct ast_name *name) {
+    enum { ATTEMPTS_MAX = 5, PAUSE_US = 200000 };
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct cluster *cluster = session_cluster(session);
+    if (cluster_format_level(cluster) < FORMAT_LEVEL_0_10)
+        return diagnostics_unsupported(diagnostics, "USE_FRM before the upgrade is finished");
+    const struct ast_alter_table alter = {
+        .table = *name, .algorithm = SLICE_LITERAL("COPY"), .omits_lost = true};
+    for (uint32_t attempt = 1;; attempt++) {
+        enum status status = force_run(session, alter);
+        if (diagnostics->error.number != ER_ERROR_ON_READ || attempt == ATTEMPTS_MAX) return status;
+        diagnostics_clear(diagnostics);
+        const uint64_t until_us = session->waiter->now_us + ((uint64_t)PAUSE_US << attempt);
+        for (status = STATUS_OK; status == STATUS_OK && session->waiter->now_us < until_us;)
+            status = cluster_wait_change(cluster, session->waiter, WAIT_OTHER_COMMIT, until_us);
+        if (status != STATUS_OK) return diagnostics_status(diagnostics, status);
+    }
+}
+
+/* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
+ * OPTIMIZE also does so if it has used row versions, which a rebuild makes available again. Other
+ * tables have nothing to gain, because the shards reclaim space continuously. */
+static enum status rebuild_table(struct session *session, const struct maintenance *what,
+                                 const struct ast_name *name) {
+    struct slice database;
+    enum status status = catalog_database(session, name->schema, &database);
+    if (status != STATUS_OK) return status;
+    const struct table *table = catalog_find(session, database, name->object);
+    if (table == NULL) return STATUS_OK;
+    if (what->salvages) return salvage_table(session, name);
+    if (!cluster_has_lost_entries(session_cluster(session), table) &&
+        (what->checks || table_row_version(table->definition) == 0))
+        return STATUS_OK;
+    return force_run(session, (struct ast_alter_table){.table = *name});
+}
+
 /* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. In InnoDB, REPAIR moves rows that are in the
  * wrong partition, but Tessera never stores a row in the wrong partition. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
-    const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
-                                           : statement->kind == AST_OPTIMIZE_TABLE ? "optimize"
-                                           : statement->kind == AST_CHECK_TABLE    ? "check"
-                                                                                   : "repair",
-                                     .checks = statement->kind == AST_CHECK_TABLE ||
-                                               statement->kind == AST_REPAIR_TABLE,
-                                     .counts = statement->kind == AST_ANALYZE_TABLE};
+    const struct maintenance what = {
+        .op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
+              : statement->kind == AST_OPTIMIZE_TABLE ? "optimize"
+              : statement->kind == AST_CHECK_TABLE    ? "check"
+                                                      : "repair",
+        .checks = statement->kind == AST_CHECK_TABLE || statement->kind == AST_REPAIR_TABLE,
+        .counts = statement->kind == AST_ANALYZE_TABLE,
+        .salvages = statement->kind == AST_REPAIR_TABLE && has_option(maintain, "USE_FRM")};
     if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status =
         statement->kind == AST_OPTIMIZE_TABLE ? read_only_check(session) : STATUS_OK;
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         if (statement->kind == AST_OPTIMIZE_TABLE || statement->kind == AST_REPAIR_TABLE)
-            status = rebuild_table(session, statement->kind, &maintain->tables.items[i]);
+            status = rebuild_table(session, &what, &maintain->tables.items[i]);
     if (status != STATUS_OK) return status;
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
@@ -383,14 +424,6 @@ static struct slice checksum_text(const struct table_definition *table, struct a
     return buffer_slice(&text);
 }
 
-/* Returns whether the statement has the option QUICK. That asks for a stored checksum, which no
- * table has, so the result is NULL. */
-static bool wants_quick(const struct ast_maintain *maintain) {
-    for (uint32_t i = 0; i < maintain->options.count; i++)
-        if (slice_equal(maintain->options.items[i], SLICE_LITERAL("QUICK"))) return true;
-    return false;
-}
-
 static enum status checksum_row(struct session *session, const struct ast_maintain *maintain,
                                 const struct ast_name *name, struct slice database) {
     struct arena *arena = session->frame->arena;
@@ -404,7 +437,8 @@ static enum status checksum_row(struct session *session, const struct ast_mainta
                          arena_text(arena, database), arena_text(arena, name->object));
         return answer_row(session, row, ARRAY_COUNT(row));
     }
-    if (wants_quick(maintain)) return answer_row(session, row, ARRAY_COUNT(row));
+    /* QUICK asks for a stored checksum, which no table has, so the result is NULL. */
+    if (has_option(maintain, "QUICK")) return answer_row(session, row, ARRAY_COUNT(row));
     recorder_open(&recorder, arena, 1);
     enum status status = query_record(session, checksum_text(found->definition, arena), &recorder);
     if (status != STATUS_OK) return status;

@@ -43,6 +43,9 @@ struct recovery_sink {
      * once after END, and with the next event after NOT_CACHED. DAMAGED blames a sorted file, and
      * the other errors are those of apply_item. */
     enum status (*catch_up)(void *context);
+    /* Is called when no checkpoint could be loaded. Returns true, at most once, if the sink now
+     * tolerates more damage, and recovery then tries them again. It may be NULL. */
+    bool (*tolerate)(void *context);
 };
 
 struct recovery_options {

@@ -314,6 +314,11 @@ enum status block_cache_report_damage(struct block_cache *cache, struct sorted_f
     return STATUS_DAMAGED;
 }
 
+void block_cache_note_failure(struct block_cache *cache, uint64_t file_number, uint64_t space) {
+    cache->counters.failed_file = file_number;
+    cache->counters.failed_space = space;
+}
+
 /* Makes the attempt's ticket cover a block, which is NULL if it was refused (BLOCK-CACHE-4). */
 static enum status block_await(struct block_cache *cache, struct cached_block *block,
                                enum block_use use) {

@@ -32,6 +32,7 @@ struct block_cache_counters {
     uint64_t read_count, read_bytes;
     uint64_t damaged_file_count; /* It rises whenever the cache sets a file's is_damaged. */
     uint64_t failed_file;        /* The number of the file that has last caused DAMAGED. */
+    uint64_t failed_space;
 };
 const struct block_cache_counters *block_cache_counters(const struct block_cache *cache);
 
@@ -47,6 +48,7 @@ void block_cache_prefetch(struct block_cache *cache, const struct sorted_file *f
                           const struct block_reference *reference, enum block_use use);
 /* Sets file->is_damaged, and returns DAMAGED. */
 MUST_USE enum status block_cache_report_damage(struct block_cache *cache, struct sorted_file *file);
+void block_cache_note_failure(struct block_cache *cache, uint64_t file_number, uint64_t space);
 /* Returns how many bytes a long scan should request at once. */
 uint64_t block_cache_read_ahead_bytes(const struct block_cache *cache);
 bool block_cache_has_room(const struct block_cache *cache);

@@ -9,8 +9,8 @@
  *   (COMPACTION-1) A file leaves level 0 only with all files of older runs that it overlaps.
  *   (COMPACTION-2) A compaction reads at most COMPACTION_BUFFERS_MAX buffers' worth, and fewer on a
  *       nearly full disk, unless single rows are larger. A file that overlaps more is split first.
- *   (COMPACTION-3) No compaction reads a file that is known to be damaged. Newer files rest on top
- *       of it. If no level is left for them, the oldest run of level 0 becomes one.
+ *   (COMPACTION-3) No compaction reads a file that is known to be damaged, until its holes are
+ *       filled (hole.h). Newer files rest on top of it. If no level is left for them, the oldest run of level 0 becomes one.
  */
 #include "storage/lsm/private.h"
 
@@ -114,6 +114,7 @@ void compaction_on_done(struct lsm *lsm, const struct disk_done *done, struct ef
         for (uint32_t i = 0; i < job->merge.input_count; i++)
             tree_remove(job->tree, job->heights[i], job->merge.inputs[i]);
         tree_insert(job->tree, job->target, outputs);
+        lsm->counters.repaired_count += job->merge.omits_holes;
         tree_on_changed(job->tree);
         file_set_release(lsm, outputs);
     }
@@ -124,6 +125,7 @@ void compaction_rewrite(struct lsm_tree *tree, uint32_t height, struct sorted_ru
                         struct effects *out) {
     const struct selection selection = select_around(tree, files, height, height);
     struct lsm_job *job = compaction_open(tree, &selection, height);
+    job->merge.omits_holes = selection.has_damage;
     if (files.count > 1) job->merge.large_space_bytes = job->merge.file_bytes = UINT32_MAX;
     compaction_start(job, out);
 }

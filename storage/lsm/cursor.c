@@ -45,6 +45,7 @@ struct lsm_cursor {
     struct slice prefix;       /* The key space and the filter prefix, or nothing. */
     uint64_t prefix_hash;
     bool is_backward, is_long;
+    enum lsm_passing passing;
     /* The runs that have not ended. The first stale_count of them have yet to advance, and the
      * others are in the order of their entries. */
     struct run_cursor **runs;
@@ -69,6 +70,25 @@ static struct span files_in_range(const struct lsm_cursor *cursor, const struct 
         end = sorted_run_find(run, cursor->upper);
     if (end < run->count && slice_compare(run->files[end]->first_key, cursor->upper) < 0) end++;
     return (struct span){begin, end};
+}
+
+static uint32_t passed_states(const struct lsm_cursor *cursor) {
+    if (cursor->passing == LSM_PASS_ALL) return UINT32_MAX;
+    return BIT(HOLE_FILLED) | (cursor->passing == LSM_PASS_LOST ? BIT(HOLE_LOST) : 0);
+}
+
+/* Returns whether a block is known to be unreadable, and the cursor can do without it. */
+static bool block_is_passed(const struct lsm_cursor *cursor, const struct sorted_file *file,
+                            uint64_t offset) {
+    const uint32_t first = sorted_file_hole_at(file, offset);
+    for (uint32_t i = first; i < file->hole_count && file->holes[i].offset == offset; i++) {
+        const struct file_hole *hole = &file->holes[i];
+        if ((passed_states(cursor) & BIT(hole->state)) == 0 &&
+            slice_compare(hole->lower, cursor->upper) < 0 &&
+            slice_compare(cursor->lower, hole->upper) < 0)
+            return false;
+    }
+    return first < file->hole_count;
 }
 
 /* Returns END if the filter shows that the interval has no key in this file or a later one. */
@@ -110,11 +130,18 @@ static void read_ahead(const struct lsm_cursor *cursor, const struct run_cursor 
 
 static enum status block_enter(const struct lsm_cursor *cursor, struct run_cursor *run,
                                const struct block_reference *reference, enum block_depth depth) {
+    if (run->file->hole_count > 0 && block_is_passed(cursor, run->file, reference->offset))
+        return STATUS_OK;
     enum block_use use = BLOCK_FOR_INDEX;
     if (depth == DEPTH_DATA) use = cursor->is_long ? BLOCK_FOR_SCAN : BLOCK_FOR_LOOKUP;
     const enum status status =
         block_cache_get(cursor->cache, run->file, reference, use, &run->blocks[depth]);
     if (use == BLOCK_FOR_SCAN && status != STATUS_DAMAGED) read_ahead(cursor, run, status);
+    if (status == STATUS_DAMAGED) {
+        run->file->is_surveyed &=
+            sorted_file_hole_at(run->file, reference->offset) < run->file->hole_count;
+        block_cache_note_failure(cursor->cache, run->file->number, full_key_space(cursor->lower));
+    }
     if (status != STATUS_OK) return status;
     const struct sorted_block *block = run->blocks[depth];
     struct span *span = &run->spans[depth];
@@ -137,7 +164,8 @@ static enum status run_descend(const struct lsm_cursor *cursor, struct run_curso
     if (span_is_empty(run->files)) return STATUS_END;
     if (run->file == NULL && cursor->prefix.size > 0) {
         const enum status status = filter_check(cursor, run->run->files[run->files.begin]);
-        if (status != STATUS_OK) return status;
+        /* A filter only saves reads, so the search goes on without a damaged one. */
+        if (status != STATUS_OK && status != STATUS_DAMAGED) return status;
     }
     run->file = run->run->files[span_take(cursor, &run->files)];
     return block_enter(cursor, run, &run->file->root, DEPTH_ROOT);
@@ -145,11 +173,15 @@ static enum status run_descend(const struct lsm_cursor *cursor, struct run_curso
 
 static inline enum status run_next(const struct lsm_cursor *cursor, struct run_cursor *run) {
     struct span *span = &run->spans[DEPTH_DATA];
-    while (span_is_empty(*span)) {
-        const enum status status = run_descend(cursor, run);
-        if (status != STATUS_OK) return status;
-    }
-    sorted_block_entry(run->blocks[DEPTH_DATA], span_take(cursor, span), &run->key, &run->entry);
+    do {
+        while (span_is_empty(*span)) {
+            const enum status status = run_descend(cursor, run);
+            if (status != STATUS_OK) return status;
+        }
+        sorted_block_entry(run->blocks[DEPTH_DATA], span_take(cursor, span), &run->key,
+                           &run->entry);
+    } while (run->file->hole_count > 0 && /* LSM-HOLE-1 */
+             sorted_file_hole_has(run->file, run->entry.full_key, passed_states(cursor)));
     return STATUS_OK;
 }
 
@@ -308,7 +340,8 @@ struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm
     *cursor = (struct lsm_cursor){.cache = view->cache,
                                   .arena = arena,
                                   .is_backward = range->is_backward,
-                                  .is_long = range->is_long};
+                                  .is_long = range->is_long,
+                                  .passing = range->passing};
     cursor->lower = key_after(range->space, range->lower, arena);
     cursor->upper = key_after(range->space, range->upper, arena);
     if (range->prefix.size > 0) prefix_set(cursor, range->space, range->prefix);
@@ -389,7 +422,7 @@ struct lsm_cursor *lsm_cursor_open(struct lsm_tree *tree, const struct lsm_range
                                    struct arena *arena) {
     const struct lsm_view view = lsm_tree_view(tree);
     struct lsm_cursor *cursor = lsm_view_cursor(&view, range, arena);
-    cursor->tree = tree;
+    if (range->passing == LSM_PASS_FILLED) cursor->tree = tree;
     return cursor;
 }
 
@@ -409,4 +442,13 @@ bool lsm_may_prefetch(const struct lsm *lsm) { return block_cache_has_room(lsm_b
 
 uint64_t lsm_failed_file(const struct lsm *lsm) {
     return block_cache_counters(lsm_block_cache(lsm))->failed_file;
+}
+
+uint64_t lsm_failed_space(const struct lsm *lsm) {
+    return block_cache_counters(lsm_block_cache(lsm))->failed_space;
+}
+
+enum status lsm_fail_space(struct lsm *lsm, uint64_t space) {
+    block_cache_note_failure(lsm_block_cache(lsm), 0, space);
+    return STATUS_DAMAGED;
 }

@@ -30,6 +30,9 @@ bool lsm_ticket_is_served(const struct lsm *lsm, uint64_t ticket);
 bool lsm_may_prefetch(const struct lsm *lsm);
 /* Returns the number of the file for which a function here has last returned DAMAGED. */
 uint64_t lsm_failed_file(const struct lsm *lsm);
+/* Likewise returns the key space. The second function sets it, and returns DAMAGED. */
+uint64_t lsm_failed_space(const struct lsm *lsm);
+enum status lsm_fail_space(struct lsm *lsm, uint64_t space);
 
 /* Finds the versions of a key, or returns NOT_FOUND. It stops at the first version whose timestamp
  * is not above oldest_snapshot, so that it rarely reads more than one data block. */
@@ -44,12 +47,16 @@ struct lsm_bound {
     struct slice key;
     enum lsm_side side;
 };
+/* The holes that a cursor passes as if they were empty (hole.h). Passing one that is not filled may
+ * omit a key, or return an outdated version. */
+enum lsm_passing { LSM_PASS_FILLED, LSM_PASS_LOST, LSM_PASS_ALL };
 struct lsm_range {
     uint64_t space;
     struct lsm_bound lower, upper;
     bool is_backward;
     /* A long scan reads ahead in large pieces, and its blocks are the first to leave the cache. */
     bool is_long;
+    enum lsm_passing passing;
     /* If this is not empty, all keys of the range have it as their whole filter prefix. */
     struct slice prefix;
     /* If this names a column, a forward cursor begins at the first file in which a newest version

@@ -73,15 +73,22 @@ static enum status block_load(struct file_reader *reader, const struct block_ref
     return file_window_load(&reader->window, reference, ahead_end, held->block);
 }
 
+static bool block_is_omitted(const struct file_reader *reader,
+                             const struct block_reference *block) {
+    return reader->omits_holes &&
+           sorted_file_hole_at(reader->file, block->offset) < reader->file->hole_count;
+}
+
 /* Loads one block on the way to the next entry. */
 static enum status reader_descend(struct file_reader *reader) {
+    if (block_is_omitted(reader, &reader->file->root)) return STATUS_END;
     if (reader->path[DEPTH_ROOT].block == NULL)
         return block_load(reader, &reader->file->root, DEPTH_ROOT);
     for (enum block_depth depth = DEPTH_DATA; depth > DEPTH_ROOT; depth--) {
         struct held_block *parent = &reader->path[depth - 1];
         if (parent->next == parent->count) continue;
         const struct block_reference child = sorted_block_child(parent->block, parent->next++);
-        return block_load(reader, &child, depth);
+        return block_is_omitted(reader, &child) ? STATUS_OK : block_load(reader, &child, depth);
     }
     return STATUS_END;
 }
@@ -89,11 +96,14 @@ static enum status reader_descend(struct file_reader *reader) {
 enum status file_reader_next(struct file_reader *reader, struct buffer *key,
                              struct file_entry *entry_out) {
     struct held_block *data = &reader->path[DEPTH_DATA];
-    while (data->next == data->count) {
-        const enum status status = reader_descend(reader);
-        if (status != STATUS_OK) return status;
-    }
-    sorted_block_entry(data->block, data->next++, key, entry_out);
+    do {
+        while (data->next == data->count) {
+            const enum status status = reader_descend(reader);
+            if (status != STATUS_OK) return status;
+        }
+        sorted_block_entry(data->block, data->next++, key, entry_out);
+    } while (reader->omits_holes &&
+             sorted_file_hole_has(reader->file, entry_out->full_key, BIT(HOLE_FILLED)));
     return STATUS_OK;
 }
 
@@ -136,6 +146,67 @@ enum status verify_task_run(struct disk_task *task, struct task_disk *disk, stru
         status = block_load(&reader, &filter, DEPTH_INDEX);
     }
     file_reader_close(&reader);
+    arena_close(&arena);
+    return status;
+}
+
+/* ---- the survey of a damaged file ---- */
+
+struct survey {
+    struct file_reader reader;
+    struct buffer lower; /* The least key that the next block may have. */
+    struct buffer keys[DEPTH_COUNT];
+    struct buffer *holes;
+};
+
+static void survey_add_hole(struct survey *survey, uint64_t offset, struct slice separator) {
+    buffer_append_varint(survey->holes, offset);
+    buffer_append_sized(survey->holes, buffer_slice(&survey->lower));
+    buffer_replace(&survey->lower, separator);
+    buffer_append_byte(&survey->lower, 0);
+    buffer_append_sized(survey->holes, buffer_slice(&survey->lower));
+    survey->lower.size--; /* The versions of the block's last key may go on in the next block. */
+}
+
+/* Reads a block and all blocks below it. None of their keys is above the separator. */
+static enum status survey_block(struct survey *survey, const struct block_reference *reference,
+                                enum block_depth depth, struct slice separator) {
+    enum status status = block_load(&survey->reader, reference, depth);
+    if (status == STATUS_DAMAGED) survey_add_hole(survey, reference->offset, separator);
+    if (status != STATUS_OK) return status == STATUS_DAMAGED ? STATUS_OK : status;
+    const struct sorted_block *block = survey->reader.path[depth].block;
+    struct file_entry entry;
+    if (depth == DEPTH_DATA) {
+        if (block->count == 0) return STATUS_OK;
+        sorted_block_entry(block, block->count - 1, &survey->keys[depth], &entry);
+        buffer_replace(&survey->lower, separator);
+        if (!entry.has_older) buffer_append_byte(&survey->lower, 0);
+        return STATUS_OK;
+    }
+    for (uint32_t i = 0; i < block->count && status == STATUS_OK; i++) {
+        const struct block_reference child = sorted_block_child(block, i);
+        sorted_block_entry(block, i, &survey->keys[depth], &entry);
+        status = survey_block(survey, &child, depth + 1, entry.full_key);
+    }
+    return status;
+}
+
+enum status survey_task_run(struct disk_task *task, struct task_disk *disk, struct buffer *result) {
+    const struct sorted_file *file = CONTAINER_OF(task, struct verify_task, task)->file;
+    struct arena arena;
+    arena_open(&arena, disk->source, 0);
+    struct survey survey = {file_reader_of(file, disk), buffer_of(&arena), .holes = result};
+    for (int depth = 0; depth < DEPTH_COUNT; depth++) survey.keys[depth] = buffer_of(&arena);
+    buffer_append(&survey.lower, file->first_key);
+    const enum status status = survey_block(&survey, &file->root, DEPTH_ROOT, file->last_key);
+    file_reader_close(&survey.reader);
+    /* If the checksums match but the entries are out of order, none of them can be trusted. */
+    if (status == STATUS_OK && result->size == 0 &&
+        verify_entries(&survey.reader, &arena) == STATUS_DAMAGED) {
+        buffer_replace(&survey.lower, file->first_key);
+        survey_add_hole(&survey, file->root.offset, file->last_key);
+    }
+    file_reader_close(&survey.reader);
     arena_close(&arena);
     return status;
 }

@@ -32,6 +32,7 @@ struct file_reader {
         uint32_t next, count;
     } path[DEPTH_COUNT];
     uint64_t section_end;
+    bool omits_holes; /* The caller sets it for a file whose holes are all filled. */
 };
 struct file_reader file_reader_of(const struct sorted_file *file, struct task_disk *disk);
 /* The entry is valid until the next call, and its key is in `key`. Returns END, DAMAGED or

@@ -28,6 +28,7 @@ void file_set_open(struct lsm *lsm) {
 
 static void file_free(struct lsm *lsm, struct lsm_file *file) {
     list_remove(&file->link);
+    hole_forget_all(lsm, file);
     if (file->is_described) sorted_file_close(&file->sorted, lsm->options.source);
     lsm_give(lsm, file, sizeof *file);
 }
@@ -139,6 +140,7 @@ void file_set_on_damaged(struct lsm *lsm, uint64_t number, struct effects *out) 
     struct lsm_file *file = map_find(&lsm->files.by_number, number);
     CHECK(file != NULL); /* The task that has read it holds it. */
     file->sorted.is_damaged = true;
+    file->sorted.is_surveyed = false;
     if (file->tree_count > 0) lsm->files.damaged_number = number;
     const char *text =
         arena_printf(out->arena, "sorted file %llu is damaged", (unsigned long long)number);
@@ -162,7 +164,8 @@ static void damage_search(struct lsm *lsm) {
 
 uint64_t lsm_damaged_file(const struct lsm *lsm) {
     /* A reader that has got DAMAGED in this step must be able to name the file. */
-    if (lsm->files.cache_damage_count != *lsm->cache_damage_count) return damage_find(&lsm->files);
+    if (lsm->files.is_damage_outdated || lsm->files.cache_damage_count != *lsm->cache_damage_count)
+        return damage_find(&lsm->files);
     return lsm->files.damaged_number;
 }
 

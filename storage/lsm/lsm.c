@@ -176,6 +176,7 @@ void lsm_on_disk_done(struct lsm *lsm, const struct disk_done *done, struct effe
         compaction_on_done(lsm, done, out);
         break;
     case LSM_TAG_VERIFY: file_set_on_verified(lsm, done->status, out); break;
+    case LSM_TAG_SURVEY: hole_on_surveyed(lsm, done); break;
     case LSM_TAG_REMOVE: lsm->files.removals_done++; break;
     }
     backlog_update(lsm);
@@ -195,6 +196,7 @@ static void advance(struct lsm *lsm, uint64_t now_us, struct effects *out) {
     lsm->now_us = now_us;
     if (now_us >= lsm->tick_us) tick(lsm);
     lsm->due_us = lsm->tick_us;
+    hole_advance(lsm, out);
     flush_advance(lsm, out);
     compaction_advance(lsm, out);
     file_set_advance(lsm, out);
@@ -230,6 +232,7 @@ void lsm_describe(const struct lsm *lsm, struct json_builder *json) {
     json_add_number(json, "sorted_bytes", lsm->files.used_bytes);
     json_add_number(json, "sorted_pinned_bytes", usage.pinned_bytes);
     json_add_number(json, "sorted_verified_bytes", lsm->counters.verified_bytes);
+    json_add_number(json, "sorted_files_repaired", lsm->counters.repaired_count);
     json_add_number(json, "sorted_disk_full", lsm->counters.disk_full_count);
     json_add_number(json, "write_buffer_bytes", usage.buffered_bytes);
     json_add_number(json, "write_backlog_percent", lsm_backlog_percent(lsm));

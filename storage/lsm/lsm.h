@@ -75,7 +75,7 @@ void lsm_describe(const struct lsm *lsm, struct json_builder *json);
 /* Totals since lsm_open. */
 struct lsm_counters {
     uint64_t flush_count, flush_bytes, compaction_count, compaction_bytes; /* The written bytes. */
-    uint64_t move_count, verified_bytes, disk_full_count;
+    uint64_t move_count, verified_bytes, disk_full_count, repaired_count;
 };
 const struct lsm_counters *lsm_counters(const struct lsm *lsm);
 
@@ -108,6 +108,8 @@ struct lsm_owner {
     struct lsm_horizon (*horizon)(void *context);
     /* Returns the encoded definition of a table (row/table/table.h). */
     struct slice (*definition)(void *context, uint32_t table_id);
+    /* Returns a log position that no appended entry exceeds. It may be NULL without repairs. */
+    uint64_t (*position)(void *context);
 };
 struct lsm_tree *lsm_tree_open(struct lsm *lsm, const struct lsm_owner *owner);
 /* Discards a tree, even while its tasks run. Its files stay while a manifest holds them. */

@@ -3,13 +3,15 @@
  * A capture holds the files that the tree has at that moment, and adds the outputs of the frozen
  * buffers as new runs. Compactions go on meanwhile, and do not affect it.
  *
- *     description:  | varint height of the run | u8 is_stale | the file's own (sorted_file.h) |
+ *     description:  | varint height of the run | u8 flags | the file's own (sorted_file.h) |
  */
 #include "storage/lsm/manifest.h"
 
 #include "base/planted.h"
 #include "storage/lsm/private.h"
 #include "storage/lsm/source_array.h"
+
+enum { FLAG_STALE = 1, FLAG_DAMAGED = 2 };
 
 struct manifest_entry {
     struct sorted_file *file;
@@ -115,7 +117,9 @@ struct lsm_manifest_file lsm_manifest_file(const struct lsm_manifest *manifest, 
     struct sorted_file *file = manifest->entries[index].file;
     struct buffer description = buffer_of(arena);
     buffer_append_varint(&description, manifest->entries[index].height);
-    buffer_append_byte(&description, lsm_file_of(file)->is_stale);
+    const bool is_damaged = file->is_damaged && manifest->lsm->files.may_repair; /* E7 */
+    buffer_append_byte(&description, (lsm_file_of(file)->is_stale ? FLAG_STALE : 0) |
+                                         (is_damaged ? FLAG_DAMAGED : 0));
     sorted_file_encode(file, &description);
     return (struct lsm_manifest_file){file->number, file->size, file->fingerprint,
                                       buffer_slice(&description)};
@@ -128,15 +132,24 @@ uint64_t lsm_manifest_space_end(const struct lsm_manifest *manifest) { return ma
 enum status lsm_manifest_add(struct lsm_manifest *manifest, const struct lsm_manifest_file *named) {
     struct reader reader = reader_of(named->description);
     uint64_t height = reader_varint(&reader);
-    bool is_stale = reader_u8(&reader) != 0;
+    const uint8_t flags = reader_u8(&reader);
     if (reader.failed || height >= UINT32_MAX || named->size == 0) return STATUS_CORRUPT;
     struct lsm_file *file = map_find(&manifest->lsm->files.by_number, named->number);
-    if (file == NULL || file->sorted.size != named->size) return STATUS_DAMAGED;
+    const bool is_missing = file == NULL || file->sorted.size != named->size;
+    if (is_missing) {
+        if (!manifest->lsm->files.accepts_missing || manifest->lsm->files.is_recovered ||
+            (file != NULL && file->is_described))
+            return STATUS_DAMAGED;
+        file = file_set_add(manifest->lsm, named->number, 0);
+        file->sorted.size = named->size;
+        file->is_listed = true;
+    }
     enum status status =
         file_set_describe(manifest->lsm, file, reader_take(&reader, reader_left(&reader)));
     if (status != STATUS_OK) return status;
     struct sorted_file *sorted = &file->sorted;
-    file->is_stale |= is_stale;
+    file->is_stale |= (flags & FLAG_STALE) != 0;
+    sorted->is_damaged |= is_missing || (flags & FLAG_DAMAGED) != 0;
     manifest->space_end = MAX(manifest->space_end, full_key_space(sorted->last_key) + 1);
     manifest_append(manifest, (uint32_t)height, (struct sorted_run){&sorted, 1});
     return STATUS_OK;

@@ -24,6 +24,7 @@ struct merge_task {
     const struct sorted_run *older;
     uint32_t older_count;
     bool keeps_tombstones; /* `older` is incomplete. */
+    bool omits_holes;      /* The input is a damaged file whose holes are all filled (hole.h). */
     struct lsm_horizon horizon;
     const struct merge_space *spaces; /* They ascend. All other key spaces are omitted. */
     uint32_t space_count;
@@ -55,6 +56,10 @@ struct verify_task {
 };
 /* Checks every byte of a published file against its description. Returns DAMAGED or CANCELLED. */
 MUST_USE enum status verify_task_run(struct disk_task *task, struct task_disk *disk,
+                                     struct buffer *result);
+/* Runs a verify_task that goes on after damage. For each unreadable block other than a filter, its
+ * result has the offset as a varint, and two sized keys as in struct file_hole. */
+MUST_USE enum status survey_task_run(struct disk_task *task, struct task_disk *disk,
                                      struct buffer *result);
 
 #endif

@@ -26,12 +26,14 @@ struct merge_input {
     struct buffer last_key;
     uint64_t last_timestamp;
     uint64_t damaged_number;
+    bool omits_holes;
 };
 
 struct merge_input *merge_input_open(const struct merge_task *task, struct task_disk *disk,
                                      struct arena *arena) {
     struct merge_input *input = arena_new(arena, struct merge_input);
     input->disk = disk;
+    input->omits_holes = task->omits_holes;
     input->buffer = buffer_sort(task->chunks, task->chunk_count, disk, arena);
     input->last_key = buffer_of(arena);
     input->source_count = input->stale_count = 1 + task->input_count;
@@ -70,7 +72,10 @@ static enum status source_next(struct merge_input *input, struct source *source)
     if (source->age == 0) return buffer_next(&input->buffer, &source->entry);
     for (; source->rest.count > 0; source->rest.files++, source->rest.count--) {
         const struct sorted_file *file = source->rest.files[0];
-        if (source->reader.file != file) source->reader = file_reader_of(file, input->disk);
+        if (source->reader.file != file) {
+            source->reader = file_reader_of(file, input->disk);
+            source->reader.omits_holes = input->omits_holes;
+        }
         const enum status status = file_reader_next(&source->reader, &source->key, &source->entry);
         if (status == STATUS_DAMAGED) input->damaged_number = file->number;
         if (status != STATUS_END) return status;

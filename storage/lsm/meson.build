@@ -8,6 +8,7 @@ sources = files(
     'file_set.c',
     'file_writer.c',
     'flush.c',
+    'hole.c',
     'id_set.c',
     'inspect.c',
     'job.c',

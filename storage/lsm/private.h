@@ -30,7 +30,14 @@
 #define COMPACTION_BUFFERS_MIN 2
 #define RECENT_SPACES          64
 
-enum lsm_tag { LSM_TAG_CACHE, LSM_TAG_FLUSH, LSM_TAG_COMPACTION, LSM_TAG_VERIFY, LSM_TAG_REMOVE };
+enum lsm_tag {
+    LSM_TAG_CACHE,
+    LSM_TAG_FLUSH,
+    LSM_TAG_COMPACTION,
+    LSM_TAG_VERIFY,
+    LSM_TAG_REMOVE,
+    LSM_TAG_SURVEY
+};
 
 struct lsm_file {
     struct sorted_file sorted; /* Only the number and the size are set until is_described. */
@@ -39,6 +46,8 @@ struct lsm_file {
     uint32_t tree_count;
     uint64_t live_space_count; /* The key spaces in its range when it entered its tree. */
     uint64_t waste;            /* The work that scans have wasted in its range (SWEEP-2). */
+    uint64_t position;         /* The owner's log position when the file entered its tree. */
+    struct arena *hole_arena;  /* It has sorted.holes, and is NULL before the first survey. */
     bool slows_scans;          /* That work has made it due. */
     bool is_described;
     bool is_verified;     /* This process has checked it for the copy of a shard. */
@@ -66,6 +75,9 @@ struct lsm_files {
     struct lsm_file *verified; /* The file that `verify` reads now, or NULL. */
     uint64_t verify_us;
     uint64_t urgent_count; /* This many files at the head of `used` get no pause. */
+    bool may_repair, accepts_missing;
+    struct verify_task survey;
+    struct lsm_file *surveyed; /* The file that `survey` reads now, or NULL. */
 };
 
 struct lsm_run {
@@ -141,6 +153,7 @@ struct lsm_tree {
     uint64_t removal_count; /* It rises whenever files leave a run. */
     struct list manifests;  /* Those that wait for a flush. */
     struct lsm_sweep sweep;
+    uint64_t hole_position, survey_count; /* See struct lsm_hole. */
 };
 
 /* The backoff after a job has found the disk full. */
@@ -273,6 +286,13 @@ uint64_t compaction_backlog_bytes(const struct lsm_tree *tree);
 void sweep_want(struct lsm_tree *tree);
 /* Examines some files, and may begin a compaction. None may be running. */
 void sweep_advance(struct lsm *lsm, struct effects *out);
+
+/* ---- hole.c ---- */
+
+/* Surveys damaged files, and rewrites those whose holes are filled. */
+void hole_advance(struct lsm *lsm, struct effects *out);
+void hole_on_surveyed(struct lsm *lsm, const struct disk_done *done);
+void hole_forget_all(struct lsm *lsm, struct lsm_file *file);
 
 /* ---- manifest.c ---- */
 

@@ -109,3 +109,34 @@ uint32_t sorted_run_find(const struct sorted_run *run, struct slice full_key) {
     }
     return low;
 }
+
+uint32_t sorted_file_hole_at(const struct sorted_file *file, uint64_t offset) {
+    uint32_t low = 0, high = file->hole_count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (file->holes[middle].offset < offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < file->hole_count && file->holes[low].offset == offset ? low : file->hole_count;
+}
+
+uint32_t sorted_file_hole_from(const struct sorted_file *file, struct slice full_key) {
+    uint32_t low = 0, high = file->hole_count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (slice_compare(file->holes[middle].upper, full_key) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+bool sorted_file_hole_has(const struct sorted_file *file, struct slice full_key, uint32_t states) {
+    for (uint32_t i = sorted_file_hole_from(file, full_key);
+         i < file->hole_count && slice_compare(file->holes[i].lower, full_key) <= 0; i++)
+        if ((states & BIT(file->holes[i].state)) != 0) return true;
+    return false;
+}

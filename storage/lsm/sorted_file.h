@@ -15,6 +15,7 @@
 #define STORAGE_LSM_SORTED_FILE_H
 
 #include "base/arena.h"
+#include "base/machine.h"
 #include "base/status.h"
 #include "storage/lsm/entry.h"
 
@@ -37,6 +38,14 @@ struct listed_space {
     struct lsm_expiry expiry; /* The earliest among the newest versions. */
 };
 
+/* The keys of one key space that an unreadable block may have had (hole.h). */
+struct file_hole {
+    uint64_t offset;           /* That of the block. */
+    struct slice lower, upper; /* Full keys. The hole includes `lower` and excludes `upper`. */
+    enum hole_state { HOLE_OPEN, HOLE_LOST, HOLE_COPIED, HOLE_FILLED } state;
+    uint64_t generation; /* The write buffer that ends HOLE_COPIED. */
+};
+
 struct sorted_file {
     uint64_t number; /* The owner sets it, because it is no part of the encoding. */
     uint64_t size, fingerprint;
@@ -49,7 +58,10 @@ struct sorted_file {
     struct listed_space *listed; /* The largest key spaces, in no order. */
     uint32_t listed_count;
     struct block_reference root;
-    bool is_damaged; /* A cursor sets it when it returns DAMAGED. No task reads it. */
+    bool is_damaged;  /* A cursor sets it when it returns DAMAGED. No task reads it. */
+    bool is_surveyed; /* `holes` has all damage that is known. */
+    uint32_t hole_count;
+    struct file_hole *holes; /* They ascend both by offset and by key. */
 };
 
 /* Files whose key ranges ascend and do not overlap, such as a level or the output of a flush. */
@@ -66,6 +78,12 @@ MUST_USE enum status sorted_file_open(struct slice description, struct chunk_sou
 void sorted_file_close(struct sorted_file *file, struct chunk_source *source);
 /* Returns the figures of a key space. Those that the file does not list count as equal. */
 struct listed_space sorted_file_space(const struct sorted_file *file, uint64_t space);
+/* These return the index of the first hole of a block, and of the first that ends after a full key.
+ * It is hole_count if there is none. */
+uint32_t sorted_file_hole_at(const struct sorted_file *file, uint64_t offset);
+uint32_t sorted_file_hole_from(const struct sorted_file *file, struct slice full_key);
+/* Returns whether a key lies in a hole whose state is in the bit set. */
+bool sorted_file_hole_has(const struct sorted_file *file, struct slice full_key, uint32_t states);
 /* Returns the index of the first file whose last key is not below the full key, or run->count. */
 uint32_t sorted_run_find(const struct sorted_run *run, struct slice full_key);
 

@@ -93,6 +93,8 @@ void tree_insert(struct lsm_tree *tree, uint32_t height, struct sorted_run files
         if (file->tree_count++ > 0) continue;
         uint64_t live_count = file_count_spaces(&file->sorted, &tree->spaces);
         file->live_space_count = MAX(live_count, file->sorted.space_count);
+        if (tree->owner.position != NULL)
+            file->position = tree->owner.position(tree->owner.context);
         lsm->files.live_bytes += file->sorted.size;
         lsm->files.is_damage_outdated |= file->sorted.is_damaged;
     }
@@ -104,9 +106,7 @@ static void files_leave(struct lsm *lsm, struct sorted_run files) {
         if (--file->tree_count > 0) continue;
         lsm->files.live_bytes -= file->sorted.size;
         lsm->files.retired_bytes += file->sorted.size;
-        if (file->sorted.number != lsm->files.damaged_number) continue;
-        lsm->files.damaged_number = 0;
-        lsm->files.is_damage_outdated = true;
+        lsm->files.is_damage_outdated |= file->sorted.is_damaged;
     }
     file_set_release(lsm, files);
 }

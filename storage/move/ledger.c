@@ -189,7 +189,7 @@ enum status move_apply_import(struct shard *shard, const struct record *record) 
                                              .timestamp = row.timestamp,
                                              .position = record->position};
         times_raise_max_commit(&shard->times, row.timestamp);
-        enum status status = fragment_apply(table->fragment, &image);
+        enum status status = shard_apply_image(shard, table->fragment, &image);
         if (status == STATUS_NOT_CACHED) import_await_blocks(shard, rows);
         if (status != STATUS_OK) return status;
     }

@@ -99,5 +99,7 @@ bool move_make_room(struct shard *shard);
 bool move_row_is_stale(const struct shard *shard, const struct fragment *fragment,
                        struct slice key);
 bool move_has_stale_rows(const struct shard *shard);
+/* Returns the buckets that are owned or being imported, if the ownership is logged. */
+struct bucket_set move_kept_buckets(const struct shard *shard);
 
 #endif

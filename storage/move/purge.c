@@ -67,6 +67,13 @@ bool move_has_stale_rows(const struct shard *shard) {
     return shard->move->purge.machine.state != PURGE_CLEAN;
 }
 
+struct bucket_set move_kept_buckets(const struct shard *shard) {
+    struct bucket_set kept = shard->ownership.hidden;
+    bucket_set_subtract(&kept, &shard->move->purge.stale);
+    bucket_set_unite(&kept, &shard->ownership.owned);
+    return kept;
+}
+
 bool move_row_is_stale(const struct shard *shard, const struct fragment *fragment,
                        struct slice key) {
     const struct fragment_schema *schema = fragment_schema_of(fragment);

@@ -1,4 +1,5 @@
-/* damage.c: replaces the replicas of a daemon that has found a damaged sorted file (R13).
+/* damage.c: reports damage, moves the service away from it, and rebuilds the daemon where a repair
+ * of key ranges (storage/shard/range_repair.c) cannot help (R13). A rebuild has these steps:
  *
  *     reports the damage -> hands its primaries over -> leaves the in-sync sets -> STOP_REBUILD
  *
@@ -13,16 +14,22 @@
  */
 #include "storage/node/damage.h"
 
+#include "base/format_level.h"
 #include "base/planted.h"
 #include "row/json/json_build.h"
-#include "storage/lsm/lsm.h"
+#include "storage/lsm/hole.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/shard/hand_over.h"
+#include "storage/shard/range_repair.h"
+#include "storage/state/rows.h"
 #include "storage/txn/participant.h"
 
-#define SETTLE_BEATS  3   /* The daemon waits this long for news before each of its two steps. */
-#define PATIENT_BEATS 100 /* Hand-overs wait this long for large transactions and old snapshots. */
+#define SETTLE_BEATS        3 /* The daemon waits this long for news before each of its two steps. */
+#define PATIENT_BEATS       100 /* Hand-overs wait this long for large transactions and old snapshots. */
+#define REPAIR_BEATS        20 /* A primary hands over if its repair takes longer. */
+#define STUCK_BEATS         50 /* A shard that cannot go on waits this long for a repair. */
+#define DESCRIBED_HOLES_MAX 64 /* of each shard */
 
 static const char *file_name(const struct damage *damage, struct arena *arena) {
     return arena_printf(arena, "sorted/%020lu.sorted", (unsigned long)damage->file_number);
@@ -66,12 +73,16 @@ static bool store_is_covered(struct store *store) {
     return store->common.configuration != NULL;
 }
 
+static bool shard_is_stuck(const struct shard *shard) {
+    return shard->log.retry_us != 0 ||
+           (shard_leads(shard) && shard->participants->damage_retry_us != 0);
+}
+
 /* Takes the next step towards giving a replica up. Returns true if the shard no longer uses it. */
 static bool shard_give_up(struct store *store, struct shard *shard, struct effects *out) {
     if (shard->role.state == SHARD_IDLE) return true;
     /* A primary that is stuck at the damage cannot hand over, so it causes a failover. */
-    if (shard_leads(shard) &&
-        (shard->log.retry_us != 0 || shard->participants->damage_retry_us != 0))
+    if (shard_leads(shard) && shard_is_stuck(shard))
         store_stop(&store->common, STOP_RESTART,
                    "a primary needs a damaged file to go on, so a backup takes over");
     if (!hand_over_is_idle(shard)) return false;
@@ -93,9 +104,8 @@ static bool shard_give_up(struct store *store, struct shard *shard, struct effec
 static void damage_log(const struct store *store, struct effects *out) {
     const char *text =
         arena_printf(out->arena,
-                     "the file %s of %s is damaged or missing. Check the disk. The daemon rebuilds "
-                     "itself once healthy replicas have all its shards. Without such replicas, "
-                     "dump the data now: see docs/operating/disks.md.",
+                     "the file %s of %s is damaged or missing. Check the disk. The daemon repairs "
+                     "it if other replicas have the rows: see docs/operating/disks.md.",
                      file_name(&store->damage, out->arena), store->common.disks.own.description);
     effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
@@ -110,19 +120,55 @@ static void verify_for_peers(struct store *store) {
     disks->own.is_verified = is_peer_damaged && lsm_has_verified_all(store->common.lsm);
 }
 
+/* Keeps one replica's damage from holding up its shard. */
+static void shard_watch(struct store *store, struct shard *shard, struct shard_damage *watch,
+                        struct effects *out) {
+    range_repair_on_beat(shard, out);
+    watch->damaged_beats = range_repair_is_needed(shard) ? watch->damaged_beats + 1 : 0;
+    if (shard_is_stuck(shard)) watch->stuck_us = store->common.now_us;
+    const bool is_stuck =
+        watch->damaged_beats > 0 && watch->stuck_us != 0 && is_recent(store, watch->stuck_us);
+    watch->stuck_beats = is_stuck ? watch->stuck_beats + 1 : 0;
+    if (is_stuck && shard->role.state == SHARD_BACKUP && shard->configured.primary != 0)
+        shard_message(shard, MESSAGE_RESIGN, shard->configured.primary, shard->id, out);
+    if (!shard_is_primary(shard) || !lsm_may_repair(store->common.lsm)) return;
+    if (watch->stuck_beats >= STUCK_BEATS && shard->participants->damage_retry_us != 0)
+        store_stop(&store->common, STOP_RESTART,
+                   "a finished transaction needs a damaged file, so the daemon replays its log");
+    if (watch->damaged_beats == 0 || watch->damaged_beats % REPAIR_BEATS != 0) return;
+    const struct configuration_replica *successor = healthy_replica(store, &shard->configured);
+    if (successor != NULL && hand_over_is_idle(shard))
+        hand_over_begin(shard, successor, HAND_OVER_PATIENT, out);
+}
+
 void damage_on_beat(struct store *store, struct effects *out) {
     struct damage *damage = &store->damage;
     struct store_common *common = &store->common;
+    if (common->configuration != NULL && common->configuration->format_level >= FORMAT_LEVEL_0_10)
+        lsm_allow_repair(common->lsm);
     verify_for_peers(store);
     const uint64_t logged = damage->file_number;
     damage->file_number = lsm_damaged_file(common->lsm);
-    const bool is_damaged = common->disks.own.is_damaged = damage->file_number != 0;
-    if (is_damaged && damage->file_number != logged) damage_log(store, out);
-    damage->covered_beats = is_damaged && store_is_covered(store) ? damage->covered_beats + 1 : 0;
+    if (damage->file_number != 0 && damage->file_number != logged) damage_log(store, out);
+    bool is_damaged = damage->file_number != 0;
+    bool needs_rebuild = is_damaged && !lsm_may_repair(common->lsm);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        shard_watch(store, store->shards[i], &damage->shards[i], out);
+        is_damaged |= damage->shards[i].damaged_beats > 0;
+        needs_rebuild |= damage->shards[i].stuck_beats >= STUCK_BEATS;
+    }
+    if (is_damaged && !common->disks.own.is_damaged) lsm_verify_all(common->lsm);
+    if (!is_damaged && common->disks.own.is_damaged) {
+        effects_log(out, LOG_LEVEL_WARNING, SLICE_LITERAL("no damaged file is in use any more"));
+        store_want_checkpoint(common);
+    }
+    common->disks.own.is_damaged = is_damaged;
+    damage->covered_beats =
+        needs_rebuild && store_is_covered(store) ? damage->covered_beats + 1 : 0;
     const bool is_leaving = damage->covered_beats >= SETTLE_BEATS; /* DAMAGE-1 */
     bool is_unused = is_leaving && is_recent(store, common->leader.heard_us);
     for (uint32_t i = 0; i < store->shard_count; i++) {
-        store->shards[i]->following->is_leaving = is_leaving;
+        store->shards[i]->following->is_leaving = is_leaving || damage->shards[i].stuck_beats > 0;
         if (is_leaving) is_unused &= shard_give_up(store, store->shards[i], out);
     }
     if (PLANTED(REBUILD_LAST_COPY)) is_unused = is_damaged;
@@ -156,7 +202,49 @@ void damage_on_unrecovered_beat(struct store *store, struct effects *out) {
     if (damage->covered_beats == 1) store->agent.register_us = store->common.now_us;
 }
 
+void damage_on_stored_configuration(struct store *store) {
+    struct arena arena;
+    arena_open(&arena, store->common.options.source, 0);
+    struct cluster_configuration *configuration;
+    if (configuration_read(store->directory.configuration, &arena, &configuration) == STATUS_OK) {
+        if (configuration->format_level >= FORMAT_LEVEL_0_10) lsm_allow_repair(store->common.lsm);
+        const struct configuration_node *own =
+            configuration_node_find(configuration, store->common.options.node);
+        store->damage.had_peers = false;
+        for (uint32_t i = 0; own != NULL && i < configuration->node_count; i++)
+            store->damage.had_peers |=
+                &configuration->nodes[i] != own && configuration->nodes[i].group == own->group;
+    }
+    arena_close(&arena);
+}
+
+bool damage_tolerate(struct store *store) {
+    if (store->damage.is_tolerated || store->damaged_file == 0 ||
+        !lsm_may_repair(store->common.lsm))
+        return false;
+    store->damage.is_tolerated = true;
+    store->damaged_file = 0;
+    store->common.may_lack_dictionary = store->damage.had_peers;
+    lsm_accept_missing(store->common.lsm);
+    return true;
+}
+
+/* Names a table with rows that no running replica can read, or returns NULL. */
+static const char *lost_table_name(const struct store *store, struct arena *arena) {
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct lsm_hole hole = {0};
+        for (uint32_t k = 0;
+             k < DESCRIBED_HOLES_MAX && lsm_hole_next(store->shards[i]->tree, &hole); k++)
+            if (hole.is_lost) return shard_space_name(store->shards[i], hole.space, arena);
+    }
+    return NULL;
+}
+
 void damage_describe(const struct store *store, struct json_builder *json) {
-    if (store->damage.file_number != 0)
-        json_add_text(json, "damaged_file_name", file_name(&store->damage, json->arena));
+    json_add_bool(json, "is_damaged",
+                  store->common.is_recovered && store->common.disks.own.is_damaged);
+    if (store->damage.file_number == 0) return;
+    json_add_text(json, "damaged_file_name", file_name(&store->damage, json->arena));
+    const char *lost = lost_table_name(store, json->arena);
+    if (lost != NULL) json_add_text(json, "lost_rows_of", lost);
 }

@@ -2,6 +2,7 @@
 #ifndef STORAGE_NODE_DAMAGE_H
 #define STORAGE_NODE_DAMAGE_H
 
+#include "base/limits.h"
 #include "wire/step.h"
 
 struct cluster_configuration;
@@ -13,10 +14,21 @@ struct damage {
     uint32_t covered_beats; /* for how long healthy peers have had all shards of this daemon */
     uint32_t unused_beats;  /* for how long it has also been outside all in-sync sets */
     bool is_peer_damaged;   /* whether another node of the group reports damage (DAMAGE-3) */
+    bool had_peers;         /* whether the stored configuration has other nodes in the group */
+    bool is_tolerated;      /* see damage_tolerate */
+    /* For how long each shard has needed a repair, and has been unable to go on. */
+    struct shard_damage {
+        uint32_t damaged_beats, stuck_beats;
+        uint64_t stuck_us;
+    } shards[SHARDS_MAX];
     /* The newest configuration after a failed recovery, or NULL. The agent owns it. */
     const struct cluster_configuration *configuration;
 };
 
+/* Recovery calls the first function for each configuration that it finds. The second lets it do
+ * without missing files and the dictionary, and returns whether another attempt is worthwhile. */
+void damage_on_stored_configuration(struct store *store);
+bool damage_tolerate(struct store *store);
 void damage_on_beat(struct store *store, struct effects *out);
 /* After a failed recovery, the first function has the peers check their files. The second returns
  * whether an in-sync replica of each shard has passed that check (DAMAGE-3). */

@@ -444,6 +444,7 @@ static enum status sink_apply_item(void *context, uint16_t shard_id, const struc
     if (item->kind == ITEM_REVISION) {
         directory_take_configuration(&store->directory, item->revision.revision,
                                      item->revision.configuration);
+        damage_on_stored_configuration(store);
         return STATUS_OK;
     }
     if (item->kind == ITEM_IDENTITY) {
@@ -464,9 +465,11 @@ static enum status sink_apply_record(void *context, const struct record *record,
     CHECK(!((struct store *)context)->common.is_recovered);
     struct store *store = context;
     if (record->shard == 0) {
-        if (record->kind == RECORD_REVISION)
+        if (record->kind == RECORD_REVISION) {
             directory_take_configuration(&store->directory, record->revision.revision,
                                          record->revision.configuration);
+            damage_on_stored_configuration(store);
+        }
         if (record->kind == RECORD_IDENTITY) directory_recover_identity(store, &record->identity);
         return STATUS_OK;
     }
@@ -497,9 +500,11 @@ static enum status sink_catch_up(void *context) {
     return progress != STATUS_OK ? progress : lack;
 }
 
+static bool sink_tolerate(void *context) { return damage_tolerate(context); }
+
 static struct recovery_sink store_recovery_sink(struct store *store) {
-    return (struct recovery_sink){store, sink_forget, sink_apply_item, sink_apply_record,
-                                  sink_catch_up};
+    return (struct recovery_sink){store,         sink_forget,  sink_apply_item, sink_apply_record,
+                                  sink_catch_up, sink_tolerate};
 }
 
 static void store_recovered(struct store *store, struct effects *out) {
@@ -514,6 +519,7 @@ static void store_recovered(struct store *store, struct effects *out) {
     recovery_close(store->recovery);
     store->recovery = NULL;
     store->common.is_recovered = true;
+    store->common.may_lack_dictionary = false;
     lsm_on_recovered(store->common.lsm);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];

@@ -7,6 +7,7 @@
 
 #include "storage/replica/leader_check.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_reindex.h"
 #include "storage/state/message.h"
 
 /* Bounds memory: a table's row counts per bucket take 30 KiB. Small tables do not keep theirs. */
@@ -177,6 +178,7 @@ void row_count_on_request(struct shard *shard, const struct message *message, st
     uint64_t hidden_count = 0;
     bool may_hide = is_movable && !bucket_set_is_empty(&shard->ownership.hidden);
     enum status status = may_hide ? count_hidden(shard, table, &hidden_count) : STATUS_OK;
+    if (fragment_index_health(table->fragment) != INDEXES_SOUND) status = STATUS_DAMAGED;
     /* The counts include uncommitted rows, so they are exact only without a writer (V10). */
     if (status != STATUS_OK || table->use_count > 0) {
         shard_refuse(shard, message, status == STATUS_OK ? STATUS_BUSY : status, out);

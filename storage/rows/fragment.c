@@ -663,7 +663,7 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
 enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     CHECK(image->timestamp <= TIMESTAMP_MAX);
-    if (fragment->residency == RESIDENCY_PARTIAL && !PLANTED(APPLY_UNLOADED)) {
+    if (fragment->residency == RESIDENCY_PARTIAL && !image->is_blind && !PLANTED(APPLY_UNLOADED)) {
         const enum status loaded = fragment_load(fragment, &image->key, MEMORY_APPLY);
         if (loaded != STATUS_OK) return loaded;
     }

@@ -316,6 +316,7 @@ struct fragment_image {
     /* The image replaces a version with the same timestamp and position. A bucket move needs this,
      * because it may log several versions of a row in one record (T5). */
     bool wins_tie;
+    bool is_blind; /* The previous version is unreadable, so the row is not loaded (R13). */
     uint64_t timestamp, position;
 };
 /* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
@@ -416,6 +417,7 @@ struct fragment_scan {
     bool omits_rows;
     /* With omits_rows, such a row is made up from its entry (row/format/key_row.h). */
     bool decodes_entries;
+    bool omits_lost; /* A scan of the primary key omits the rows that no replica can read (R17). */
     /* If this is not NULL, a scan for candidates may omit the cold rows that have not expired. */
     const struct expiry_filter *expired;
     struct slice lower, upper;

@@ -417,6 +417,7 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
     struct merge_cursor cursor; /* It stays valid, because the primary tree is unchanged. */
     merge_cursor_open_pass(&cursor, fragment, buffer_slice(&progress->resume), &scratch);
     merge_cursor_add_intents(&cursor, NULL);
+    if (fragment->index_health == INDEXES_INCOMPLETE) cursor.range.passing = LSM_PASS_ALL;
     enum status status;
     for (uint64_t work = 0; (status = merge_cursor_next(&cursor)) == STATUS_OK && work < budget;) {
         const uint64_t entries_before = fragment->owner->appended_entry_count;

@@ -428,6 +428,7 @@ enum status fragment_warm(struct fragment *fragment, struct fragment_warm_up *wa
     if (pass.last_key.size > 0) buffer_replace(&warm_up->resume, pass.last_key);
     *budget_io -= (uint32_t)MIN((uint64_t)*budget_io, loader.work);
     arena_close(&scratch);
+    if (fragment->index_health != INDEXES_SOUND) return status; /* cold_count may be too high. */
     if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count)
         fragment->residency = RESIDENCY_WHOLE;
     return status;

@@ -46,11 +46,10 @@ void fragment_persist_schema(struct fragment *fragment) {
     declare_table(fragment);
 }
 
-static uint64_t index_take_space(struct fragment *fragment, uint32_t index) {
-    struct fragment_index *at = &fragment->indexes[index];
+static uint64_t index_take_space(struct fragment *fragment, struct fragment_index *at) {
     if (at->space != 0) return at->space;
     at->space = lsm_space_create(fragment->owner->tree);
-    if (index == 0) declare_table(fragment);
+    if (at == &fragment->indexes[0]) declare_table(fragment);
     return at->space;
 }
 
@@ -80,16 +79,17 @@ static size_t entry_prefix_size(const struct fragment_entries *entries, struct s
     return prefix->size;
 }
 
-static size_t entry_append(struct fragment *fragment, const struct fragment_entries *entries,
-                           struct slice key, struct lsm_version version) {
+static size_t entry_append(struct fragment *fragment, struct fragment_index *target,
+                           const struct fragment_entries *entries, struct slice key,
+                           struct lsm_version version) {
     if (key.size > ORDERED_KEY_BYTES_MAX) { /* FRAGMENT-INDEX-4 */
-        fragment->indexes[entries->index].has_omitted_key |= !version.is_tombstone;
+        target->has_omitted_key |= !version.is_tombstone;
         return 0;
     }
     const uint16_t prefix_size = (uint16_t)entry_prefix_size(entries, key);
     if (!version.is_tombstone && !slice_equal(slice_part(key, prefix_size, key.size), entries->key))
         version.value = entries->key; /* FRAGMENT-PERSIST-3 */
-    const struct lsm_entry entry = {{index_take_space(fragment, entries->index), key, prefix_size},
+    const struct lsm_entry entry = {{index_take_space(fragment, target), key, prefix_size},
                                     version};
     lsm_append(fragment->owner->tree, &entry);
     fragment->owner->appended_entry_count++;
@@ -114,6 +114,7 @@ static bool index_counts_row(const struct fragment *fragment, uint32_t index, st
 /* Merges the sorted entries of both versions, and appends those that only one of them has. Returns
  * the bytes of their keys. */
 static struct entry_bytes index_append(struct fragment *fragment, uint32_t index,
+                                       struct fragment_index *target,
                                        const struct committed_change *change) {
     struct fragment_entries old = {.fragment = fragment, .index = index, .key = change->key};
     struct fragment_entries new = old;
@@ -131,31 +132,54 @@ static struct entry_bytes index_append(struct fragment *fragment, uint32_t index
     while (has_old || has_new) {
         int order = has_old ? -1 : 1;
         if (has_old && has_new) order = slice_compare(buffer_slice(old_key), buffer_slice(new_key));
-        if (order < 0) bytes.removed += entry_append(fragment, &old, buffer_slice(old_key), absent);
+        if (order < 0)
+            bytes.removed += entry_append(fragment, target, &old, buffer_slice(old_key), absent);
         if (order > 0 && takes_entries)
-            bytes.added += entry_append(fragment, &new, buffer_slice(new_key), present);
+            bytes.added += entry_append(fragment, target, &new, buffer_slice(new_key), present);
         if (order <= 0) has_old = fragment_entries_next(&old, old_key);
         if (order >= 0) has_new = fragment_entries_next(&new, new_key);
     }
     return bytes;
 }
 
-void fragment_persist(struct fragment *fragment, const struct committed_change *change) {
-    fragments_tell_watchers(fragment->owner, fragment->table_id);
-    const struct lsm_entry entry = {
-        {index_take_space(fragment, 0), change->key, (uint16_t)change->key.size},
-        {change->timestamp, change->position, change->after, change->after.size == 0}};
-    lsm_append(fragment->owner->tree, &entry);
-    fragment->stored_count += is_table_row(change->after);
-    fragment->stored_count -= is_table_row(change->before);
-    index_count(&fragment->indexes[0],
+static inline void row_count_change(const struct committed_change *change,
+                                    struct fragment_index *primary, uint64_t *count_io) {
+    *count_io += is_table_row(change->after);
+    *count_io -= is_table_row(change->before);
+    index_count(primary,
                 (struct entry_bytes){
                     change->after.size == 0 ? 0 : change->key.size + change->after.size,
                     change->before.size == 0 ? 0 : change->key.size + change->before.size});
+}
+
+/* FRAGMENT-REINDEX-2 */
+static inline bool reindex_has_passed(const struct fragment *fragment, struct slice key) {
+    const struct fragment_reindex *reindex = fragment->owner->reindex;
+    return reindex != NULL && reindex->table_id == fragment->table_id &&
+           reindex->index_count == fragment->index_count &&
+           (reindex->generation != 0 || slice_compare(key, buffer_slice(&reindex->resume)) <= 0);
+}
+
+void fragment_persist_anew(struct fragment *fragment, const struct committed_change *change) {
+    struct fragment_reindex *reindex = fragment->owner->reindex;
+    row_count_change(change, &reindex->indexes[0], &reindex->row_count);
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        index_count(&reindex->indexes[i], index_append(fragment, i, &reindex->indexes[i], change));
+}
+
+void fragment_persist(struct fragment *fragment, const struct committed_change *change) {
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    const struct lsm_entry entry = {
+        {index_take_space(fragment, &fragment->indexes[0]), change->key,
+         (uint16_t)change->key.size},
+        {change->timestamp, change->position, change->after, change->after.size == 0}};
+    lsm_append(fragment->owner->tree, &entry);
+    row_count_change(change, &fragment->indexes[0], &fragment->stored_count);
+    if (reindex_has_passed(fragment, change->key)) fragment_persist_anew(fragment, change);
     if (change->has_same_keys) return;
     if (PLANTED(SPLIT_CHANGE)) lsm_manifest_release(lsm_manifest_capture(fragment->owner->tree));
     for (uint32_t i = 1; i < fragment->index_count; i++) {
-        const struct entry_bytes bytes = index_append(fragment, i, change);
+        const struct entry_bytes bytes = index_append(fragment, i, &fragment->indexes[i], change);
         if (index_counts_row(fragment, i, change->key)) index_count(&fragment->indexes[i], bytes);
     }
 }
@@ -163,7 +187,8 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
 static struct entry_bytes index_append_unlogged(struct fragment *fragment, uint32_t index,
                                                 const struct committed_change *change) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
-    const struct entry_bytes bytes = index_append(fragment, index, change);
+    const struct entry_bytes bytes =
+        index_append(fragment, index, &fragment->indexes[index], change);
     fragment->owner->unlogged_bytes += bytes.added + bytes.removed;
     return bytes;
 }
@@ -171,6 +196,8 @@ static struct entry_bytes index_append_unlogged(struct fragment *fragment, uint3
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change) {
     index_append_unlogged(fragment, index, change);
+    if (reindex_has_passed(fragment, change->key))
+        index_append(fragment, index, &fragment->owner->reindex->indexes[index], change);
 }
 
 void fragment_persist_backfill(struct fragment *fragment, uint32_t index,
@@ -327,6 +354,7 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
         buffer_append_byte(out, (uint8_t)sketch->count);
         for (uint32_t k = 0; k < sketch->count; k++) buffer_append_le64(out, sketch->smallest[k]);
     }
+    if (fragment->index_health != INDEXES_SOUND) buffer_append_byte(out, fragment->index_health);
 }
 
 enum status fragment_restore(struct fragment *fragment, struct slice saved) {
@@ -356,6 +384,11 @@ enum status fragment_restore(struct fragment *fragment, struct slice saved) {
         }
     }
     declare_table(fragment);
+    if (reader_left(&reader) > 0) {
+        const uint8_t health = reader_u8(&reader);
+        if (health == INDEXES_SOUND || health > INDEXES_INCOMPLETE) return STATUS_CORRUPT;
+        fragment_want_reindex(fragment, health);
+    }
     return reader.failed || reader_left(&reader) > 0 ? STATUS_CORRUPT : STATUS_OK;
 }
 

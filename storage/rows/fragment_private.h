@@ -8,6 +8,7 @@
 #include "storage/lsm/cursor.h"
 #include "storage/rows/distinct.h"
 #include "storage/rows/fragment_cache.h"
+#include "storage/rows/fragment_reindex.h"
 #include "storage/rows/hash_index.h"
 #include "storage/rows/lock.h"
 #include "storage/rows/memory_compact.h"
@@ -171,6 +172,7 @@ struct fragment {
     const struct fragment_backfill *backfill; /* borrowed; NULL unless an index is being filled */
     bool tree_needs_definition;               /* whether rows may have dropped columns or expire */
     bool has_dropped_columns;
+    uint8_t index_health; /* enum index_health */
 };
 
 /* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */
@@ -209,6 +211,8 @@ struct fragments {
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
     struct buffer prefix, chain;  /* scratch buffers of fragment_persist.c */
     struct lsm_tree *tree;
+    struct fragment_reindex *reindex; /* borrowed; NULL unless one is running */
+    bool may_need_reindex;
     struct list watchers;          /* struct fragment_watcher */
     uint64_t unlogged_bytes;       /* see fragments_take_unlogged_bytes */
     uint64_t appended_entry_count; /* of secondary indexes; it measures the work of passes */
@@ -406,10 +410,22 @@ void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t ro
 /* Appends a change of a row to an index that is being filled, and counts its bytes. */
 void fragment_persist_backfill(struct fragment *fragment, uint32_t index,
                                const struct committed_change *change);
+/* Appends a change to the key spaces of the running reindex, and counts it there. */
+void fragment_persist_anew(struct fragment *fragment, const struct committed_change *change);
 /* Erases the index entries of the versions that row_drop_history will free. */
 void row_erase_history(struct fragment *fragment, uint32_t row);
 /* Erases a row at all snapshots, with the index entries of its newest version. */
 void row_erase(struct fragment *fragment, uint32_t row, struct slice newest, uint64_t position);
+
+/* ---- fragment_repair.c ---- */
+
+/* Lists the committed versions of a resident row, which may be none. It may fail as a load. */
+MUST_USE enum status row_committed_history(struct fragment *fragment, uint32_t row,
+                                           struct arena *arena, struct lsm_history *history_out);
+/* Removes the rows from a batch that a hole may have replaced, or that have lost a part. Returns OK
+ * or NOT_CACHED. */
+MUST_USE enum status batch_omit_lost(const struct fragment_scan *scan,
+                                     struct fragment_batch *batch);
 
 /* ---- fragment_inverted.c: indexes with an entry for each key in a list ---- */
 

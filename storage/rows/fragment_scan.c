@@ -313,6 +313,7 @@ static struct lsm_range scan_rest(const struct fragment_scan *scan, struct arena
                                     .upper = bound_of(upper_point(scan->upper, scan->range_flags)),
                                     .is_backward = scan->direction == SCAN_BACKWARD,
                                     .is_long = scan->is_long,
+                                    .passing = scan->omits_lost ? LSM_PASS_LOST : LSM_PASS_FILLED,
                                     .expired = scan_expired(scan),
                                     .prefix = scan_filter_prefix(scan, arena)};
     return merge_range_after(range, scan->resume);
@@ -356,17 +357,17 @@ static enum status cold_entry_follow(const struct fragment_scan *scan,
         !PLANTED(TRUST_FILE_ENTRY))
         return STATUS_NOT_FOUND; /* The B+ tree has all entries of a resident row (L1). */
     *row_out = (struct cold_row){.key = key};
-    if (scan->omits_rows && !view->is_dirty) return STATUS_OK;
+    /* A dirty read may see the entry and the row at different times. */
+    const bool is_trusted = !view->is_dirty && fragment->index_health == INDEXES_SOUND;
+    if (scan->omits_rows && is_trusted) return STATUS_OK;
     struct lsm_history history;
     const enum status status = cold_row_get(fragment, key, view->snapshot, arena, &history);
     if (status != STATUS_OK) return status;
     const struct lsm_version *version = cold_version_find(&history, view);
     if (version == NULL) return STATUS_NOT_FOUND;
     row_out->version = *version;
-    /* A dirty read may see the entry and the row at different times. */
-    const bool matches =
-        !view->is_dirty || fragment_entry_matches(fragment, scan->index, version->value,
-                                                  cursor->history.key.bytes, arena);
+    const bool matches = is_trusted || fragment_entry_matches(fragment, scan->index, version->value,
+                                                              cursor->history.key.bytes, arena);
     return matches ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
@@ -585,7 +586,7 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
     batch_clear(batch);
     const struct lsm_range range = scan_rest(scan, batch->arena);
     /* A scan that omits unexpired rows must not close the gaps in which they are. */
-    const bool may_load = !scan->omits_rows && range.expired.slot_number == 0;
+    const bool may_load = !scan->omits_lost && !scan->omits_rows && range.expired.slot_number == 0;
     const uint64_t work_before = scan->fragment->owner->copy_work;
     const uint32_t loaded_count =
         may_load && !scan->is_long ? fragment_load_range(scan, &range, batch) : 0;
@@ -608,13 +609,30 @@ void fragment_scan_prefetch(const struct fragment_scan *scan, struct fragment_ba
     scan_merged(scan, &range, batch);
 }
 
+/* Scans a fragment with cold rows, some of which may be unreadable. */
+static enum scan_result scan_with_damage(const struct fragment_scan *scan,
+                                         struct fragment_batch *batch) {
+    const struct fragment *fragment = scan->fragment;
+    enum status status;
+    if (scan->index > 0 && fragment->index_health == INDEXES_INCOMPLETE) {
+        status = lsm_fail_space(lsm_of_tree(fragment->owner->tree), fragment->indexes[0].space);
+    } else {
+        const enum scan_result result = scan_partial(scan, batch);
+        status = scan->omits_lost ? batch_omit_lost(scan, batch) : STATUS_OK;
+        if (status == STATUS_OK) return result;
+    }
+    batch_clear(batch);
+    batch->resume = arena_copy(batch->arena, scan->resume);
+    return scan_result_of(status);
+}
+
 enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                     struct fragment_batch *batch) {
     CHECK(scan->fragment->state == FRAGMENT_OPEN);
     CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
     const bool is_partial = scan->fragment->residency == RESIDENCY_PARTIAL;
     const enum scan_result result =
-        is_partial ? scan_partial(scan, batch) : scan_resident(scan, batch);
+        is_partial ? scan_with_damage(scan, batch) : scan_resident(scan, batch);
     scan->fragment->owner->examined_count += batch->examined;
     if (is_partial && !scan->has_parts)
         scan->fragment->owner->cache.hit_count += batch->row_count - batch->cold_count;

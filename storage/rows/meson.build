@@ -12,6 +12,8 @@ sources = files(
     'fragment_move.c',
     'fragment_persist.c',
     'fragment_reclaim.c',
+    'fragment_reindex.c',
+    'fragment_repair.c',
     'fragment_row.c',
     'fragment_sample.c',
     'fragment_scan.c',

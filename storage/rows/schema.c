@@ -24,6 +24,7 @@
 #include "storage/log/checkpoint.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_reindex.h"
 #include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
 
@@ -512,7 +513,9 @@ static enum status table_backfill_settle(struct shard_schema *schema, struct sha
         return STATUS_OK;
     }
     const enum status status = table_backfill_finish(schema, table);
-    return status == STATUS_DAMAGED && index->state != INDEX_PUBLIC ? STATUS_OK : status;
+    if (status != STATUS_DAMAGED) return status;
+    if (index->state != INDEX_PUBLIC) return STATUS_OK;
+    return fragment_backfill_around_damage(table->fragment);
 }
 
 /* Returns the bitmap backfills_begun, renumbered for the index positions in `next`. */

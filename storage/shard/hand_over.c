@@ -7,6 +7,7 @@
 #include "row/json/json_build.h"
 #include "storage/lsm/lsm.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/shard/range_repair.h"
 #include "storage/shard/shard.h"
 #include "storage/state/rows.h"
 #include "storage/txn/carry.h"
@@ -164,7 +165,8 @@ static enum status successor_status(const struct shard *shard, const struct mess
     if (!memory_admits(&store->memory, check->check_successor.carried_bytes)) return STATUS_FULL;
     if (!serves_snapshots_from(shard, check->check_successor.history_start))
         return STATUS_SNAPSHOT_ENDED;
-    return shard_warm_up_is_cold(shard) ? STATUS_NOT_CACHED : STATUS_OK;
+    return shard_warm_up_is_cold(shard) || range_repair_is_needed(shard) ? STATUS_NOT_CACHED
+                                                                         : STATUS_OK;
 }
 
 static const char *obstacle_of(enum status status) {
@@ -272,7 +274,7 @@ static void on_successor_checked(struct shard *shard, const struct message *mess
                                        .snapshot_below = message->successor_checked.history_start};
     /* A cold successor is better than a primary that stops or is damaged. */
     if (status == STATUS_NOT_CACHED &&
-        (shard->store->is_draining || lsm_damaged_file(shard->store->lsm) != 0))
+        (shard->store->is_draining || shard->store->disks.own.is_damaged))
         status = STATUS_OK;
     bool is_urgent = attempt->urgency == HAND_OVER_URGENT;
     if (status != STATUS_OK && (!is_urgent || status == STATUS_UNAVAILABLE)) {

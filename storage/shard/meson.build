@@ -2,6 +2,7 @@ sources = files(
     'bulk.c',
     'hand_over.c',
     'hand_over_hold.c',
+    'range_repair.c',
     'shard.c',
     'shard_apply.c',
     'shard_copy.c',

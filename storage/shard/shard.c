@@ -21,6 +21,7 @@
 #include "storage/report/table_sizes.h"
 #include "storage/shard/bulk.h"
 #include "storage/shard/hand_over.h"
+#include "storage/shard/range_repair.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
@@ -57,12 +58,19 @@ static struct slice owner_definition(void *context, uint32_t table_id) {
     return schema_definition_of(&shard->schema, map_find(&shard->schema.tables, table_id));
 }
 
+static uint64_t owner_position(void *context) {
+    const struct shard *shard = context;
+    return MAX(shard->log.applied, shard->log.reach);
+}
+
 static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
     struct store_common *store = shard->store;
     arena_open(&shard->rows_arena, store->options.source, 0);
     uint32_t table_count = store->options.table_count;
-    const struct lsm_owner owner = {
-        .context = shard, .horizon = owner_horizon, .definition = owner_definition};
+    const struct lsm_owner owner = {.context = shard,
+                                    .horizon = owner_horizon,
+                                    .definition = owner_definition,
+                                    .position = owner_position};
     shard->tree = lsm_tree_open(store->lsm, &owner);
     struct fragments_options options = {
         .memory = &store->memory,
@@ -79,10 +87,12 @@ static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
     outcomes_open(&shard->outcomes, store->options.source);
     shard_warm_up_open(shard);
     warm_keys_open(shard);
+    range_repair_open(shard);
     CHECK(shard->writers->slot_count == options.writer_count);
 }
 
 static void shard_close_rows(struct shard *shard) {
+    range_repair_close(shard);
     outcomes_close(&shard->outcomes);
     schema_close(&shard->schema);
     lock_table_close(shard->locks);
@@ -351,6 +361,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
             shard_end_incarnations(shard, shard->store->configuration, out);
     }
     shard_work(shard, out);
+    range_repair_work(shard, out);
     move_work(shard, out);
     shard_receive_copy(shard, out);
     if (!shard_leads(shard)) return;
@@ -380,6 +391,7 @@ void shard_run_job(struct shard *shard, enum job_kind kind, struct effects *out)
     case JOB_PURGE: move_work(shard, out); return;
     case JOB_WARM_UP: shard_warm_up_work(shard); return;
     case JOB_COPY: replica_copy_work(shard, out); return;
+    case JOB_REPAIR: range_repair_work(shard, out); return;
     default: UNREACHABLE();
     }
 }
@@ -393,6 +405,7 @@ void shard_on_tree(struct shard *shard, struct effects *out) {
     follower_read_work(shard, out);
     hand_over_load(shard, out);
     if (shard->is_loading) shard_receive_copy(shard, out);
+    range_repair_work(shard, out);
     warm_keys_work(shard);
     shard_warm_up_work(shard);
     shard_work_on_tree(shard, out);

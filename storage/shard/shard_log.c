@@ -13,6 +13,7 @@
 #include "storage/state/rows.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/lost_write.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
@@ -91,8 +92,11 @@ static enum status shard_log_apply_next(struct shard *shard, struct effects *out
     struct shard_log *log = &shard->log;
     uint64_t position = log->applied + 1;
     struct log_waiter *waiter = shard_log_waiter_at(shard, position);
-    if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
-        enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
+    const bool is_own = waiter != NULL && waiter_is_of_transaction(waiter);
+    if (!is_own || waiter->kind == WAITER_COMPLETE) {
+        enum status status =
+            is_own ? lost_write_apply_all(shard, waiter)
+                   : shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
         if (status == STATUS_DAMAGED) {
             shard_log_note_damage(shard);
             status = STATUS_NOT_CACHED;

@@ -14,6 +14,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
+#include "storage/txn/dictionary.h"
 
 #define TABLE_WORK_ROWS 32u /* the cost of opening a table */
 #define SMALL_ROWS_MAX  100000
@@ -99,6 +100,10 @@ enum status shard_load_rows(struct shard *shard) {
     if (!shard->is_loading) return STATUS_OK;
     if (shard->loader->stage != LOAD_DICTIONARY) return STATUS_CORRUPT; /* SHARD_END is missing. */
     const enum status status = stage_continue(shard, shard->store->step_rows);
+    if (status == STATUS_DAMAGED && shard->store->may_lack_dictionary) {
+        table_enter(shard->loader, shard->loader->table_id + 1);
+        return STATUS_END;
+    }
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
     stage_enter(shard->loader, LOAD_PINNED);
     shard->is_loading = false;
@@ -120,6 +125,7 @@ bool shard_warm_up_is_cold(const struct shard *shard) {
 static void stages_skip(struct shard *shard) {
     struct shard_loader *loader = shard->loader;
     struct store_common *store = shard->store;
+    if (loader->stage == LOAD_DICTIONARY) return;
     if (loader->stage == LOAD_PINNED) {
         if (!memory_pins_exceed(&store->memory, MEMORY_PINS_FULL)) return;
         loader->cold_pin_count = UINT64_MAX;
@@ -172,6 +178,8 @@ void shard_warm_up_on_beat(struct shard *shard) {
     if (shard->is_loading) return;
     /* The shard's wake-up may have come while the warm-up was suspended. */
     if (loader->ticket != 0) shard_warm_up_work(shard);
+    if (loader->stage != LOAD_DICTIONARY && shard_dictionary_is_cold(shard))
+        stage_enter(loader, LOAD_DICTIONARY);
     if (loader->stage != LOAD_DONE) return;
     const uint64_t eviction_count = fragments_cache_totals(shard->fragments).eviction_count;
     const uint64_t cold_pin_count = fragments_cold_pin_count(shard->fragments);

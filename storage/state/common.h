@@ -62,6 +62,7 @@ struct store_common {
     uint64_t chain_bytes;            /* the PART records that all shards keep in memory (L10) */
     uint64_t long_read_bytes;        /* the state that long reads keep between their steps (T13) */
     bool is_recovered;
+    bool may_lack_dictionary; /* Recovery goes on without it, because a peer may repair it (R13). */
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
     /* Until this time, the daemon hands its primaries over for a rolling restart (DRAIN-4). */
     uint64_t prepares_until_us;

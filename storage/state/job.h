@@ -33,6 +33,7 @@ enum job_kind {
     JOB_PURGE,   /* deletes the rows of buckets that have moved away */
     JOB_WARM_UP, /* fills the row cache */
     JOB_COPY,    /* sends sorted files to a learner */
+    JOB_REPAIR,  /* reads and applies patches for damaged files, and reindexes */
     /* The store has one job of this kind. */
     JOB_DEFRAGMENT,
     /* Each request of a long statement is a job of one of these kinds. */

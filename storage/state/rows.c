@@ -2,9 +2,12 @@
 #include "storage/state/rows.h"
 
 #include "base/planted.h"
+#include "row/table/dictionary_table.h"
 #include "storage/lsm/cursor.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_reindex.h"
+#include "storage/rows/fragment_repair.h"
 #include "wire/record.h"
 
 #define PREFETCH_ROWS_MIN      32u
@@ -21,6 +24,22 @@ bool shard_awaits_ticket(struct shard *shard, uint64_t ticket) {
     if (lsm_ticket_is_served(shard->store->lsm, ticket)) return false;
     (void)!fragments_await_tree(shard->fragments);
     return true;
+}
+
+const char *shard_space_name(const struct shard *shard, uint64_t space, struct arena *arena) {
+    const uint32_t id = fragments_find_space(shard->fragments, space).table_id;
+    if (table_id_is_dictionary(id)) return "the data dictionary";
+    const struct shard_table *table = schema_peek(&shard->schema, id);
+    struct table_definition *named = NULL;
+    /* A partition or an index table belongs to the table that users know. */
+    for (int i = 0; i < 3 && table != NULL; i++) {
+        if (table_decode(schema_definition_of(&shard->schema, table), arena, &named) != STATUS_OK)
+            return NULL;
+        table = schema_peek(&shard->schema, (uint32_t)named->base_table_id);
+    }
+    if (named == NULL) return NULL;
+    return arena_printf(arena, "table '%s.%s'", arena_text(arena, named->database),
+                        arena_text(arena, named->name));
 }
 
 /* ---- looking ahead ---- */
@@ -111,12 +130,23 @@ enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_b
     return STATUS_OK;
 }
 
+enum status shard_apply_image(struct shard *shard, struct fragment *fragment,
+                              const struct fragment_image *image) {
+    const enum status status = fragment_apply(fragment, image);
+    if (status != STATUS_DAMAGED || !lsm_may_repair(shard->store->lsm)) return status;
+    if (!PLANTED(SKIP_REINDEX)) fragment_want_reindex(fragment, INDEXES_STALE);
+    times_raise_history(&shard->times, image->timestamp); /* The row lacks its older versions. */
+    struct fragment_image blind = *image;
+    blind.is_blind = true;
+    return fragment_apply(fragment, &blind);
+}
+
 /* The size of a delete does not tell its cost, because it may load a part of a long row. */
 static enum status apply_charged(struct shard *shard, struct fragment *fragment,
                                  const struct fragment_image *image, uint32_t *rows_io) {
     if (*rows_io == 0) return STATUS_END;
     const uint64_t before = image->is_delete ? fragments_search_work(shard->fragments) : 0;
-    const enum status status = fragment_apply(fragment, image);
+    const enum status status = shard_apply_image(shard, fragment, image);
     const uint64_t after = image->is_delete ? fragments_search_work(shard->fragments) : 0;
     if (status == STATUS_OK) *rows_io -= (uint32_t)MIN((uint64_t)*rows_io, 1 + after - before);
     return status;

@@ -28,6 +28,12 @@ void shard_prefetch_ops(struct shard *shard, struct slice ops, uint32_t *budget_
  * work, or NOT_CACHED, after which the caller must take a ticket. */
 MUST_USE enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_bytes_io);
 
+/* Works like fragment_apply, but does without the previous version if that is damaged (R13). */
+MUST_USE enum status shard_apply_image(struct shard *shard, struct fragment *fragment,
+                                       const struct fragment_image *image);
+/* Names the table that uses a key space, for a message. Returns NULL if none does. */
+const char *shard_space_name(const struct shard *shard, uint64_t space, struct arena *arena);
+
 /* Makes the next record wait for its blocks, and spends `budget` on the records after it. */
 void shard_log_await_blocks(struct shard *shard, uint32_t budget);
 /* Notes that the next record, or a failover, needs a damaged block. The shard reads that again from

@@ -52,6 +52,7 @@ struct row_counts;
 struct feed;
 struct lsm_manifest;
 struct shard_loader;
+struct range_repair;
 struct warm_keys_state;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
@@ -98,6 +99,7 @@ struct shard {
     bool is_loading;
     struct lsm_manifest *restored_files; /* collects the FILE items until SHARD_END, or NULL */
     struct shard_loader *loader;
+    struct range_repair *range_repair;
     struct warm_keys_state *warm_keys;
     uint64_t eviction_generation; /* the last flush of the tree that eviction has asked for */
     struct writers *writers;

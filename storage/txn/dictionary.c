@@ -26,6 +26,7 @@
 
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/run.h"
 
@@ -192,6 +193,16 @@ enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn, st
 
 /* ---- writes ---- */
 
+static bool table_is_cold(const struct shard *shard, uint32_t table_id) {
+    const struct shard_table *table = schema_peek(&shard->schema, table_id);
+    return table != NULL && fragment_has_cold_rows(table->fragment);
+}
+
+bool shard_dictionary_is_cold(const struct shard *shard) {
+    return table_is_cold(shard, DICTIONARY_TABLE_ID) ||
+           table_is_cold(shard, DICTIONARY_HISTORY_TABLE_ID);
+}
+
 static bool tables_exist(const struct shard *shard) {
     return schema_peek(&shard->schema, DICTIONARY_TABLE_ID) != NULL &&
            schema_peek(&shard->schema, DICTIONARY_HISTORY_TABLE_ID) != NULL;
@@ -299,6 +310,10 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
     const struct dictionary_write *write = &message->dictionary_write;
     struct run run = {.shard = shard, .message = message, .out = out};
     participant_begin_step(shard);
+    if (shard_dictionary_is_cold(shard)) {
+        participant_answer_done(&run, controller_id, STATUS_BUSY, 0);
+        return;
+    }
     if (part_is_repeated(shard, write)) {
         participant_answer_done(&run, controller_id, STATUS_END, 0);
         return;
@@ -336,8 +351,8 @@ static void head_answer(struct shard *shard, const struct message *message,
  * that controller. */
 void shard_dictionary_on_read(struct shard *shard, const struct message *message,
                               struct effects *out) {
-    if (!tables_exist(shard)) {
-        shard_refuse(shard, message, STATUS_OLD_SCHEMA, out);
+    if (!tables_exist(shard) || shard_dictionary_is_cold(shard)) {
+        shard_refuse(shard, message, tables_exist(shard) ? STATUS_BUSY : STATUS_OLD_SCHEMA, out);
         return;
     }
     const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);

@@ -5,6 +5,8 @@
 
 #include "storage/txn/participant.h"
 
+/* Returns whether damage has kept some rows out of memory. The controller must then wait. */
+bool shard_dictionary_is_cold(const struct shard *shard);
 /* These serve DICTIONARY_WRITE and DICTIONARY_READ. The caller has checked the role and the term.
  */
 void shard_dictionary_on_write(struct shard *shard, const struct message *message,

@@ -12,6 +12,7 @@ sources = files(
     'lock_description.c',
     'lock_report.c',
     'long_read.c',
+    'lost_write.c',
     'orphan_resolver.c',
     'participant.c',
     'participant_cache.c',

@@ -148,7 +148,8 @@ struct shard_txn {
     uint32_t ranges_logged;
     /* How many of its log records a new primary has turned back into row versions and locks. */
     uint32_t restored_count;
-    uint32_t restored_bytes; /* the progress within the next one (STATE-ROWS-1) */
+    uint32_t restored_bytes;         /* the progress within the next one (STATE-ROWS-1) */
+    struct lost_writes *lost_writes; /* in transaction_arena, or NULL (lost_write.h) */
     /* The log position of its first PART record, or 0. Only a transaction that is too long for one
      * record has such records. */
     uint64_t chain_first;

@@ -18,6 +18,7 @@
  */
 #include "row/format/stub.h"
 #include "storage/lsm/cursor.h"
+#include "storage/lsm/hole.h"
 #include "storage/state/rows.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
@@ -80,13 +81,22 @@ void request_explain_stall(struct shard *shard, const struct request *request,
 void request_explain_damage(struct shard *shard, const struct message *request,
                             struct effects *out) {
     const struct store_common *store = shard->store;
+    const char *table = shard_space_name(shard, lsm_failed_space(store->lsm), out->arena);
+    const uint64_t number = lsm_failed_file(store->lsm);
     const char *remedy =
-        shard->configured.replica_count > 1
-            ? "try again when another replica has taken over"
-            : "restore these rows from a backup, because no other replica is in sync";
-    const char *text = arena_printf(
-        out->arena, "The file sorted/%020lu.sorted of %s is damaged; check that disk, and %s",
-        (unsigned long)lsm_failed_file(store->lsm), store->disks.own.description, remedy);
+        "try again after its repair. If no replica has the rows, restore a backup, or "
+        "give them up with REPAIR TABLE .. USE_FRM";
+    if (table == NULL || !lsm_may_repair(store->lsm))
+        remedy = shard->configured.replica_count > 1
+                     ? "try again when another replica has taken over"
+                     : "restore these rows from a backup, because no other replica is in sync";
+    const char *text =
+        arena_printf(out->arena, "Cannot read %s. %s of %s is damaged; check that disk, and %s",
+                     table != NULL ? table : "a row",
+                     number == 0 ? "An index"
+                                 : arena_printf(out->arena, "The file sorted/%020lu.sorted",
+                                                (unsigned long)number),
+                     store->disks.own.description, remedy);
     explain(shard, request, text, out);
 }
 

@@ -585,6 +585,8 @@ static struct run_end read_step(struct run *run) {
      * none. */
     if (rows.is_collected) scan.row_limit = 0;
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
+    scan.omits_lost =
+        run->message->read.omits_lost && scan.ordinal == 0 && scan.lock_mode == LOCK_NONE;
     scan.is_index_only = scan.ordinal > 0 && read_is_index_only(&scan);
     if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
     if (read->joins.size > 0)

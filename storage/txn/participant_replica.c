@@ -27,6 +27,7 @@
 #include "storage/txn/floor.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/lazy_commit.h"
+#include "storage/txn/lost_write.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -165,6 +166,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     participants->by_slot[txn->slot] = NULL;
     txn->slot = WRITER_NONE;
     txn->restored_count = txn->restored_bytes = 0;
+    txn->lost_writes = NULL;
     branch_end_charges(shard, txn); /* The next attempt to restore it counts the rows again. */
 }
 
@@ -282,8 +284,10 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     struct fragment_key key = fragment_key_of(op->key);
     struct lock_name name = {op->table_id, key.hash};
     enum status status = fragment_load(table->fragment, &key, MEMORY_APPLY);
+    const bool is_lost = status == STATUS_DAMAGED;
+    if (is_lost) status = lost_write_keep(txn, table->fragment, op);
     if (status == STATUS_OK) status = restore_lock(shard, txn, name, LOCK_EXCLUSIVE);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK || is_lost) return status;
     const uint32_t writer = fragment_key_writer(table->fragment, &key);
     if (writer != WRITER_NONE && writer != txn->slot) return STATUS_CORRUPT;
     struct fragment_write write = {.key = key,

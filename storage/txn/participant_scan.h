@@ -56,6 +56,7 @@ struct position_scan {
     enum lock_mode lock_mode;
     uint8_t wait_policy, position_kind, flags;
     uint8_t lock_flags; /* enum read_lock_flags */
+    bool omits_lost;
     uint32_t lock_wait_ms;
     uint32_t row_limit; /* the limit of accepted rows, or 0 for none */
     struct version_view view;

@@ -43,17 +43,26 @@ bool disk_note_is_full(const struct json *store) {
 bool disk_note_is_stalled(const struct json *store) { return json_get_flag(store, "disk_stalled"); }
 
 bool disk_note_is_damaged(const struct json *store) {
-    return json_get(store, "damaged_file_name") != NULL;
+    return json_get(store, "damaged_file_name") != NULL || json_get_flag(store, "is_damaged");
 }
 
 const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_stalled(store))
         return "has a stalled disk, which does not complete reads or writes. Check that disk.";
-    if (disk_note_is_damaged(store))
+    if (json_get(store, "lost_rows_of") != NULL)
         return arena_printf(arena,
-                            "has the damaged file %s, and is rebuilt once healthy replicas have "
-                            "all its shards. See docs/operating/disks.md.",
+                            "has the damaged file %s, and no running replica can read some rows of "
+                            "%s. See docs/operating/disks.md.",
+                            text_of(store, "damaged_file_name", arena),
+                            text_of(store, "lost_rows_of", arena));
+    if (json_get(store, "damaged_file_name") != NULL)
+        return arena_printf(arena,
+                            "has the damaged file %s, and repairs it if other replicas have the "
+                            "rows. See docs/operating/disks.md.",
                             text_of(store, "damaged_file_name", arena));
+    if (json_get_flag(store, "is_damaged"))
+        return "computes indexes anew after the repair of a damaged file. See "
+               "docs/operating/disks.md.";
     if (disk_note_is_full(store))
         return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
                "delete rows or drop tables.";

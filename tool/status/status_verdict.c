@@ -26,6 +26,7 @@ enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 95, DISK_FREE_BYTES_MIN = 1 << 20 };
 enum problem {
     PROBLEM_DISK_FULL,
     PROBLEM_DISK_STALLED,
+    PROBLEM_DISK_DAMAGED,
     PROBLEM_HOST_EMPTY,
     PROBLEM_MISMATCH,
     PROBLEM_EXITED,
@@ -54,6 +55,8 @@ static const struct {
                            "free space on the disk of"},
     [PROBLEM_DISK_STALLED] = {"has a stalled disk", "have a stalled disk", NULL,
                               "check the disk of"},
+    [PROBLEM_DISK_DAMAGED] = {"has found a damaged file", "have found damaged files", NULL,
+                              "read docs/operating/disks.md, and check the disk of"},
     [PROBLEM_HOST_EMPTY] = {"is on an empty host", "are on empty hosts", NULL,
                             "read the log of tessera run on the host of"},
     [PROBLEM_MISMATCH] = {"has another secret or release", "have another secret or release", "logs",
@@ -140,6 +143,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node->reply == NULL && node_is_told_to_exit(report, node)) return PROBLEM_NONE;
     if (node_has_full_disk(report, node) || disk_note_is_full(store)) return PROBLEM_DISK_FULL;
     if (disk_note_is_stalled(store)) return PROBLEM_DISK_STALLED;
+    if (disk_note_is_damaged(store)) return PROBLEM_DISK_DAMAGED;
     if (node->is_host_empty) return PROBLEM_HOST_EMPTY;
     if (node->mismatch != NULL) return PROBLEM_MISMATCH;
     if (!node->is_running)
@@ -339,6 +343,15 @@ static struct verdict verdict_of_rows(struct status_report *report) {
     else if (!report_has_sql(report))
         verdict.reason = "it is not known whether a SQL daemon accepts clients";
     if (verdict.reason != NULL) return verdict;
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *store = json_get(report->nodes[i].reply, "store");
+        if (json_get(store, "lost_rows_of") != NULL)
+            verdict.reason = "some rows have no intact copy";
+        else if (disk_note_is_damaged(store) && verdict.reason == NULL && copies >= wanted)
+            verdict.reason = "a copy of some rows is damaged";
+    }
+    if (verdict.reason != NULL)
+        return (struct verdict){.health = HEALTH_DEGRADED, .reason = verdict.reason};
     verdict.health = copies < wanted ? HEALTH_DEGRADED : HEALTH_HEALTHY;
     if (copies < wanted)
         verdict.reason = arena_printf(arena, "rows have only %u of %lu copies", copies, wanted);

@@ -1,10 +1,17 @@
-"""Tests the copy of sorted files to a new replica, and the handling of damaged ones (R12, R13)."""
-import contextlib
-import re
+"""Tests the copy of sorted files to a new replica, and the handling of damaged ones (R12, R13, R17)."""
+import hashlib
+import secrets
 import shutil
+
+import pymysql
+import pytest
 
 from directories import Directories
 from live import wait_until
+from queries import run
+
+ROWS = 2000
+ALONE = ("--replicas", "1", "--storage", "1", "--shards", "1")
 
 
 def store_of(cluster, name):
@@ -15,86 +22,169 @@ def rewrite(cluster):
     cluster.mysql("UPDATE d.t SET b = REPEAT(RANDOM_BYTES(1000), 50)")
 
 
-def fill(cluster):
-    """Writes until the log no longer reaches back to the beginning, so that only the files have all rows."""
-    for _ in range(32):
-        rewrite(cluster)
-    assert wait_until(lambda: store_of(cluster, "store1")["checkpoints_published"] > 2)
-
-
 def checksum(cluster):
     return cluster.mysql("SELECT COUNT(*), SUM(CRC32(b)) FROM d.t")
 
 
-def overwrite_files(folder):
-    for path in folder.glob("*.sorted"):
-        with contextlib.suppress(FileNotFoundError), open(path, "r+b") as file:
-            file.write(b"damage")
+def settle(cluster):
+    """Writes to another table until both kept checkpoints have all earlier changes in their files."""
+    def counts():
+        return [node["detail"]["store"]["checkpoints_published"] for node in cluster.status() if node["role"] == "storage"]
+    before = counts()
+    while any(now < then + 3 for now, then in zip(counts(), before)):
+        rewrite(cluster)
 
 
-def test_damaged_replicas_are_rebuilt_in_turn():
-    with Directories() as cluster:
-        fill(cluster)
-        expected = checksum(cluster)
+def create_orders(cluster):
+    """Each row has a marker by which `flip` finds it in the files."""
+    cluster.mysql("CREATE TABLE d.orders (id INT PRIMARY KEY, k INT, u INT, b MEDIUMBLOB, KEY (k), UNIQUE (u));"
+                  "INSERT INTO d.orders VALUES " +
+                  ",".join(f"({i}, {i}, {i}, CONCAT(RANDOM_BYTES(200), UNHEX(MD5({i})), RANDOM_BYTES(200)))" for i in range(ROWS)))
+    settle(cluster)
+
+
+def files_with(cluster, node, marker):
+    needle = hashlib.md5(str(marker).encode()).digest()
+    found = [(path, at) for path in cluster.path(f"{node}/sorted").glob("*.sorted") if (at := path.read_bytes().find(needle)) >= 0]
+    assert found
+    return found
+
+
+def flip_at(path, at):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        byte = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([byte ^ 4]))
+
+
+def flip(cluster, node, marker):
+    for path, at in files_with(cluster, node, marker):
+        flip_at(path, at)
+
+
+def crash(cluster, *nodes):
+    for node in ("meta1", *nodes):
+        cluster.tool("kill", node)
+    cluster.tool("down")
+
+
+def orders(cluster):
+    return cluster.mysql("SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', id, k, u, b))) FROM d.orders;"
+                         "SELECT COUNT(*), SUM(k) FROM d.orders FORCE INDEX (k); CHECK TABLE d.orders")
+
+
+def has_repaired(cluster, node):
+    store = store_of(cluster, node)
+    return store["sorted_files_repaired"] > 0 and not store["is_damaged"]
+
+
+def check_each_replica(cluster, expected):
+    assert wait_until(lambda: "all rows have 2 copies" in cluster.tool("status"))
+    assert not list(cluster.path(".").glob("store*/discarded"))
+    counts = [[shard["rows"] for shard in store_of(cluster, node)["shards"]] for node in ("store1", "store2")]
+    assert counts[0] == counts[1] and sum(counts[0]) == cluster.row_count + int(cluster.mysql("SELECT COUNT(*) FROM d.orders", "-N"))
+    for node in ("store1", "store2"):
         assert wait_until(cluster.are_all_in_sync)
-        overwrite_files(cluster.path("store1/sorted"))
-        assert wait_until(cluster.path("store1/discarded/sorted").is_dir, 60)
-        assert ".sorted of store1" in cluster.log("store1")
-        assert wait_until(cluster.are_all_in_sync) and checksum(cluster) == expected
-        fill(cluster)  # Otherwise store1 could fall back to a checkpoint from before its copy, which needs no damaged file.
-        expected = checksum(cluster)
-        for name, damage in (("store2", shutil.rmtree), ("store1", overwrite_files)):
-            cluster.down_in_sync()
-            damage(cluster.path(f"{name}/sorted"))
-            shutil.rmtree(cluster.path(f"{name}/discarded"), ignore_errors=True)
-            earlier = len(cluster.log(name))
-            cluster.up()
-            assert wait_until(cluster.path(f"{name}/discarded").is_dir, 60)  # The warm-up may be the first to read a file.
-            assert "is damaged or missing" in cluster.log(name)[earlier:]
-            assert checksum(cluster) == expected
+        cluster.tool("stop", node)
+        assert orders(cluster) == expected
+        cluster.tool("start", node)
 
 
-def test_the_only_replica_reports_its_damage_and_serves():
-    with Directories("--replicas", "1") as cluster:
-        for _ in range(4):
-            rewrite(cluster)
-        assert wait_until(lambda: store_of(cluster, "store1")["flushes"] > 0)
-        expected = checksum(cluster)
-        overwrite_files(cluster.path("store1/sorted"))
-        assert wait_until(lambda: "has the damaged file sorted/" in (cluster.node("store1")["note"] or ""), 60)
-        assert checksum(cluster) == expected
+def test_two_replicas_repair_each_other_although_their_replays_need_the_blocks():
+    with Directories("--shards", "1") as cluster:
+        create_orders(cluster)
+        cluster.mysql("UPDATE d.orders SET k = -k WHERE id IN (500, 1500); DELETE FROM d.orders WHERE id IN (501, 1501)")
+        expected = orders(cluster)
+        crash(cluster, "store1", "store2")
+        flip(cluster, "store1", 500)
+        flip(cluster, "store2", 1500)
+        cluster.up()
         cluster.insert()
-        assert cluster.has_all_rows() and not cluster.path("store1/discarded").exists()
+        assert wait_until(lambda: has_repaired(cluster, "store1") and has_repaired(cluster, "store2"))
+        check_each_replica(cluster, expected)
 
 
-def test_damage_at_the_start_keeps_its_files_while_the_peer_is_damaged_too():
-    with Directories() as cluster:
-        fill(cluster)
+def test_encrypted_files_are_repaired_whatever_they_have_lost(tmp_path):
+    key = tmp_path / "master.key"
+    key.write_text(secrets.token_hex(32) + "\n")
+    key.chmod(0o600)
+    with Directories("--shards", "1", "--master-key", str(key)) as cluster:
+        create_orders(cluster)
+        expected = orders(cluster), checksum(cluster)
+        cluster.down_in_sync()
+        for i, path in enumerate(sorted(cluster.path("store1/sorted").glob("*.sorted"))):
+            size = path.stat().st_size
+            if i % 4 == 0:
+                path.unlink()
+            else:
+                flip_at(path, (0, size // 2, size - 1)[i % 4 - 1])
+        cluster.up()
+        assert wait_until(lambda: has_repaired(cluster, "store1"))
+        check_each_replica(cluster, expected[0])
+        assert checksum(cluster) == expected[1]
+
+
+def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
+    with Directories(*ALONE, "--binlog") as cluster:
+        create_orders(cluster)
+        cluster.mysql("UPDATE d.orders SET b = CONCAT(RANDOM_BYTES(200), UNHEX(MD5('new')), RANDOM_BYTES(200)) WHERE id = 1000;"
+                      "DELETE FROM d.orders WHERE id = 1001;"
+                      "UPDATE d.orders SET b = CONCAT(REPEAT('x', 300000), UNHEX(MD5('part')), RANDOM_BYTES(200)) WHERE id = 1500")
+        settle(cluster)
+        cluster.mysql("UPDATE d.orders SET k = -1 WHERE id = 500")
+        crash(cluster, "store1")
+        for marker in (500, "new", "part"):
+            flip(cluster, "store1", marker)
+        cluster.up()
+        cluster.insert()
+        with cluster.log_in("root") as connection:
+            for statement in ("SELECT SUM(LENGTH(b)) FROM d.orders", "SELECT b FROM d.orders WHERE id = 1000", "REPAIR TABLE d.orders"):
+                with pytest.raises(pymysql.Error, match=r"1024.*table 'd\.orders'.*sorted/\d+\.sorted of store1.*USE_FRM"):
+                    run(connection, statement)
+        assert cluster.mysql("SELECT k, id FROM d.orders WHERE k IN (-1, 7, 500) ORDER BY k", "-N").split() == ["-1", "500", "7", "7"]
+        assert wait_until(lambda: "some rows have no intact copy" in cluster.tool("status"))
+        assert "table 'd.orders'" in cluster.node("store1")["note"]
+
+        assert "given up" in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
+        lost = set(range(ROWS)) - {int(i) for i in cluster.mysql("SELECT id FROM d.orders", "-N").split()}
+        assert {1000, 1001, 1500} < lost and 500 not in lost and len(lost) < 100
+        cluster.mysql("INSERT INTO d.orders VALUES " + ",".join(f"({ROWS + i}, {i}, {i}, '')" for i in lost))
+        assert orders(cluster).count(f"\n{ROWS}\t") == 2 and orders(cluster).endswith("OK\n") and cluster.has_all_rows()
+        assert wait_until(lambda: "all rows have 1 copy" in cluster.tool("status"))
+
+
+def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
+    with Directories(*ALONE) as cluster:
+        create_orders(cluster)
+        cluster.mysql("XA START 'x'; UPDATE d.orders SET k = -1 WHERE id = 500; XA END 'x'; XA PREPARE 'x'")
+        crash(cluster, "store1")
+        saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", 500)}
+        for path in saved:
+            path.unlink()
+        cluster.up()
+        cluster.insert()
+        assert "1024" in cluster.mysql("SELECT k FROM d.orders WHERE id = 500", check=False)
+        assert cluster.mysql("XA COMMIT 'x'; SELECT k FROM d.orders WHERE id = 500", "-N") == "-1\n"
+        cluster.tool("down")
+        for path, contents in saved.items():
+            path.write_bytes(contents)
+        cluster.up()
+        assert wait_until(lambda: has_repaired(cluster, "store1"))
+        assert f"\n{ROWS}\t{sum(range(ROWS)) - 501}\n" in orders(cluster)
+
+
+def test_a_daemon_without_its_files_is_rebuilt_only_from_a_healthy_peer():
+    with Directories("--shards", "1") as cluster:
+        create_orders(cluster)
         assert wait_until(cluster.are_all_in_sync)
         cluster.tool("stop", "store2")
+        cluster.tool("stop", "store1")
         shutil.rmtree(cluster.path("store2/sorted"))
-        overwrite_files(cluster.path("store1/sorted"))
-        with cluster.starting("store2"):
+        flip(cluster, "store1", 500)
+        with cluster.starting("store1"), cluster.starting("store2"):
             assert wait_until(lambda: "has checked its files" in (cluster.node("store2")["note"] or ""))
             assert wait_until(lambda: "damaged_file_name" in store_of(cluster, "store1"))
             assert not wait_until(cluster.path("store2/discarded").exists, 2)
-
-
-def test_the_only_replica_names_the_file_that_its_replay_needs():
-    with Directories("--replicas", "1", "--storage", "1", "--shards", "1") as cluster:
-        fill(cluster)
-        cluster.mysql("UPDATE d.t SET b = 'new'")
-        expected = checksum(cluster)
-        cluster.tool("kill", "store1")
-        cluster.tool("down")
-        snapshot = cluster.copy("store1/sorted")
-        for path in cluster.path("store1/sorted").glob("*.sorted"):
-            if (size := path.stat().st_size) > 5000:
-                with open(path, "r+b") as file:
-                    file.seek(size // 2)
-                    file.write(b"damage")
-        assert re.search(r"sorted/\d+\.sorted is damaged.*Put an intact copy", cluster.fails("up", "--background"))
-        cluster.tool("down", check=False)
-        shutil.copytree(snapshot, cluster.path("store1/sorted"), dirs_exist_ok=True)
-        cluster.up()
-        assert checksum(cluster) == expected
+            cluster.mysql("REPAIR TABLE d.orders USE_FRM")
+            assert wait_until(cluster.path("store2/discarded").exists) and wait_until(cluster.are_all_in_sync)

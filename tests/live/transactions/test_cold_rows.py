@@ -114,7 +114,7 @@ def test_a_damaged_block_names_its_file_and_spares_other_rows():
         connection = connect(cluster)
         with pytest.raises(pymysql.Error, match=r"1024.*sorted/\d+\.sorted of store1"):
             run(connection, "CREATE INDEX v ON t (v)")
-        with pytest.raises(pymysql.Error, match=r"1024.*sorted/\d+\.sorted of store1 .* from a backup"):
+        with pytest.raises(pymysql.Error, match=r"1024.*sorted/\d+\.sorted of store1 .* restore a backup"):
             run(connection, "UPDATE t SET v = 1")
         errors = [error_of(connection, f"UPDATE t SET v = 2 WHERE id = {i}") for i in range(0, 400, 4)]
         assert set(errors) == {None, 1024} and errors.count(None) > 80

@@ -1,0 +1,62 @@
+/* storage/lsm/hole.h: the holes of damaged files, which are the key ranges of their unreadable
+ * blocks (R13).
+ *
+ *     a read fails -> survey -> OPEN <-> LOST
+ *                                 '-> COPIED --flush--> FILLED -> the file is rewritten
+ *
+ * The owner of a tree fills a hole by appending whatever the tree needs to be right without the
+ * block. Dropping its key space fills it too.
+ *
+ *   (LSM-HOLE-1) The versions of a key may span blocks. A reader that passes a hole therefore
+ *       ignores all of the file's entries in that key range.
+ *   (LSM-HOLE-2) Holes exist only in memory. The file stays in its tree until all of them are
+ *       filled, so after a restart its reads fail again instead of finding older versions.
+ *   (LSM-HOLE-3) A hole may have had the tombstones for rows in an older hole, whose block may
+ *       become readable again. It is therefore neither filled nor removed before that one.
+ */
+#ifndef STORAGE_LSM_HOLE_H
+#define STORAGE_LSM_HOLE_H
+
+#include "storage/lsm/lsm.h"
+
+/* No file is surveyed before the first call. Call it periodically from FORMAT_LEVEL_0_10 on. */
+void lsm_allow_repair(struct lsm *lsm);
+bool lsm_may_repair(const struct lsm *lsm);
+/* Lets recovery claim a missing or truncated file, which then counts as damaged. */
+void lsm_accept_missing(struct lsm *lsm);
+bool lsm_tree_is_damaged(const struct lsm_tree *tree);
+
+/* It includes `lower` and excludes `upper`. An empty `upper` is the end of the key space. */
+struct lsm_interval {
+    struct slice lower, upper;
+};
+static inline bool lsm_key_is_below(struct slice key, struct slice upper) {
+    return upper.size == 0 || slice_compare(key, upper) < 0;
+}
+
+struct lsm_hole {
+    uint64_t file_number;
+    uint32_t index;
+    uint64_t space;
+    struct lsm_interval keys; /* They are valid while lsm_hole_is_current. */
+    uint64_t timestamp_min;
+    bool may_have_tombstones, is_lost;
+    /* No hole of the tree had a change from after this log position. */
+    uint64_t position;
+    uint64_t survey_count;
+};
+/* Moves on to the next hole that is OPEN or LOST. A zeroed struct precedes the first. */
+bool lsm_hole_next(const struct lsm_tree *tree, struct lsm_hole *hole_io);
+/* Returns false if the hole is gone, or if a survey may have found others since. */
+bool lsm_hole_is_current(const struct lsm_tree *tree, const struct lsm_hole *hole);
+/* These end an attempt to fill a current hole. */
+void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole);
+void lsm_hole_set_lost(struct lsm_tree *tree, const struct lsm_hole *hole);
+uint64_t lsm_survey_count(const struct lsm_tree *tree);
+
+/* Shortens an interval so that no unfilled hole begins or ends within it. Returns a bound for the
+ * timestamps that those around it have lost, or 0 if there are none. */
+uint64_t lsm_interval_cut(const struct lsm_tree *tree, uint64_t space, struct lsm_interval *keys_io,
+                          struct arena *arena);
+
+#endif

@@ -1,0 +1,132 @@
+/* fragment_reindex.c: the pass that computes a fragment's secondary indexes and counts anew. */
+#include "storage/rows/fragment_reindex.h"
+
+#include "storage/lsm/hole.h"
+#include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
+
+enum index_health fragment_index_health(const struct fragment *fragment) {
+    return fragment->index_health;
+}
+
+void fragment_want_reindex(struct fragment *fragment, enum index_health health) {
+    struct fragments *owner = fragment->owner;
+    fragments_tell_watchers(owner, fragment->table_id);
+    fragment->index_health = MAX(fragment->index_health, (uint8_t)health);
+    owner->may_need_reindex = true;
+    if (owner->reindex != NULL && owner->reindex->table_id == fragment->table_id)
+        owner->reindex->is_spoiled = true;
+}
+
+enum status fragment_backfill_around_damage(struct fragment *fragment) {
+    struct lsm *lsm = lsm_of_tree(fragment->owner->tree);
+    if (!lsm_may_repair(lsm)) return STATUS_DAMAGED;
+    if (fragment->index_health != INDEXES_INCOMPLETE) {
+        fragment_want_reindex(fragment, INDEXES_INCOMPLETE);
+        return STATUS_END;
+    }
+    return fragments_await_tree(fragment->owner); /* The file is not surveyed yet. */
+}
+
+uint32_t fragments_next_unsound(struct fragments *fragments, uint32_t table_id) {
+    for (uint32_t i = 0; fragments->may_need_reindex && i < fragments->place_count; i++) {
+        const struct fragment_place *place = &fragments->places[i];
+        if (place->table_id > table_id &&
+            fragment_at(fragments, place->slot)->index_health != INDEXES_SOUND)
+            return place->table_id;
+    }
+    if (table_id == 0) fragments->may_need_reindex = false;
+    return 0;
+}
+
+bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
+    struct fragments *owner = fragment->owner;
+    struct arena *arena = &reindex_out->arena;
+    CHECK(owner->reindex == NULL);
+    if (fragment->residency == RESIDENCY_BULK) return false;
+    *reindex_out = (struct fragment_reindex){.table_id = fragment->table_id,
+                                             .index_count = fragment->index_count};
+    arena_open(arena, owner->arena->source, 0);
+    reindex_out->resume = buffer_of(arena);
+    reindex_out->indexes = arena_array(arena, struct fragment_index, fragment->index_count);
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        reindex_out->indexes[i].id = fragment->indexes[i].id;
+    owner->reindex = reindex_out;
+    struct lsm_interval all = {0};
+    if (lsm_interval_cut(owner->tree, fragment->indexes[0].space, &all, arena) != 0 ||
+        all.upper.size > 0)
+        fragments_end_reindex(owner);
+    return owner->reindex != NULL;
+}
+
+void fragments_end_reindex(struct fragments *fragments) {
+    struct fragment_reindex *reindex = fragments->reindex;
+    if (reindex == NULL) return;
+    for (uint32_t i = 1; i < reindex->index_count; i++)
+        if (reindex->indexes[i].space != 0)
+            lsm_space_drop(fragments->tree, reindex->indexes[i].space);
+    arena_close(&reindex->arena);
+    reindex->table_id = 0;
+    fragments->reindex = NULL;
+}
+
+static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct arena *scratch) {
+    struct fragments *owner = fragment->owner;
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    struct merge_cursor cursor;
+    merge_cursor_open_pass(&cursor, fragment, buffer_slice(&owner->reindex->resume), scratch);
+    const uint64_t work_end = owner->appended_entry_count + budget;
+    for (uint64_t work = 0; work + owner->appended_entry_count < work_end; work++) {
+        enum status status = merge_cursor_next(&cursor);
+        struct lsm_history history = cursor.history;
+        if (status == STATUS_OK && cursor.row != MEMORY_NONE)
+            status = row_committed_history(fragment, cursor.row, scratch, &history);
+        if (status != STATUS_OK) return status;
+        struct committed_change change = {.key = buffer_slice(&cursor.key)};
+        for (uint32_t i = history_needed_count(&history, &horizon); i-- > 0;) {
+            change.before = change.after;
+            change.after = history.versions[i].value;
+            change.timestamp = history.versions[i].timestamp;
+            fragment_persist_anew(fragment, &change);
+            work += change.after.size / BYTES_PER_WORK_ROW;
+        }
+        buffer_replace(&owner->reindex->resume, change.key);
+    }
+    return STATUS_OK;
+}
+
+static void reindex_install(struct fragment *fragment, struct fragment_reindex *reindex) {
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    for (uint32_t i = 0; i < fragment->index_count; i++) {
+        fragment->indexes[i].stored_bytes = reindex->indexes[i].stored_bytes;
+        if (i == 0) continue;
+        index_drop_space(fragment, &fragment->indexes[i]);
+        fragment->indexes[i].space = reindex->indexes[i].space;
+        reindex->indexes[i].space = 0;
+    }
+    const uint64_t surplus = fragment->stored_count - reindex->row_count;
+    fragment->stored_count -= surplus;
+    fragment->row_count -= surplus;
+    fragment->cold_count -= surplus;
+    fragment->index_health = INDEXES_SOUND;
+}
+
+enum status fragment_reindex_continue(struct fragment *fragment, uint32_t budget) {
+    struct fragments *owner = fragment->owner;
+    struct fragment_reindex *reindex = owner->reindex;
+    if (reindex->is_spoiled || reindex->index_count != fragment->index_count) return STATUS_ABORTED;
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        if (reindex->indexes[i].id != fragment->indexes[i].id) return STATUS_ABORTED;
+    if (reindex->generation == 0) {
+        if (fragments_await_room(owner, LSM_PRESSED) != STATUS_OK) return STATUS_NOT_CACHED;
+        struct arena scratch;
+        arena_open(&scratch, owner->arena->source, 0);
+        const enum status status = rows_pass(fragment, budget, &scratch);
+        arena_close(&scratch);
+        if (status != STATUS_END) return status;
+    }
+    if (fragments_await_flush(owner, &reindex->generation) != STATUS_OK) return STATUS_NOT_CACHED;
+    reindex_install(fragment, reindex);
+    return STATUS_END;
+}

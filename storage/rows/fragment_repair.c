@@ -1,0 +1,354 @@
+/* fragment_repair.c: reads and applies patches (R13), and omits lost rows from scans (R17).
+ *
+ * The first of these that applies gives the versions of a key in a hole:
+ *
+ *     The row is resident.            Memory has them (L1).
+ *     The key lies in no gap.         There are none (L5).
+ *     The patch knows the key.        The files have those that are newer than all holes, and the
+ *                                     patch has the others.
+ *
+ * A patch without losses also knows the keys that it lacks, which have no row.
+ */
+#include "storage/rows/fragment_repair.h"
+
+#include "base/grow.h"
+#include "base/planted.h"
+#include "row/format/stub.h"
+#include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
+
+#define PATCH_BYTES       (256 * KIB)
+#define HISTORY_BYTES_MAX (8 * MIB)
+#define VERSION_BYTES_MAX 24 /* without its row */
+
+struct space_use fragments_find_space(const struct fragments *fragments, uint64_t space) {
+    for (uint32_t i = 0; space != 0 && i < fragments->place_count; i++) {
+        const struct fragment *fragment = fragment_at(fragments, fragments->places[i].slot);
+        for (uint32_t index = 0; index < fragment->index_count; index++)
+            if (fragment->indexes[index].space == space)
+                return (struct space_use){fragment->table_id, index};
+    }
+    return (struct space_use){0};
+}
+
+/* ---- lists of versions ---- */
+
+struct version_list {
+    struct arena *arena;
+    struct lsm_version *items;
+    uint32_t count, capacity;
+};
+
+/* Adds an older version, unless it is shadowed (LSM-ENTRY-2). */
+static void versions_add(struct version_list *list, struct lsm_version version) {
+    if (list->count > 0 && version.timestamp >= list->items[list->count - 1].timestamp) return;
+    list->items =
+        array_grow(list->arena, list->items, list->count, &list->capacity, sizeof version);
+    list->items[list->count++] = version;
+}
+
+static struct lsm_history history_of(struct slice key, const struct version_list *list) {
+    return (struct lsm_history){{.bytes = key}, list->items, list->count};
+}
+
+enum status row_committed_history(struct fragment *fragment, uint32_t row, struct arena *arena,
+                                  struct lsm_history *history_out) {
+    if (row_is_spilled(fragment, row)) {
+        const enum status status = spilled_row_load(fragment, row, SPILL_FORWARD, MEMORY_APPLY);
+        if (status != STATUS_OK) return status;
+    }
+    const struct memory *memory = fragment_memory(fragment);
+    struct version_list list = {.arena = arena};
+    for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
+        const struct version *version = version_at(memory, at);
+        if (!version_is_pending(version))
+            versions_add(&list,
+                         (struct lsm_version){version_timestamp(version), version_position(version),
+                                              version_row(version), version_is_tombstone(version)});
+        at = version_older(version);
+    }
+    *history_out = history_of(row_key(row_at(memory, row)), &list);
+    return STATUS_OK;
+}
+
+static struct lsm_version version_read(struct reader *rows) {
+    struct lsm_version version = {.timestamp = reader_varint(rows)};
+    version.position = reader_varint(rows);
+    version.value = reader_slice(rows);
+    version.is_tombstone = version.value.size == 0;
+    return version;
+}
+
+static struct lsm_range range_of(const struct fragment *fragment, struct lsm_interval keys,
+                                 enum lsm_passing passing) {
+    return (struct lsm_range){
+        .space = fragment->indexes[0].space,
+        .lower = {keys.lower, LSM_BEFORE},
+        .upper = {keys.upper, keys.upper.size == 0 ? LSM_AFTER_PREFIX : LSM_BEFORE},
+        .is_long = true,
+        .passing = passing};
+}
+
+static struct slice key_after(struct slice key, struct arena *arena) {
+    struct buffer after = buffer_of(arena);
+    buffer_append(&after, key);
+    buffer_append_byte(&after, 0);
+    return buffer_slice(&after);
+}
+
+/* Returns DAMAGED if a hole may have a version of the cold key that the snapshot or a later one
+ * needs. A newer file or the hole's Bloom filter can rule that out. Otherwise OK or NOT_CACHED. */
+static enum status key_check(const struct fragment *fragment, struct slice key, uint64_t snapshot,
+                             struct arena *arena) {
+    struct lsm_history history;
+    const enum status status = cold_row_get(fragment, key, snapshot, arena, &history);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static uint64_t oldest_snapshot(const struct fragment *fragment) {
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    return horizon.snapshot_count == 0 ? horizon.complete_below
+                                       : MIN(horizon.snapshots[0], horizon.complete_below);
+}
+
+/* ---- reading a patch ---- */
+
+static void history_encode(const struct fragment *fragment, const struct lsm_history *history,
+                           struct buffer *rows, struct fragment_patch *patch) {
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    const uint32_t needed_count = history_needed_count(history, &horizon);
+    uint32_t count = 0;
+    for (size_t bytes = 0; count < needed_count && bytes < HISTORY_BYTES_MAX; count++)
+        bytes += VERSION_BYTES_MAX + history->versions[count].value.size;
+    if (count < needed_count)
+        patch->history_start = MAX(patch->history_start, history->versions[count - 1].timestamp);
+    buffer_append_sized(rows, history->key.bytes);
+    buffer_append_varint(rows, count);
+    for (uint32_t i = 0; i < count; i++) {
+        buffer_append_varint(rows, history->versions[i].timestamp);
+        buffer_append_varint(rows, history->versions[i].position);
+        buffer_append_sized(rows, history->versions[i].value);
+    }
+}
+
+/* Adds the cursor's row to the patch, unless it is uncertain. */
+static enum status patch_add_row(struct fragment *fragment, const struct merge_cursor *cursor,
+                                 struct buffer *rows, struct fragment_patch *patch) {
+    struct lsm_history history = cursor->history;
+    enum status status = STATUS_OK;
+    if (cursor->row != MEMORY_NONE) {
+        status = row_committed_history(fragment, cursor->row, rows->arena, &history);
+    } else if (patch->lost_timestamp != 0) {
+        status = cold_row_get(fragment, buffer_slice(&cursor->key), oldest_snapshot(fragment),
+                              rows->arena, &history);
+        if (status == STATUS_DAMAGED) {
+            patch->lost_timestamp =
+                MAX(patch->lost_timestamp, cursor->history.versions[0].timestamp);
+            return STATUS_OK;
+        }
+    }
+    if (status == STATUS_OK) history_encode(fragment, &history, rows, patch);
+    return status;
+}
+
+static enum status patch_fill(struct fragment *fragment, uint32_t budget, struct arena *arena,
+                              struct fragment_patch *patch) {
+    const struct lsm_range range = range_of(
+        fragment, patch->keys, patch->lost_timestamp != 0 ? LSM_PASS_ALL : LSM_PASS_FILLED);
+    struct merge_cursor cursor;
+    merge_cursor_open(&cursor, fragment, 0, &range, arena);
+    struct buffer rows = buffer_of(arena), last = buffer_of(arena);
+    enum status status = STATUS_OK;
+    for (; status == STATUS_OK && budget > 0 && rows.size < PATCH_BYTES; budget--) {
+        status = merge_cursor_next(&cursor);
+        if (status == STATUS_OK) status = patch_add_row(fragment, &cursor, &rows, patch);
+        if (status == STATUS_OK) buffer_replace(&last, buffer_slice(&cursor.key));
+    }
+    if (status != STATUS_END && last.size == 0) return status;
+    if (status != STATUS_END) patch->keys.upper = key_after(buffer_slice(&last), arena);
+    patch->rows = buffer_slice(&rows);
+    return STATUS_OK;
+}
+
+enum status fragment_read_patch(struct fragment *fragment, uint32_t budget, struct arena *arena,
+                                struct fragment_patch *patch_io) {
+    if (fragment->residency == RESIDENCY_BULK) return STATUS_BUSY;
+    const uint64_t lost_timestamp =
+        lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, &patch_io->keys, arena);
+    /* Even in a hole, the rows may be resident, or the block may be readable again. */
+    enum status status = patch_fill(fragment, budget, arena, patch_io);
+    if (status != STATUS_DAMAGED || lost_timestamp == 0) return status;
+    patch_io->lost_timestamp = lost_timestamp;
+    status = patch_fill(fragment, budget, arena, patch_io);
+    if (PLANTED(HIDE_LOST_ROWS)) patch_io->lost_timestamp = 0;
+    return status;
+}
+
+/* ---- applying a patch ---- */
+
+bool fragment_patch_is_valid(const struct fragment_patch *patch) {
+    struct reader rows = reader_of(patch->rows);
+    for (struct slice previous = SLICE_EMPTY; !rows.failed && reader_left(&rows) > 0;) {
+        const struct slice key = reader_slice(&rows);
+        if (key.size > KEY_ENCODED_BYTES_MAX || slice_compare(key, previous) <= 0 ||
+            slice_compare(key, patch->keys.lower) < 0 || !lsm_key_is_below(key, patch->keys.upper))
+            return false;
+        for (uint64_t left = reader_varint(&rows); left > 0 && !rows.failed; left--)
+            if (version_read(&rows).timestamp > TIMESTAMP_MAX) return false;
+        previous = key;
+    }
+    return !rows.failed && lsm_key_is_below(patch->keys.lower, patch->keys.upper) &&
+           patch->keys.upper.size <= ORDERED_KEY_BYTES_MAX;
+}
+
+static bool is_newer_than_holes(const struct fragment_patching *patching,
+                                const struct lsm_version *version) {
+    const uint64_t distance = (version->position - patching->hole->position) & POSITION_MASK;
+    return distance != 0 && distance <= patching->position - patching->hole->position;
+}
+
+/* Makes `truth` the history of its key, for which the readable blocks have `stored`. */
+static void history_restore(struct fragment *fragment, const struct fragment_patching *patching,
+                            const struct lsm_history *truth, const struct lsm_history *stored) {
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    const uint32_t count = history_needed_count(truth, &horizon);
+    bool is_stored = count == history_needed_count(stored, &horizon);
+    for (uint32_t i = 0; i < count && is_stored; i++)
+        is_stored =
+            truth->versions[i].timestamp == stored->versions[i].timestamp &&
+            ((truth->versions[i].position ^ stored->versions[i].position) & POSITION_MASK) == 0 &&
+            slice_equal(truth->versions[i].value, stored->versions[i].value);
+    if (is_stored) return;
+    const struct slice key = truth->key.bytes;
+    struct lsm_entry entry = {
+        {patching->hole->space, key, (uint16_t)key.size},
+        {.timestamp = TIMESTAMP_LOWEST, .position = patching->position, .is_tombstone = true}};
+    if (!PLANTED(REVIVE_DELETED)) lsm_append(fragment->owner->tree, &entry); /* LSM-ENTRY-2 */
+    for (uint32_t i = count; i-- > 0;) {
+        entry.version = truth->versions[i];
+        lsm_append(fragment->owner->tree, &entry);
+    }
+}
+
+static bool key_may_have_row(const struct fragment *fragment,
+                             const struct fragment_patching *patching, struct slice key) {
+    const struct ordered_point place = ordered_point_of(key, ORDERED_BEFORE);
+    return fragment_has_cold_rows(fragment) &&
+           ordered_index_meets_gap(&fragment->indexes[0].tree, &place, 1, 1) &&
+           (patching->buckets == NULL ||
+            bucket_set_has(patching->buckets, fragment_bucket_of(fragment->schema, key)));
+}
+
+/* Restores one key. `patched` is NULL if the patch lacks it. */
+static enum status key_restore(struct fragment *fragment, struct fragment_patching *patching,
+                               const struct lsm_history *stored, const struct version_list *patched,
+                               struct arena *scratch) {
+    const struct slice key = stored->key.bytes;
+    const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
+    struct version_list list = {.arena = scratch};
+    struct lsm_history truth = history_of(key, &list);
+    if (row != MEMORY_NONE) {
+        const enum status status = row_committed_history(fragment, row, scratch, &truth);
+        if (status != STATUS_OK) return status;
+    } else if (key_may_have_row(fragment, patching, key)) {
+        if (patched == NULL && patching->patch.lost_timestamp != 0) {
+            /* The source may have lost the row, or may have deleted it without a trace. */
+            if (!patching->is_sufficient || !patching->hole->may_have_tombstones) return STATUS_OK;
+            const enum status status = key_check(fragment, key, oldest_snapshot(fragment), scratch);
+            patching->is_sufficient = status != STATUS_DAMAGED;
+            return status == STATUS_DAMAGED ? STATUS_OK : status;
+        }
+        for (uint32_t i = 0;
+             i < stored->version_count && is_newer_than_holes(patching, &stored->versions[i]); i++)
+            versions_add(&list, stored->versions[i]);
+        for (uint32_t i = 0; patched != NULL && i < patched->count; i++)
+            versions_add(&list, patched->items[i]);
+        truth = history_of(key, &list);
+    }
+    history_restore(fragment, patching, &truth, stored);
+    return STATUS_OK;
+}
+
+enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patching *patching,
+                                 uint32_t budget, struct arena *scratch) {
+    if (fragment->residency == RESIDENCY_BULK) return STATUS_BUSY;
+    /* A source that has lost only older versions than the hole had still knows all of those. */
+    patching->is_sufficient &= patching->patch.lost_timestamp == 0 ||
+                               patching->patch.lost_timestamp < patching->hole->timestamp_min;
+    const struct lsm_range range =
+        merge_range_after(range_of(fragment, patching->patch.keys, LSM_PASS_ALL),
+                          arena_copy(scratch, buffer_slice(&patching->resume)));
+    struct lsm_cursor *cursor = lsm_cursor_open(fragment->owner->tree, &range, scratch);
+    struct lsm_history stored;
+    enum status moved = lsm_cursor_next(cursor, &stored);
+    for (; budget > 0; budget--) {
+        if (moved != STATUS_OK && (moved != STATUS_END || patching->patch.rows.size == 0))
+            return moved;
+        struct reader rows = reader_of(patching->patch.rows);
+        const struct lsm_history unstored = {.key.bytes = reader_slice(&rows)};
+        int order = moved == STATUS_END ? 1 : -1;
+        if (moved == STATUS_OK && !rows.failed)
+            order = slice_compare(stored.key.bytes, unstored.key.bytes);
+        struct version_list patched = {.arena = scratch};
+        for (uint64_t left = order < 0 ? 0 : reader_varint(&rows); left > 0; left--)
+            versions_add(&patched, version_read(&rows));
+        const struct lsm_history *own = order > 0 ? &unstored : &stored;
+        const enum status status =
+            key_restore(fragment, patching, own, order < 0 ? NULL : &patched, scratch);
+        if (status != STATUS_OK) return status;
+        buffer_replace(&patching->resume, own->key.bytes);
+        if (order >= 0) patching->patch.rows = reader_take(&rows, reader_left(&rows));
+        if (order <= 0) moved = lsm_cursor_next(cursor, &stored);
+    }
+    return STATUS_OK;
+}
+
+/* ---- lost rows ---- */
+
+enum status fragment_check_lost(const struct fragment *fragment, struct slice key) {
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    const struct lsm_range range =
+        range_of(fragment, (struct lsm_interval){key, key_after(key, &scratch)}, LSM_PASS_LOST);
+    struct lsm_history history;
+    const enum status status =
+        lsm_cursor_next(lsm_cursor_open(fragment->owner->tree, &range, &scratch), &history);
+    arena_close(&scratch);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status record_check(const struct fragment_scan *scan, struct slice key,
+                                struct arena *arena) {
+    const struct fragment *fragment = scan->fragment;
+    struct lsm_interval keys = {key, key_after(key, arena)};
+    if (fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE ||
+        lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, &keys, arena) == 0)
+        return STATUS_OK;
+    return key_check(fragment, key, scan->view.snapshot, arena);
+}
+
+static enum status row_check(const struct fragment_scan *scan, const struct fragment_row *row,
+                             struct arena *arena) {
+    enum status status = record_check(scan, row->key, arena);
+    if (!row_is_stub(row->row)) return status;
+    const struct stub stub = stub_open(row->row);
+    struct buffer key = buffer_of(arena);
+    for (struct stub_part part = {0}; status == STATUS_OK && stub_next_part(&stub, &part);) {
+        key.size = 0;
+        stub_part_key(&stub, row->key, &part, &key);
+        status = record_check(scan, buffer_slice(&key), arena);
+    }
+    return status;
+}
+
+enum status batch_omit_lost(const struct fragment_scan *scan, struct fragment_batch *batch) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < batch->row_count; i++) {
+        const enum status status = row_check(scan, &batch->rows[i], batch->arena);
+        if (status == STATUS_NOT_CACHED) return status;
+        if (status == STATUS_OK) batch->rows[count++] = batch->rows[i];
+    }
+    batch->row_count = count;
+    batch->cold_count = MIN(batch->cold_count, count);
+    return STATUS_OK;
+}

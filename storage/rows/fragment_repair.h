@@ -1,0 +1,53 @@
+/* storage/rows/fragment_repair.h: patches, which carry the rows of a key range from one replica
+ * into a hole of another (R13).
+ *
+ *     row:      | sized primary key | varint version count | version, newest first ... |
+ *     version:  | varint timestamp | varint log position | sized row, empty for a tombstone |
+ *
+ *   (FRAGMENT-REPAIR-1) A patch restores what the tree had, and changes no row. It therefore leaves
+ *       memory, indexes and counts alone, and may be repeated or interrupted anywhere.
+ */
+#ifndef STORAGE_ROWS_FRAGMENT_REPAIR_H
+#define STORAGE_ROWS_FRAGMENT_REPAIR_H
+
+#include "storage/lsm/hole.h"
+#include "storage/rows/fragment.h"
+
+/* Finds the table and the position of the index that use a key space. The table id is 0 if none. */
+struct space_use {
+    uint32_t table_id, index;
+};
+struct space_use fragments_find_space(const struct fragments *fragments, uint64_t space);
+
+struct fragment_patch {
+    struct lsm_interval keys;
+    struct slice rows;
+    uint64_t
+        lost_timestamp; /* Unless it is 0, rows are missing whose timestamps are at most this. */
+    uint64_t history_start; /* Older snapshots may need versions that did not fit. */
+};
+/* Reads about `budget` rows from the start of patch_io->keys, and shortens those to what it has
+ * covered. Returns OK, NOT_CACHED, or another status if the rows cannot be told now. */
+MUST_USE enum status fragment_read_patch(struct fragment *fragment, uint32_t budget,
+                                         struct arena *arena, struct fragment_patch *patch_io);
+bool fragment_patch_is_valid(const struct fragment_patch *patch);
+
+struct fragment_patching {
+    const struct lsm_hole *hole;
+    struct fragment_patch patch; /* Its rows are consumed. */
+    struct buffer resume;        /* The last key that is done, or empty. */
+    /* No row has a later change. This replica has stamped all changes that the patch has. */
+    uint64_t position;
+    const struct bucket_set *buckets; /* The rows of all others are erased, unless it is NULL. */
+    bool is_sufficient; /* It is cleared if the hole may have had more than the patch tells. */
+};
+/* Appends the rows that the tree needs to be right without the hole. Returns END after the last, OK
+ * after about `budget` rows, NOT_CACHED, or another status if it cannot go on. */
+MUST_USE enum status fragment_apply_patch(struct fragment *fragment,
+                                          struct fragment_patching *patching, uint32_t budget,
+                                          struct arena *scratch);
+
+/* Returns OK if only lost holes keep a key from being loaded, and otherwise NOT_CACHED or DAMAGED. */
+MUST_USE enum status fragment_check_lost(const struct fragment *fragment, struct slice key);
+
+#endif
