@@ -419,9 +419,9 @@ void row_erase(struct fragment *fragment, uint32_t row, struct slice newest, uin
 
 /* ---- fragment_repair.c ---- */
 
-/* Lists the committed versions of a resident row, which may be none. It may fail as a load. */
-MUST_USE enum status row_committed_history(struct fragment *fragment, uint32_t row,
-                                           struct arena *arena, struct lsm_history *history_out);
+/* Lists the committed versions of a resident row, which may be none. */
+struct lsm_history row_committed_history(const struct fragment *fragment, uint32_t row,
+                                         struct arena *arena);
 /* Removes the rows from a batch that a hole may have replaced, or that have lost a part. Returns OK
  * or NOT_CACHED. */
 MUST_USE enum status batch_omit_lost(const struct fragment_scan *scan,

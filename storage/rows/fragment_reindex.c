@@ -81,7 +81,7 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
         enum status status = merge_cursor_next(&cursor);
         struct lsm_history history = cursor.history;
         if (status == STATUS_OK && cursor.row != MEMORY_NONE)
-            status = row_committed_history(fragment, cursor.row, scratch, &history);
+            history = row_committed_history(fragment, cursor.row, scratch);
         if (status != STATUS_OK) return status;
         struct committed_change change = {.key = buffer_slice(&cursor.key)};
         for (uint32_t i = history_needed_count(&history, &horizon); i-- > 0;) {

@@ -51,12 +51,8 @@ static struct lsm_history history_of(struct slice key, const struct version_list
     return (struct lsm_history){{.bytes = key}, list->items, list->count};
 }
 
-enum status row_committed_history(struct fragment *fragment, uint32_t row, struct arena *arena,
-                                  struct lsm_history *history_out) {
-    if (row_is_spilled(fragment, row)) {
-        const enum status status = spilled_row_load(fragment, row, SPILL_FORWARD, MEMORY_APPLY);
-        if (status != STATUS_OK) return status;
-    }
+struct lsm_history row_committed_history(const struct fragment *fragment, uint32_t row,
+                                         struct arena *arena) {
     const struct memory *memory = fragment_memory(fragment);
     struct version_list list = {.arena = arena};
     for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
@@ -67,8 +63,7 @@ enum status row_committed_history(struct fragment *fragment, uint32_t row, struc
                                               version_row(version), version_is_tombstone(version)});
         at = version_older(version);
     }
-    *history_out = history_of(row_key(row_at(memory, row)), &list);
-    return STATUS_OK;
+    return history_of(row_key(row_at(memory, row)), &list);
 }
 
 static struct lsm_version version_read(struct reader *rows) {
@@ -137,7 +132,7 @@ static enum status patch_add_row(struct fragment *fragment, const struct merge_c
     struct lsm_history history = cursor->history;
     enum status status = STATUS_OK;
     if (cursor->row != MEMORY_NONE) {
-        status = row_committed_history(fragment, cursor->row, rows->arena, &history);
+        history = row_committed_history(fragment, cursor->row, rows->arena);
     } else if (patch->lost_timestamp != 0) {
         status = cold_row_get(fragment, buffer_slice(&cursor->key), oldest_snapshot(fragment),
                               rows->arena, &history);
@@ -248,8 +243,7 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
     struct version_list list = {.arena = scratch};
     struct lsm_history truth = history_of(key, &list);
     if (row != MEMORY_NONE) {
-        const enum status status = row_committed_history(fragment, row, scratch, &truth);
-        if (status != STATUS_OK) return status;
+        truth = row_committed_history(fragment, row, scratch);
     } else if (key_may_have_row(fragment, patching, key)) {
         if (patched == NULL && patching->patch.lost_timestamp != 0) {
             /* The source may have lost the row, or may have deleted it without a trace. */
@@ -313,7 +307,9 @@ enum status fragment_check_lost(const struct fragment *fragment, struct slice ke
     struct lsm_history history;
     const enum status status =
         lsm_cursor_next(lsm_cursor_open(fragment->owner->tree, &range, &scratch), &history);
+    const enum status loaded = key_check(fragment, key, oldest_snapshot(fragment), &scratch);
     arena_close(&scratch);
+    if (loaded == STATUS_OK) return STATUS_DAMAGED; /* The damage is among intents (L11). */
     return status == STATUS_END ? STATUS_OK : status;
 }
 

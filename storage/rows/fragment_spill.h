@@ -61,6 +61,9 @@ MUST_USE enum status writer_log_spilled(struct fragments *fragments, uint32_t wr
  * same, but does not tell why it has stopped. Returns OK, NOT_CACHED, DAMAGED or FULL. */
 MUST_USE enum status writer_stamp_spilled(struct fragments *fragments, uint32_t writer,
                                           uint32_t budget);
+/* Stamps one row even if its old versions are unreadable, as a backup would apply it (R13). After
+ * OK, the shard must refuse the snapshots before the commit. */
+MUST_USE enum status writer_stamp_blind(struct fragments *fragments, uint32_t writer);
 /* Copies the next spilled versions into memory for fragment_pending_of, so it suits only small
  * transactions. It returns as writer_log_spilled. A new batch or a rollback frees the copies. */
 MUST_USE enum status writer_copy_spilled(struct fragments *fragments, uint32_t writer);

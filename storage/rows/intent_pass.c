@@ -148,6 +148,35 @@ enum status writer_stamp_spilled(struct fragments *fragments, uint32_t writer, u
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static enum status row_stamp_blind(struct intent_pass *pass, struct slice key,
+                                   const struct row_intents *intents) {
+    enum status status = row_stamp(pass, key, intents);
+    if (status != STATUS_DAMAGED) return status;
+    struct fragment *fragment = intents->table->fragment;
+    const struct memory *memory = fragment_memory(fragment);
+    const struct writer_slot *writer = writer_at(&fragment->owner->writers, pass->spill->writer);
+    const struct fragment_image image = {.key = fragment_key_of(key),
+                                         .row = intents->versions[0].value,
+                                         .is_delete = intents->versions[0].value.size == 0,
+                                         .is_blind = true,
+                                         .timestamp = writer->timestamp,
+                                         .position = writer->position};
+    fragment_want_reindex(fragment, INDEXES_STALE);
+    fragment->changed_at = MAX(fragment->changed_at, writer->timestamp);
+    status = fragment_apply(fragment, &image);
+    const uint32_t row = fragment_row_find(fragment, key, image.key.hash);
+    if (row != MEMORY_NONE && fragment->owner->listener != NULL)
+        fragment_tell_listener(fragment, row, version_at(memory, row_at(memory, row)->newest));
+    return status;
+}
+
+enum status writer_stamp_blind(struct fragments *fragments, uint32_t writer) {
+    struct writer_spill *spill = writer_spill_of(fragments, writer);
+    struct intent_pass pass = {spill, &spill->stamped, .visit = row_stamp_blind};
+    const enum status status = pass_run(&pass, 1);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 /* ---- copying ---- */
 
 static enum status row_copy(struct intent_pass *pass, struct slice key,

@@ -101,7 +101,7 @@ static void sources_open(struct merge_cursor *cursor, struct lsm_range range) {
         /* The files have neither filters for prefixes nor expiries for intents. */
         range.prefix = SLICE_EMPTY;
         range.expired = (struct lsm_expiry){0};
-        range.passing = LSM_PASS_NONE; /* No repair restores a lost intent. */
+        range.passing = LSM_PASS_FILLED; /* No repair restores a lost intent. */
     }
 }
 

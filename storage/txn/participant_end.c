@@ -29,6 +29,7 @@
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
+#include "storage/lsm/hole.h"
 
 #define CLEANUP_RETRY_US 1000000 /* PARTICIPANT-END-4 */
 #define REFUSALS_AT_ONCE 64
@@ -116,7 +117,13 @@ static bool slot_stamp_next(struct shard *shard, uint32_t slot) {
     struct shard_txn *txn = participants->by_slot[slot];
     if (txn != NULL && txn->awaits_retry && shard_leads(shard)) return false;
     lsm_set_class(shard->store->lsm, WORK_LONG);
-    const enum status status = writer_stamp_spilled(shard->fragments, slot, 1);
+    enum status status = writer_stamp_spilled(shard->fragments, slot, 1);
+    /* A repair waits for this commit, so the commit cannot wait for the repair. */
+    if (status == STATUS_DAMAGED && lsm_may_repair(shard->store->lsm)) {
+        status = writer_stamp_blind(shard->fragments, slot);
+        if (status == STATUS_OK)
+            times_raise_history(&shard->times, writer_at(shard->writers, slot)->timestamp);
+    }
     if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
     if (status == STATUS_OK) participants->stamped_us = shard->store->now_us;
     if (status == STATUS_OK && txn != NULL) txn->damaged_file = 0;

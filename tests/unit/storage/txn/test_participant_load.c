@@ -447,6 +447,23 @@ Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and
     world_close(world);
 }
 
+Test(participant_load, a_spilled_commit_replaces_damaged_rows) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    const struct world_write update = {.txn = BOB, .kind = WRITE_UPDATE, .k = 1};
+    ask_ok(world, write_many(world, update, ROW_COUNT, 2));
+    world_run_for(world, SECOND_US);
+    cr_assert_eq(fragment_resident_count(fragment_on(world, 0)), 0);
+    damage_space(world, fragment_on(world, 0)->indexes[0].space);
+    cr_assert_eq(world_commit(world, 1, BOB, 1), STATUS_OK);
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
+    cr_assert_eq(fragment_index_health(fragment_on(world, 0)), INDEXES_STALE);
+    for (int32_t id = 0; id < ID_END; id += 2)
+        cr_assert_eq(world_read(world, 1, (uint32_t)id, 0), id + 1);
+    world_close(world);
+}
+
 /* ---- the log ---- */
 
 Test(participant_load, a_backup_reads_the_rows_of_many_records_together) {
