@@ -141,9 +141,11 @@ static enum status sort_file_open(struct spill_files *files, struct spill_file *
     return STATUS_OK;
 }
 
-static enum status sort_file_append(struct spill_files *files, struct spill_file *file,
-                                    struct slice bytes) {
-    binlog_spill_append(spool_of(files)->files, number_of(file), bytes);
+/* An external sort only appends. */
+static enum status sort_file_write(struct spill_files *files, struct spill_file *file,
+                                   const struct spill_piece *pieces, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        binlog_spill_append(spool_of(files)->files, number_of(file), pieces[i].bytes);
     spool_await_room(spool_of(files), number_of(file));
     return STATUS_OK;
 }
@@ -192,7 +194,7 @@ bool spool_sort_next(struct spool *spool, struct external_sort *sort,
 void spool_open(struct spool *spool, void (*entry)(struct fiber *fiber, void *spool)) {
     spool->scratch_first = *spool->scratch_count_io + 1;
     spool->sort_files = (struct spill_files){.open = sort_file_open,
-                                             .append = sort_file_append,
+                                             .write = sort_file_write,
                                              .read = sort_file_read,
                                              .close = sort_file_close};
     /* The stack has no guard. Only JSON is handled recursively, to JSON_DEPTH_MAX. */
