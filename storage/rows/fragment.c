@@ -481,7 +481,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
             CHECK(version_writer(newest) == write->writer);
             CHECK(version_statement(newest) <= write->statement);
             parts->replaces = version_statement(newest) == write->statement;
-            if (parts->replaces) CHECK(!version_has_intent(newest));
+            if (parts->replaces) CHECK(version_mark(newest) == MARK_NONE);
         }
     }
     switch (write->kind) {

@@ -198,6 +198,9 @@ static inline struct fragment_key fragment_key_of(struct slice bytes) {
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key);
 /* Returns the writer of the row's newest version if that is pending, and otherwise WRITER_NONE. */
 uint32_t fragment_key_writer(const struct fragment *fragment, const struct fragment_key *key);
+/* Returns a writer of the resident parts of the row's newest version, or WRITER_NONE. The cleanup
+ * of a spilled transaction reaches a row before its parts (L11). */
+uint32_t fragment_parts_writer(const struct fragment *fragment, const struct fragment_key *key);
 /* A key that was found by its hash. `row` is a recent version that is in memory, or empty. */
 struct fragment_hashed {
     struct slice key, row;

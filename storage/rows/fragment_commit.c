@@ -209,13 +209,14 @@ uint64_t fragments_search_work(const struct fragments *fragments) {
     return fragments->compared_count / KEYS_PER_WORK_ROW + fragments->copy_work;
 }
 
-/* Drops the pending version right below the newest. */
-static void commit_drop_lower(struct fragment *fragment, uint32_t row) {
+/* Drops the pending version right below the newest. Returns false if there is none. */
+static bool commit_drop_lower(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t newest = row_at(memory, row)->newest;
     uint32_t older = version_older(version_at(memory, newest));
-    CHECK(version_is_pending(version_at(memory, older)));
+    if (older == MEMORY_NONE || !version_is_pending(version_at(memory, older))) return false;
     version_drop(fragment, row, newest, older);
+    return true;
 }
 
 /* Removes a row that the committing transaction inserted and then deleted. */
@@ -240,10 +241,7 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         commit_drop_lower(fragment, entry->row);
         return;
     }
-    uint32_t older; /* Spilled versions have had no entry to free them. */
-    while ((older = version_older(newest)) != MEMORY_NONE &&
-           version_is_pending(version_at(fragments->memory, older)))
-        commit_drop_lower(fragment, entry->row);
+    uint32_t older = version_older(newest);
     if (older == MEMORY_NONE && version_is_tombstone(newest)) {
         commit_remove_row(fragment, entry->row, entry->garbage);
         return;
@@ -263,10 +261,16 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
     garbage_note(fragment, entry->row, slot->timestamp, entry->garbage);
 }
 
-enum status row_commit_spilled(struct fragment *fragment, uint32_t row) {
+enum status row_commit_spilled(struct fragment *fragment, uint32_t row, uint64_t work_end) {
     struct fragments *fragments = fragment->owner;
     const struct version *newest =
         version_at(fragments->memory, row_at(fragments->memory, row)->newest);
+    /* Any other row has few versions, and an eviction in between would bring them back. */
+    const bool may_pause = version_pins_row(&fragments->writers, newest);
+    while (commit_drop_lower(fragment, row)) {
+        fragments->copy_work++;
+        if (may_pause && fragments_search_work(fragments) >= work_end) return STATUS_END;
+    }
     if (version_is_in_write_set(&fragments->writers, newest)) return STATUS_OK; /* INTENT-PASS-1 */
     struct writer_entry entry = {fragment->slot, row, version_statement(newest), MEMORY_NONE};
     const enum status status = garbage_take(fragments, MEMORY_APPLY, &entry.garbage);
@@ -331,14 +335,14 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
         garbage_give(fragments, entry->garbage);
 }
 
-void row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer,
-                      uint32_t statement) {
+bool row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer, uint64_t work_end) {
     struct fragments *fragments = fragment->owner;
     for (uint32_t at = row_at(fragments->memory, row)->newest; at != MEMORY_NONE;) {
         const struct version *newest = version_at(fragments->memory, at);
         if (!version_is_pending(newest) || version_writer(newest) != writer ||
-            version_statement(newest) < statement)
-            return;
+            version_statement(newest) <= writer_at(&fragments->writers, writer)->spilled_statement)
+            break;
+        if (fragments_search_work(fragments) >= work_end) return false;
         at = version_older(newest);
         struct writer_entry entry = {fragment->slot, row, version_statement(newest), MEMORY_NONE};
         /* Without this entry, an exposed tombstone only stays until it is evicted. */
@@ -348,6 +352,7 @@ void row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer,
         fragments->copy_work++;
         undo_entry(fragments, writer, &entry);
     }
+    return true;
 }
 
 bool fragment_undo_unlocks(const struct fragments *fragments, uint32_t writer, uint32_t statement,

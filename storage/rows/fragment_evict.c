@@ -21,8 +21,7 @@
 #include "storage/rows/fragment_private.h"
 #include "wire/pack.h"
 
-#define GENERATION_MARKS  3 /* The mark 0 is for rows that are known to be flushed. */
-#define CHAIN_MEMORY_PART 8
+#define GENERATION_MARKS 3 /* The mark 0 is for rows that are known to be flushed. */
 
 uint64_t fragment_resident_count(const struct fragment *fragment) {
     return fragment->hash.entry_count;
@@ -174,27 +173,12 @@ uint32_t row_unload(struct fragment *fragment, uint32_t row) {
     return work;
 }
 
-/* Returns whether a transaction has changed the row so often that one step could not load it. */
-static bool pending_chain_is_long(const struct memory *memory, const struct version *version) {
-    uint64_t bytes = 0;
-    for (uint32_t count = 0; version_older(version) != MEMORY_NONE; count++) {
-        version = version_at(memory, version_older(version));
-        if (!version_is_pending(version)) return false;
-        bytes += version_bytes(version);
-        if (count == STEP_ROWS_MAX || bytes > memory_limit_bytes(memory) / CHAIN_MEMORY_PART)
-            return true;
-    }
-    return false;
-}
-
 static bool row_is_pinned(const struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     const struct row_anchor *anchor = row_at(memory, row);
     const struct version *newest = version_at(memory, anchor->newest);
     if (!fragment_is_evictable(fragment) || row_has_pin(fragment, anchor)) return true;
-    return version_is_pending(newest) &&
-           (version_is_in_write_set(&fragment->owner->writers, newest) ||
-            pending_chain_is_long(memory, newest));
+    return version_pins_row(&fragment->owner->writers, newest);
 }
 
 bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction) {

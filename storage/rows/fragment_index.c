@@ -377,9 +377,10 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
                                  : index_add(fragment, index, row, version, need);
         if (status != STATUS_OK && status != STATUS_DUPLICATE)
             return status; /* the entries added so far are valid; a retry skips them */
-        struct table_intents *table = version_is_pending(version) && version_has_intent(version)
-                                          ? table_intents_find(fragment, version_writer(version))
-                                          : NULL;
+        struct table_intents *table =
+            version_is_pending(version) && version_mark(version) == MARK_INTENT
+                ? table_intents_find(fragment, version_writer(version))
+                : NULL;
         if (table != NULL)
             intent_append_entries(table, index, row_key(row_at(memory, row)), version_row(version));
         at = version_older(version);

@@ -92,7 +92,7 @@ static enum status version_install(struct loader *loader, uint32_t row,
         version_set_committed(version, stored->timestamp, stored->position);
     } else {
         version_set_pending(version, writer, intent_statement(stored));
-        version_note_intent(version);
+        version_set_mark(version, MARK_INTENT);
         if (intent_has(stored, INTENT_RESTATES)) version_set_flag(version, VERSION_RESTATES);
         if (intent_has(stored, INTENT_IS_PART)) row_set_flag(row_at(memory, row), ROW_IS_PART);
     }
@@ -287,13 +287,17 @@ static bool may_prefetch(const struct fragment *fragment) {
     return lsm_may_prefetch(lsm_of_tree(fragment->owner->tree));
 }
 
+static struct slice newest_row_of(const struct fragment *fragment, const struct fragment_key *key) {
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    if (row == MEMORY_NONE) return SLICE_EMPTY;
+    return version_row(version_at(memory, row_at(memory, row)->newest));
+}
+
 enum status fragment_load_parts(struct fragment *fragment, const struct fragment_key *key,
                                 enum memory_need need) {
     if (!fragment_has_cold_rows(fragment)) return STATUS_OK;
-    const struct memory *memory = fragment_memory(fragment);
-    const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
-    if (row == MEMORY_NONE) return STATUS_OK;
-    const struct slice bytes = version_row(version_at(memory, row_at(memory, row)->newest));
+    const struct slice bytes = newest_row_of(fragment, key);
     if (!row_is_stub(bytes)) return STATUS_OK;
     const struct stub stub = stub_open(bytes);
     struct buffer *part_key = &fragment->owner->prefix;
@@ -308,6 +312,22 @@ enum status fragment_load_parts(struct fragment *fragment, const struct fragment
         if (status != STATUS_NOT_CACHED || !may_prefetch(fragment)) break;
     }
     return result;
+}
+
+uint32_t fragment_parts_writer(const struct fragment *fragment, const struct fragment_key *key) {
+    const struct slice bytes = newest_row_of(fragment, key);
+    if (!row_is_stub(bytes)) return WRITER_NONE;
+    const struct stub stub = stub_open(bytes);
+    struct buffer *part_key = &fragment->owner->prefix;
+    uint32_t writer = WRITER_NONE;
+    for (struct stub_part part = {0}; writer == WRITER_NONE && stub_next_part(&stub, &part);) {
+        part_key->size = 0;
+        stub_part_key(&stub, key->bytes, &part, part_key);
+        const struct fragment_key wanted = fragment_key_of(buffer_slice(part_key));
+        if (fragment_is_resident(fragment, &wanted))
+            writer = fragment_key_writer(fragment, &wanted);
+    }
+    return writer;
 }
 
 /* ---- ranges ---- */

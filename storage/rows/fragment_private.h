@@ -310,10 +310,12 @@ MUST_USE bool writer_spill_undo(struct writer_spill *spill, uint64_t work_end);
 
 /* ---- fragment_commit.c: rows whose pending versions have left the write set ---- */
 
-/* Stamps the row, unless its newest version has an entry. Returns OK or FULL. */
-MUST_USE enum status row_commit_spilled(struct fragment *fragment, uint32_t row);
-/* Removes the writer's versions from this statement on. The row may disappear. */
-void row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer, uint32_t statement);
+/* Frees the row's superseded pending versions, and stamps the newest unless that has an entry.
+ * Returns OK, FULL, or END if fragments_search_work has reached work_end first. */
+MUST_USE enum status row_commit_spilled(struct fragment *fragment, uint32_t row, uint64_t work_end);
+/* Removes the writer's versions after its spilled_statement, and the row if it has no others.
+ * Returns false if it has reached work_end first. */
+bool row_undo_spilled(struct fragment *fragment, uint32_t row, uint32_t writer, uint64_t work_end);
 /* Returns what row_live would return without the row's pending versions. */
 int32_t row_committed_live(const struct fragment *fragment, uint32_t row);
 

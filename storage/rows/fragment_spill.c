@@ -12,6 +12,8 @@
  *       statement therefore tells whether it has an entry.
  *   (FRAGMENT-SPILL-3) A rollback reads no block. It notes its statements, which ends their intents
  *       (INTENT-1), and then passes over the resident rows.
+ *   (FRAGMENT-SPILL-4) One step loads all intents of a row, so their number and size are bounded.
+ *       Further versions leave the write set too, but are kept in memory with their row.
  */
 #include "storage/rows/fragment_spill.h"
 
@@ -20,6 +22,10 @@
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/intent.h"
 #include "storage/rows/range_lock.h"
+
+/* The limits of FRAGMENT-SPILL-4. A few bytes of a row may be an entry of an inverted index. */
+enum { ROW_INTENTS_MIN = 2, ROW_INTENTS_MAX = 256, ROW_INTENTS_IN_TESTS = 3 };
+enum { ROW_MEMORY_PART = 16, INVERTED_ROW_BYTES_MAX = 64 * KIB };
 
 static struct writer_slot *slot_of(const struct writer_spill *spill) {
     return writer_at(&spill->fragments->writers, spill->writer);
@@ -116,6 +122,25 @@ void writer_spill_begin(struct fragments *fragments, uint32_t writer, uint32_t s
     spill->cursor = (struct fragment_written_cursor){0};
 }
 
+/* Decides from the pending versions beneath it whether a version becomes an intent. */
+static enum spill_mark mark_choose(const struct fragment *fragment, const struct version *version) {
+    const struct memory *memory = fragment_memory(fragment);
+    uint64_t bytes = 0, bytes_max = memory_limit_bytes(memory) / ROW_MEMORY_PART;
+    uint32_t count = 0;
+    for (; version_older(version) != MEMORY_NONE; count++) {
+        version = version_at(memory, version_older(version));
+        if (!version_is_pending(version)) break;
+        if (version_mark(version) == MARK_KEPT) return MARK_KEPT;
+        bytes += version_bytes(version);
+    }
+    if (count < ROW_INTENTS_MIN) return MARK_INTENT;
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        if (index_is_inverted(fragment, i)) bytes_max = INVERTED_ROW_BYTES_MAX;
+    const uint32_t count_max =
+        fragment->owner->spills_small ? ROW_INTENTS_IN_TESTS : ROW_INTENTS_MAX;
+    return count < count_max && bytes < bytes_max ? MARK_INTENT : MARK_KEPT;
+}
+
 /* Appends all versions of a row up to a statement, and marks them. An entry does not lead to its
  * own version, so finding each of n versions separately would cost n^2 steps. */
 static void row_append(struct table_intents *table, uint32_t row, uint32_t statement_max) {
@@ -123,15 +148,15 @@ static void row_append(struct table_intents *table, uint32_t row, uint32_t state
     struct buffer *chain = &table->fragment->owner->chain;
     for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
         const struct version *version = version_at(memory, at);
-        if (!version_is_pending(version) || version_has_intent(version)) break;
+        if (!version_is_pending(version) || version_mark(version) != MARK_NONE) break;
         if (version_statement(version) <= statement_max) buffer_append_le32(chain, at);
         at = version_older(version);
     }
     while (chain->size > 0) {
         chain->size -= sizeof(uint32_t);
         struct version *version = version_at(memory, load_le32(chain->data + chain->size));
+        version_set_mark(version, mark_choose(table->fragment, version));
         intent_append(table, row, version);
-        version_note_intent(version);
     }
 }
 
@@ -271,10 +296,14 @@ static bool leaf_undo(struct table_intents *table, struct buffer *resume) {
     struct ordered_run run = {.step = 1, .end = &end};
     ordered_run_read(&cursor, ORDERED_RUN_MAX, &run);
     if (run.count == 0) return false;
-    buffer_replace(resume, row_key(row_at(fragment_memory(fragment), run.rows[run.count - 1])));
+    const uint64_t work_end = fragments_search_work(fragment->owner) + 2 * ORDERED_RUN_MAX;
+    for (uint32_t i = 0; i < run.count; i++) {
+        /* The key stays readable until the step ends, even if its row is removed. */
+        const struct slice key = row_key(row_at(fragment_memory(fragment), run.rows[i]));
+        if (!row_undo_spilled(fragment, run.rows[i], table->spill->writer, work_end)) break;
+        buffer_replace(resume, key);
+    }
     fragment->owner->copy_work += run.count / VISITS_PER_WORK_ROW;
-    for (uint32_t i = 0; i < run.count; i++)
-        row_undo_spilled(fragment, run.rows[i], table->spill->writer, first);
     return true;
 }
 

@@ -105,15 +105,19 @@ void intent_append(struct table_intents *table, uint32_t row, const struct versi
     const struct row_anchor *anchor = row_at(memory, row);
     const uint32_t older = version_older(version);
     const bool replaces = older != MEMORY_NONE && !version_is_tombstone(version_at(memory, older));
+    const bool is_first = older == MEMORY_NONE || !version_is_pending(version_at(memory, older));
+    const uint32_t number = is_first ? 0 : version_statement(version_at(memory, older));
     const struct lsm_version intent = {
-        .timestamp = LSM_TIMESTAMP_PENDING + version_statement(version),
-        .position = (version_flags_of(version) & VERSION_RESTATES ? INTENT_RESTATES : 0u) |
+        .timestamp = LSM_TIMESTAMP_PENDING + number, /* INTENT-4 */
+        .position = (uint64_t)version_statement(version) << INTENT_FLAG_BITS |
+                    (version_flags_of(version) & VERSION_RESTATES ? INTENT_RESTATES : 0u) |
                     (anchor_is_part(anchor) ? INTENT_IS_PART : 0u) |
                     (replaces ? INTENT_REPLACES : 0u),
         .value = version_row(version)};
-    space_append(table, 0, row_key(anchor), intent);
     bounds_extend(table, row_key(anchor), version_statement(version));
     table->spill->appended_bytes += anchor->key_size + intent.value.size;
+    if (version_mark(version) == MARK_KEPT) return;
+    space_append(table, 0, row_key(anchor), intent);
     if (anchor_is_part(anchor)) return;
     for (uint32_t i = 1; i < fragment->index_count; i++)
         if (!replaces || !index_keys_equal(fragment, i, version, version_at(memory, older)))

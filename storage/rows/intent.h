@@ -2,16 +2,18 @@
  * moved to the LSM tree (L11). Only the files of this folder use it.
  *
  * A transaction has a key space of its own for each index that it has written to, as in the
- * IntentsDB of YugabyteDB. The versions of a key are numbered by their statements.
+ * IntentsDB of YugabyteDB.
  *
- *     primary index:    primary key @statement -> the row, which is empty for a deletion
- *     secondary index:  entry key              -> the primary key
+ *     primary index:    primary key -> the statement and the row, which is empty for a deletion
+ *     secondary index:  entry key   -> the primary key
  *
  *   (INTENT-1) An intent is live from when its version leaves the write set until that version is
  *       stamped or undone. Memory alone decides that, so no intent is ever deleted by itself.
  *   (INTENT-2) Only one transaction has live intents for a row, because they lock it.
  *   (INTENT-3) A secondary entry only tells where to look. A reader compares it with the row. A
  *       version needs no entry for a key that the version beneath it has too.
+ *   (INTENT-4) An intent is numbered by the statement of the pending version beneath it. It thus
+ *       shadows the undone intents that have had its place (LSM-ENTRY-2).
  *
  * NOT_CACHED and DAMAGED have the meanings of fragment_cache.h.
  */
@@ -89,7 +91,8 @@ struct table_intents *table_intents_open(struct writer_spill *spill, struct frag
 void table_intents_close(struct table_intents *table);
 /* Returns the key space for the index at this position, or 0 if it has no intents. */
 uint64_t table_intents_space(const struct table_intents *table, uint32_t index);
-/* Appends a pending version with its index entries. Older versions must precede it. */
+/* Appends a marked version with its index entries, or only counts it if it is kept in memory.
+ * Older versions must precede it. */
 void intent_append(struct table_intents *table, uint32_t row, const struct version *version);
 /* Appends the entries that a pending row has in one secondary index. */
 void intent_append_entries(struct table_intents *table, uint32_t index, struct slice key,
@@ -104,17 +107,18 @@ struct row_intents {
     uint32_t count;
 };
 
-/* An intent has no log position, so that field holds these flags. */
+/* An intent has no log position, so that field holds its statement above these flags. */
 enum intent_flags {
     INTENT_RESTATES = 1, /* VERSION_RESTATES */
     INTENT_IS_PART = 2,
     INTENT_REPLACES = 4, /* The version beneath it is no tombstone. */
 };
+#define INTENT_FLAG_BITS 3
 static inline bool intent_has(const struct lsm_version *intent, enum intent_flags flag) {
     return (intent->position & flag) != 0;
 }
 static inline uint32_t intent_statement(const struct lsm_version *intent) {
-    return (uint32_t)(intent->timestamp - LSM_TIMESTAMP_PENDING);
+    return (uint32_t)(intent->position >> INTENT_FLAG_BITS);
 }
 
 /* Returns whether the table may have live intents that the view does not pass. All live intents

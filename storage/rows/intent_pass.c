@@ -101,18 +101,19 @@ static enum status row_log(struct intent_pass *pass, struct slice key,
                                        .table_id = fragment->table_id,
                                        .key = key,
                                        .row = intents->versions[0].value,
-                                       .is_delete = intents->versions[0].value.size == 0,
                                        .anchor = fragment_row_find(fragment, key, key_hash(key))};
-    if (written.is_delete && !intent_has(&intents->versions[intents->count - 1], INTENT_REPLACES))
-        return STATUS_OK;
     if (written.anchor != MEMORY_NONE) {
         written.newest = version_at(memory, row_at(memory, written.anchor)->newest);
         if (version_is_in_write_set(&fragment->owner->writers, written.newest))
-            return STATUS_OK; /* INTENT-PASS-1 */
+            return STATUS_OK;                      /* INTENT-PASS-1 */
+        written.row = version_row(written.newest); /* FRAGMENT-SPILL-4 */
     } else if (pass->visitor->needs_before) {
         const enum status status = before_find(pass, intents, &written);
         if (status != STATUS_OK) return status;
     }
+    written.is_delete = written.row.size == 0;
+    if (written.is_delete && !intent_has(&intents->versions[intents->count - 1], INTENT_REPLACES))
+        return STATUS_OK;
     return pass->visitor->take(pass->visitor->context, &written);
 }
 
@@ -125,17 +126,25 @@ enum status writer_log_spilled(struct fragments *fragments, uint32_t writer,
 
 /* ---- stamping ---- */
 
-static enum status row_stamp(struct intent_pass *pass, struct slice key_bytes,
-                             const struct row_intents *intents) {
-    struct fragment *fragment = intents->table->fragment;
+static enum status row_load(struct intent_pass *pass, struct slice key_bytes,
+                            const struct row_intents *intents, uint32_t *row_out) {
+    const struct fragment *fragment = intents->table->fragment;
     const struct fragment_key key = fragment_key_of(key_bytes);
-    if (!fragment_is_resident(fragment, &key)) {
-        const struct arena_mark mark = arena_mark(&pass->scratch);
-        const enum status status = row_load_with_intents(&key, intents, &pass->scratch);
-        arena_release(&pass->scratch, &mark);
-        if (status != STATUS_OK) return status;
-    }
-    return row_commit_spilled(fragment, fragment_row_find(fragment, key.bytes, key.hash));
+    const struct arena_mark mark = arena_mark(&pass->scratch);
+    const enum status status = fragment_is_resident(fragment, &key)
+                                   ? STATUS_OK
+                                   : row_load_with_intents(&key, intents, &pass->scratch);
+    arena_release(&pass->scratch, &mark);
+    *row_out = fragment_row_find(fragment, key.bytes, key.hash);
+    return status;
+}
+
+static enum status row_stamp(struct intent_pass *pass, struct slice key,
+                             const struct row_intents *intents) {
+    uint32_t row;
+    const enum status status = row_load(pass, key, intents, &row);
+    if (status != STATUS_OK) return status;
+    return row_commit_spilled(intents->table->fragment, row, pass->work_end);
 }
 
 enum status writer_stamp_spilled(struct fragments *fragments, uint32_t writer, uint32_t budget) {
@@ -183,19 +192,26 @@ static enum status row_copy(struct intent_pass *pass, struct slice key,
                             const struct row_intents *intents) {
     struct writer_spill *spill = pass->spill;
     struct arena *arena = &spill->copies_arena;
-    key = arena_copy(arena, key);
-    for (uint32_t i = 0; i < intents->count; i++) {
-        const struct lsm_version *intent = &intents->versions[i];
-        spill->copies = array_grow(arena, spill->copies, spill->copy_count, &spill->copy_capacity,
-                                   sizeof *spill->copies);
-        spill->copies[spill->copy_count++] =
-            (struct fragment_pending){.table_id = intents->table->fragment->table_id,
-                                      .statement = intent_statement(intent),
-                                      .key = key,
-                                      .row = arena_copy(arena, intent->value),
-                                      .is_delete = intent->value.size == 0,
-                                      .restates = intent_has(intent, INTENT_RESTATES),
-                                      .is_lock = i == 0 && !intent_has(intent, INTENT_IS_PART)};
+    uint32_t row;
+    const enum status status = row_load(pass, key, intents, &row);
+    if (status != STATUS_OK) return status;
+    const struct memory *memory = spill->fragments->memory;
+    struct fragment_pending copy = {.table_id = intents->table->fragment->table_id,
+                                    .key = arena_copy(arena, key),
+                                    .is_lock = !anchor_is_part(row_at(memory, row))};
+    for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
+        const struct version *version = version_at(memory, at);
+        if (!version_is_pending(version)) break;
+        at = version_older(version);
+        if (version_is_in_write_set(&spill->fragments->writers, version)) continue;
+        copy.statement = version_statement(version);
+        copy.row = arena_copy(arena, version_row(version));
+        copy.is_delete = version_is_tombstone(version);
+        copy.restates = (version_flags_of(version) & VERSION_RESTATES) != 0;
+        spill->copies =
+            array_grow(arena, spill->copies, spill->copy_count, &spill->copy_capacity, sizeof copy);
+        spill->copies[spill->copy_count++] = copy;
+        copy.is_lock = false;
     }
     return STATUS_OK;
 }

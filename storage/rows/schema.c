@@ -25,6 +25,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_reindex.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
 
@@ -479,7 +480,8 @@ static enum status table_backfill_work(struct shard_schema *schema, struct shard
         table->is_backfill_damaged = status == STATUS_DAMAGED;
         if (status != STATUS_END) return status;
     }
-    if (fragment_space(table->fragment, ordinal) != 0 &&
+    if ((fragment_space(table->fragment, ordinal) != 0 ||
+         fragments_have_spilled(schema->fragments)) &&
         fragments_await_flush(schema->fragments, &table->backfill_generation) != STATUS_OK)
         return STATUS_NOT_CACHED;
     table->backfilled_rows += fragment_row_count(table->fragment);

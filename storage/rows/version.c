@@ -20,7 +20,7 @@
  * Header bits:  committed  low = timestamp 56 | position's low 8
  *                          high = flags 4 | older 32 | position's next 28
  *               pending    low = writer 32 | statement 32
- *                          high = flags 4 | older 32 | has intent 1 | added entries 27
+ *                          high = flags 4 | older 32 | spill mark 2 | added entries 26
  *
  *   - A write set has one entry for each pending version that is not spilled (L11), in the order
  *     of the writes.
@@ -38,7 +38,7 @@ enum {
     POSITION_HIGH_BITS = POSITION_BITS - POSITION_LOW_BITS,
 };
 static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 56 + 36 + 32 + 4");
-static_assert(VERSION_ADDED_BITS + 1 == POSITION_HIGH_BITS,
+static_assert(VERSION_ADDED_BITS + 2 == POSITION_HIGH_BITS,
               "the added flags reuse the high position bits");
 static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk fits the 1024-byte size class");
 

@@ -154,7 +154,7 @@ enum version_flags {
 
 /* One version of a row. The 128 bits in `low` and `high` hold these fields, with widths in bits:
  *   committed: timestamp 56 | position 36 | older 32 | flags 4
- *   pending:   writer 32, statement 32    | has intent 1, added entries 27 | older 32 | flags 4
+ *   pending:   writer 32, statement 32    | spill mark 2, added entries 26 | older 32 | flags 4
  */
 struct version {
     uint64_t low, high;
@@ -205,7 +205,7 @@ uint32_t version_writer(const struct version *version);
 uint32_t version_statement(const struct version *version);
 /* A pending version has this many bits to mark the indexes to which it added an entry
  * (FRAGMENT-INDEX-3). */
-#define VERSION_ADDED_BITS 27
+#define VERSION_ADDED_BITS 26
 uint32_t version_added(const struct version *version);
 void version_set_added(struct version *version, uint32_t marks);
 static inline struct slice version_row(const struct version *v) {

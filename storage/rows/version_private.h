@@ -40,17 +40,23 @@ struct writer_entry writer_spill_oldest(struct writers *writers, uint32_t slot);
  * is closed. */
 void writers_abandon(struct writers *writers);
 
-/* A pending version has this mark once it is appended to the LSM tree (intent.h). */
-static inline bool version_has_intent(const struct version *version) {
-    return (version->high >> VERSION_ADDED_BITS & 1) != 0;
+/* The result of spilling a pending version (fragment_spill.c). It is set only once. */
+enum spill_mark { MARK_NONE, MARK_INTENT, MARK_KEPT /* FRAGMENT-SPILL-4 */ };
+static inline enum spill_mark version_mark(const struct version *version) {
+    return (enum spill_mark)(version->high >> VERSION_ADDED_BITS & 3);
 }
-static inline void version_note_intent(struct version *version) {
-    version->high |= (uint64_t)1 << VERSION_ADDED_BITS;
+static inline void version_set_mark(struct version *version, enum spill_mark mark) {
+    version->high |= (uint64_t)mark << VERSION_ADDED_BITS;
 }
 static inline bool version_is_in_write_set(const struct writers *writers, const struct version *v) {
     if (!version_is_pending(v)) return false;
-    return !version_has_intent(v) ||
+    return version_mark(v) == MARK_NONE ||
            version_statement(v) > writer_at(writers, version_writer(v))->spilled_statement;
+}
+/* Returns whether a row with this newest version must stay in memory. */
+static inline bool version_pins_row(const struct writers *writers, const struct version *v) {
+    return version_is_pending(v) &&
+           (version_mark(v) == MARK_KEPT || version_is_in_write_set(writers, v));
 }
 
 enum pending_answer { PENDING_SEEN, PENDING_PASSED, PENDING_AWAITED };

@@ -103,7 +103,7 @@ void carry_load_spilled(struct shard *shard) {
     if (!fragments_have_spilled(shard->fragments)) return;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (!txn_must_load(shard, txn)) continue;
+        if (!txn_must_load(shard, txn) || txn->undo_from != 0) continue;
         const enum status status = writer_copy_spilled(shard->fragments, txn->slot);
         if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
         if (status == STATUS_END) store_want_turn_end(shard->store);

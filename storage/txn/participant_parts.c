@@ -8,7 +8,8 @@
  *   (PARTICIPANT-PARTS-1) A transaction may insert a part only for a stub that it has written
  *       itself. The shard deletes the parts in the step that replaces or deletes the stub, so no
  *       part outlives its stub.
- *   (PARTICIPANT-PARTS-2) The lock on the stub also protects its parts.
+ *   (PARTICIPANT-PARTS-2) The lock on the stub also protects its parts. A spilled transaction
+ *       keeps a row locked until it has stamped or undone the parts too (L11).
  *   (PARTICIPANT-PARTS-3) Parts are read at the same snapshot as their stub, unless the reader
  *       wrote the stub. It may then have updated other columns of a row that is newer than its
  *       snapshot, so it reads the newest parts.

@@ -560,9 +560,18 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     position_scan_pin_loaded(scan, key->bytes, resident_count);
-    if (status == STATUS_OK) return SCAN_STOP_NONE;
-    scan->run->stub_key = key->bytes;
-    return position_scan_miss(scan, status);
+    if (status != STATUS_OK) {
+        scan->run->stub_key = key->bytes;
+        return position_scan_miss(scan, status);
+    }
+    if (fragment_parts_writer(scan->table->fragment, key) == WRITER_NONE) return SCAN_STOP_NONE;
+    /* The parts may have brought their intents along (PARTICIPANT-PARTS-2). */
+    const struct txn_lock lock = {
+        {scan->table->table_id, key->hash}, LOCK_EXCLUSIVE, scan->wait_policy, scan->lock_wait_ms};
+    bool skip;
+    const enum scan_stop stop =
+        position_scan_locked(scan, txn_lock_row(scan->run, scan->table, key, &lock), &skip);
+    return skip ? change_refuse(scan) : stop;
 }
 
 /* Waits for the locks on the index entries that the write removes (PARTICIPANT-ENTRY-2). */

@@ -102,6 +102,17 @@ def test_the_long_rows_of_a_transaction_exceed_the_memory(server):
     assert count(server, b"y") == server("SELECT SUM(c) FROM t") == 10
 
 
+def test_a_long_row_stays_locked_until_its_spilled_parts_are_stamped(server):
+    other = Server(server.cluster)
+    for _ in range(2):
+        server("BEGIN")
+        for a in range(1, 15):
+            server(f"INSERT INTO t VALUES ({a}, REPEAT('{'x' * 100}', 60000), 0)")
+        server("COMMIT")
+        for a in range(1, 15):
+            other(f"DELETE FROM t WHERE a = {a}")
+
+
 def test_pinned_tables_stay_in_memory_and_leave_room_for_the_others(server):
     server(f"CREATE TABLE pinned {COLUMNS} STORAGE MEMORY PARTITION BY HASH (a) PARTITIONS 2")
     with pytest.raises(pymysql.Error, match=f"{ER_RECORD_FILE_FULL}.*STORAGE MEMORY"):
