@@ -79,6 +79,7 @@ struct store_options {
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
     uint32_t timeout_scale;      /* The factor for all failure timeouts (N7). 0 means 1. */
     enum eviction_mode eviction_mode;
+    bool spills_only_large; /* Without it, the tests' eviction modes spill small transactions. */
     /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */
     uint32_t capture_pause_us;
     /* Tests set this pause between the steps of a long read, whose work takes no simulated time. */

@@ -138,7 +138,8 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     if (node_is_sql(node) && message != NULL && message->header.kind == MESSAGE_PEER)
         sim_cluster->history.closed_links +=
             message->peer.peer_state != PEER_OPEN && node_is_storage(message->peer.node);
-    if (node_is_sql(node) && sim_cluster->options.has[FEATURE_LOCK_ORDER])
+    if (node_is_sql(node) && sim_cluster->options.has[FEATURE_LOCK_ORDER] &&
+        !sim_cluster->options.has[FEATURE_ORDER_SPILLS])
         order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;

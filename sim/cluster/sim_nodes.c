@@ -81,6 +81,8 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .log_gap_bytes = sim_cluster->log_gap_bytes,
         .pace_look_us = sim_cluster->pace_look_us,
         .eviction_mode = eviction_mode_of(sim_cluster->has),
+        .spills_only_large =
+            sim_cluster->has[FEATURE_LOCK_ORDER] && !sim_cluster->has[FEATURE_ORDER_SPILLS],
         .compacts_always = !sim_cluster->has[FEATURE_MIXED] &&
                            seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .long_read_pause_us = sim_cluster->long_read_pause_us,

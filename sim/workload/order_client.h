@@ -5,7 +5,7 @@
  * exist, and rows with an odd key are inserted and deleted. Each statement of a transaction locks
  * only keys above those of the previous statement.
  *
- *   (ORDER-CLIENT-1) No request for the table ends in a deadlock. SQL reports both a deadlock and a
+ *   (ORDER-CLIENT-1) No request for the table ends in a deadlock, unless transactions spill (L11). SQL reports both a deadlock and a
  *       failover as ER_LOCK_DEADLOCK (1213), so the checker looks at the shards' replies.
  *   (ORDER-CLIENT-2) The rows that a locking scan has read do not change, and no row is added among
  *       them, until its transaction ends. No other transaction gets a conflicting lock on them. For a prepared transaction, this also holds across a

@@ -77,7 +77,8 @@ static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
         .arena = &shard->rows_arena,
         .tree = shard->tree,
         .checks_loads = store->options.eviction_mode != EVICT_WHEN_SHORT,
-        .spills_small = store->options.eviction_mode != EVICT_WHEN_SHORT,
+        .spills_small =
+            store->options.eviction_mode != EVICT_WHEN_SHORT && !store->options.spills_only_large,
         .writer_count = slot_count,
         .fragment_count_max = table_count == 0 ? FRAGMENTS_MAX : table_count};
     shard->fragments = fragments_open(&options);
