@@ -559,6 +559,7 @@ void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t 
     if (owner->range_count > 0) range_end_round(table, owner_number);
     owner->lock_round = lock_round;
     owner->final_first = owner->first;
+    owner->is_first_round = owner->count == 0; /* Ranges and implicit locks have a gate. */
     owner->is_retracting = false;
 }
 

@@ -102,6 +102,7 @@ struct lock_owner {
     /* While lock_round is not 0, the held locks before final_first are tentative: lock_retract may
      * release them before the transaction ends (X15). */
     uint32_t lock_round, final_first;
+    bool is_first_round; /* whether it had no lock of any kind when the round began */
     bool is_retracting;
     uint32_t retract_next; /* the lock at which an unfinished lock_retract continues */
 };

@@ -426,7 +426,8 @@ enum status range_lock_rows(struct lock_table *table, uint32_t table_id, struct 
                                          .owner = owner,
                                          .need = MEMORY_APPLY,
                                          .row_mode = LOCK_EXCLUSIVE};
-    return range_lock_in_round(table, &wanted, 0);
+    const struct lock_owner *holder = owner_at(table, owner);
+    return range_lock_in_round(table, &wanted, holder->is_first_round ? holder->lock_round : 0);
 }
 
 /* ---- conflict checks ---- */

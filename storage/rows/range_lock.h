@@ -45,8 +45,8 @@ struct range_request {
 /* Locks a range, which never waits. Returns FULL if there is no memory. It is tentative during a
  * lock round. */
 MUST_USE enum status range_lock(struct lock_table *table, const struct range_request *wanted);
-/* Locks the rows with the primary keys from `first` to `last` exclusively, until the owner ends.
- * It may use all of the memory reserve. */
+/* Locks the rows with the primary keys from `first` to `last` exclusively, in place of implicit locks.
+ * The range is final unless all of the owner's locks are tentative. It may use all of the memory reserve. */
 MUST_USE enum status range_lock_rows(struct lock_table *table, uint32_t table_id,
                                      struct slice first, struct slice last, uint32_t owner);
 /* Releases a row lock that the running request has just taken, and returns its mode. The request

@@ -131,9 +131,11 @@ static bool scan_requests_all_rows(const struct position_scan *scan) {
         scan->expiry.kind == EXPIRY_EXPIRED_ROWS || (scan->flags & READ_ONE_OF_EACH) != 0 ||
         (scan->lock_flags & READ_ENTRY_SUFFICES) != 0)
         return false;
-    if (scan->run->scope == NULL) return true;
-    const struct bucket_set owned = ownership_owned(scan->run->shard);
-    return bucket_set_contains(scan->run->scope, &owned);
+    const struct run *run = scan->run;
+    if (run->scope == NULL || run->message->header.map_version == run->shard->ownership.version)
+        return true;
+    const struct bucket_set owned = ownership_owned(run->shard);
+    return bucket_set_contains(run->scope, &owned);
 }
 
 static enum scan_escalation scan_escalation_of(const struct position_scan *scan) {

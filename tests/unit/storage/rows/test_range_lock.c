@@ -391,9 +391,15 @@ Test(range_lock, the_covering_ranges_of_successive_rounds_become_one) {
     }
 }
 
-Test(range_lock, the_range_of_undone_rows_is_final_among_tentative_ones) {
+Test(range_lock, the_range_of_undone_rows_is_final_unless_all_locks_are_tentative) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
+    lock_enter_round(ranges.table, 0, 2);
+    cr_assert(lock_allow_implicit(ranges.table, TABLE, 0));
+    cr_assert_eq(range_lock_rows(ranges.table, TABLE, text("f"), text("k"), 0), STATUS_OK);
+    cr_assert(covered(&ranges, 1, text("f")));
+    cr_assert(lock_retract(ranges.table, 0, 2, &(uint32_t){UINT32_MAX}));
+    cr_assert_not(covered(&ranges, 1, text("f")));
     lock_enter_round(ranges.table, 0, 1);
     const struct range_request wide = {primary,
                                        {text("a"), ORDERED_BEFORE},
