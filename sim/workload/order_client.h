@@ -5,12 +5,13 @@
  * exist, and rows with an odd key are inserted and deleted. Each statement of a transaction locks
  * only keys above those of the previous statement.
  *
- *   (ORDER-CLIENT-1) No request for the table ends in a deadlock, unless transactions spill (L11). SQL reports both a deadlock and a
- *       failover as ER_LOCK_DEADLOCK (1213), so the checker looks at the shards' replies.
+ *   (ORDER-CLIENT-1) No request for the table ends in a deadlock, unless transactions spill (L11).
+ *       SQL reports both a deadlock and a failover as ER_LOCK_DEADLOCK (1213), so the checker looks
+ *       at the shards' replies.
  *   (ORDER-CLIENT-2) The rows that a locking scan has read do not change, and no row is added among
- *       them, until its transaction ends. No other transaction gets a conflicting lock on them. For a prepared transaction, this also holds across a
- *       failover. Steps are scaled down, so that a scan escalates its locks after a few rows
- *       (RANGE-LOCK-6).
+ *       them, until its transaction ends. No other transaction gets a conflicting lock on them. For
+ *       a prepared transaction, this also holds across a failover. Steps are scaled down, so that a
+ *       scan escalates its locks after a few rows (RANGE-LOCK-6).
  *   (ORDER-CLIENT-3) If the table has runs of ids, ranges of the primary key go only to some shards
  *       (K1). They return the same rows as a scan of all shards at the same snapshot.
  */

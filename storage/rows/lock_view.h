@@ -41,8 +41,9 @@ void lock_conflicts_of(const struct lock_table *table, uint32_t waiter,
 uint32_t lock_cycle_of(const struct lock_table *table, uint32_t requester, struct arena *arena,
                        uint32_t **owners_out);
 
-/* Finds a range of entry->owner that would block another owner's entry. It looks at only a few ranges, so it
- * may miss one if many transactions have locked that key. It is defined in range_lock.c. */
+/* Finds a range of entry->owner that would block another owner's entry. It looks at only a few
+ * ranges, so it may miss one if many transactions have locked that key. It is defined in
+ * range_lock.c. */
 bool range_held_at(const struct lock_table *table, const struct range_entry *entry,
                    struct range_held *held_out);
 

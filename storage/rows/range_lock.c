@@ -5,9 +5,9 @@
  *
  * A scan that continues over several calls locks from its start to its current position each time.
  * A new range therefore replaces the owner's range with the same start, or its newest range if that
- * has the same end. Repeating a query adds no range either. Covering ranges are united whenever they
- * touch, so that a scan of any length keeps one. A tentative range is united with a final one only
- * when its lock round has ended.
+ * has the same end. Repeating a query adds no range either. Covering ranges are united whenever
+ * they touch, so that a scan of any length keeps one. A tentative range is united with a final one
+ * only when its lock round has ended.
  *
  *   (RANGE-LOCK-5) A set exists only while it has ranges.
  */

@@ -10,13 +10,13 @@
  *       table id 0, until its last range is released. A blocked writer requests that gate in shared
  *       mode. It thus waits as for any row lock and appears in the wait-for graph (LOCK-4, X10).
  *       Once it gets the gate, it checks the ranges again.
- *   (RANGE-LOCK-3) The number of an owner's ranges is bounded. When it has too many of one row mode,
- *       those in each index that has more than a few are merged into one final range, from the
- *       lowest start to the highest end.
+ *   (RANGE-LOCK-3) The number of an owner's ranges is bounded. When it has too many of one row
+ *       mode, those in each index that has more than a few are merged into one final range, from
+ *       the lowest start to the highest end.
  *   (RANGE-LOCK-4) A write to a table without range locks pays only for one test (range_is_any).
  *   (RANGE-LOCK-6) Lock escalation: a covering range also stands for shared or exclusive locks on
- *       the rows in it. A transaction that wants a new lock in a conflicting mode waits for the gate
- *       first. A merged range may contain rows that others have locked, so a range only keeps
+ *       the rows in it. A transaction that wants a new lock in a conflicting mode waits for the
+ *       gate first. A merged range may contain rows that others have locked, so a range only keeps
  *       others out, and its owner still requests each row that it uses.
  *   (RANGE-LOCK-7) A pending version may stand for the exclusive lock on its row, like InnoDB's
  *       implicit locks. Its writer then holds a gate until it ends. Others wait there for all of
@@ -45,8 +45,9 @@ struct range_request {
 /* Locks a range, which never waits. Returns FULL if there is no memory. It is tentative during a
  * lock round. */
 MUST_USE enum status range_lock(struct lock_table *table, const struct range_request *wanted);
-/* Locks the rows with the primary keys from `first` to `last` exclusively, in place of implicit locks.
- * The range is final unless all of the owner's locks are tentative. It may use all of the memory reserve. */
+/* Locks the rows with the primary keys from `first` to `last` exclusively, in place of implicit
+ * locks. The range is final unless all of the owner's locks are tentative. It may use all of the
+ * memory reserve. */
 MUST_USE enum status range_lock_rows(struct lock_table *table, uint32_t table_id,
                                      struct slice first, struct slice last, uint32_t owner);
 /* Releases a row lock that the running request has just taken, and returns its mode. The request
@@ -70,8 +71,8 @@ bool lock_may_be_implicit(const struct lock_table *table, uint32_t table_id, uin
  * another owner waits for it. This invalidates the cursors of lock_held_next. */
 void lock_make_implicit(struct lock_table *table, struct lock_name name, uint32_t owner);
 
-/* Returns false if the table certainly has no range locks and no implicit locks. It may return true because of another
- * table in the same hash list. */
+/* Returns false if the table certainly has no range locks and no implicit locks. It may return true
+ * because of another table in the same hash list. */
 bool range_is_any(const struct lock_table *table, uint32_t table_id);
 /* Works like range_is_any, but ignores the ranges that do not cover their rows. */
 bool range_may_cover(const struct lock_table *table, uint32_t table_id);
