@@ -67,7 +67,8 @@ bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store
             sim_state(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, i)) == SIM_UP;
         /* A node that is still recovering, or is damaged, does not show which shards it holds. */
         struct inspect_store recovered;
-        are_all_up = are_all_up && is_up && machine != NULL && inspect_store(machine, &recovered);
+        are_all_up = are_all_up && is_up && machine != NULL && inspect_store(machine, &recovered) &&
+                     !inspect_is_damaged(machine);
         if (are_all_up) collect_led(&led, machine, &arena);
     }
     arena_close(&arena);
@@ -127,7 +128,7 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
         if ((stores >> i & 1) == 0) continue;
         const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
         /* A primary may still count the node's previous process as in sync. */
-        if (!inspect_is_in_sync(store)) return false;
+        if (!inspect_is_in_sync(store) || inspect_is_damaged(store)) return false;
         collect_in_sync(sim_cluster, store, &led, undecided_out);
     }
     return led.held != 0 && led.led == led.held;

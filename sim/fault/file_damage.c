@@ -28,7 +28,9 @@ static struct sim_disk *disk_of(struct sim_cluster *sim_cluster, uint32_t store)
 /* Returns whether a store is down, knows of damage, or has a tree that cannot be read. */
 static bool is_damaged(struct sim_cluster *sim_cluster, uint32_t index) {
     struct store *store = store_of(sim_cluster, index);
-    if (store == NULL || inspect_is_damaged(store)) return true;
+    struct inspect_store recovered;
+    if (store == NULL || !inspect_store(store, &recovered) || inspect_is_damaged(store))
+        return true;
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
     arena_open(&arena, &source, 0);
@@ -44,13 +46,12 @@ static void await_repair(struct sim_cluster *sim_cluster) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     const uint32_t count = sim_cluster_options(sim_cluster)->store_count;
     const uint64_t end_us = sim_now(sim) + REPAIR_US;
-    for (uint32_t sound = 0; sound < count || !outage_is_in_sync(sim_cluster);) {
+    for (uint32_t sound = 0; sound < count;) {
         if (sim_cluster_history(sim_cluster)->found != FOUND_NOTHING) return;
         if (sim_now(sim) >= end_us) {
             history_violation(sim_cluster_history(sim_cluster), FOUND_DISK,
-                              "the cluster does not heal although each row has an intact copy, "
-                              "after %u sound nodes",
-                              sound);
+                              "node %u does not heal although each row has an intact copy",
+                              NODE_STORAGE_FIRST + sound);
             return;
         }
         sim_run_for(sim, POLL_US);
@@ -164,4 +165,5 @@ void file_damage_run(struct sim_cluster *sim_cluster, uint64_t seed) {
         damage_one(sim_cluster, &random);
     else
         damage_all(sim_cluster);
+    (void)outage_await_in_sync(sim_cluster);
 }

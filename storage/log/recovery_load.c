@@ -28,8 +28,7 @@ static void without_checkpoint(struct recovery *recovery, uint32_t bad_count, st
     recovery->checkpoint_file = recovery->file_count;
     recovery->place.file_index = recovery->file_count;
     const struct recovery_sink *sink = &recovery->options.sink;
-    if (bad_count > 0 && recovery->has_sorted_files && sink->tolerate != NULL &&
-        sink->tolerate(sink->context)) {
+    if (bad_count > 0 && sink->tolerate != NULL && sink->tolerate(sink->context)) {
         for (uint32_t i = 0; i < recovery->file_count; i++)
             if (recovery->files[i].file.kind == DISK_CHECKPOINT) recovery->files[i].is_bad = false;
         recovery->totals.checkpoints_damaged = 0;

@@ -10,7 +10,8 @@
  *   (COMPACTION-2) A compaction reads at most COMPACTION_BUFFERS_MAX buffers' worth, and fewer on a
  *       nearly full disk, unless single rows are larger. A file that overlaps more is split first.
  *   (COMPACTION-3) No compaction reads a file that is known to be damaged, until its holes are
- *       filled (hole.h). Newer files rest on top of it. If no level is left for them, the oldest run of level 0 becomes one.
+ *       filled (hole.h). Newer files rest on top of it. If no level is left for them, the
+ *       oldest run of level 0 becomes one.
  */
 #include "storage/lsm/private.h"
 

@@ -32,7 +32,7 @@ bool lsm_may_prefetch(const struct lsm *lsm);
 uint64_t lsm_failed_file(const struct lsm *lsm);
 /* Likewise returns the key space. The second function sets it, and returns DAMAGED. */
 uint64_t lsm_failed_space(const struct lsm *lsm);
-enum status lsm_fail_space(struct lsm *lsm, uint64_t space);
+MUST_USE enum status lsm_fail_space(struct lsm *lsm, uint64_t space);
 
 /* Finds the versions of a key, or returns NOT_FOUND. It stops at the first version whose timestamp
  * is not above oldest_snapshot, so that it rarely reads more than one data block. */

@@ -5,6 +5,9 @@
 #include "base/planted.h"
 #include "storage/lsm/private.h"
 
+#define CHECK_US_MAX  60000000
+#define CHECK_KEPT_US 5000000
+
 void lsm_allow_repair(struct lsm *lsm) {
     lsm->files.may_repair = true;
     if (lsm_damaged_file(lsm) != 0) lsm_wake(lsm, 0); /* A cursor may have found a further hole. */
@@ -12,7 +15,9 @@ void lsm_allow_repair(struct lsm *lsm) {
 
 bool lsm_may_repair(const struct lsm *lsm) { return lsm->files.may_repair; }
 
-void lsm_accept_missing(struct lsm *lsm) { lsm->files.accepts_missing = true; }
+void lsm_accept_missing(struct lsm *lsm) {
+    lsm->files.accepts_missing = lsm->files.by_number.count > 0;
+}
 
 uint64_t lsm_survey_count(const struct lsm_tree *tree) { return tree->survey_count; }
 
@@ -35,6 +40,18 @@ static bool walk_next(const struct lsm_tree *tree, struct damage_walk *walk) {
 
 bool lsm_tree_is_damaged(const struct lsm_tree *tree) {
     return lsm_damaged_file(tree->lsm) != 0 && walk_next(tree, &(struct damage_walk){0});
+}
+
+bool lsm_tree_is_checked(struct lsm_tree *tree, uint64_t now_us) {
+    struct lsm_files *files = &tree->lsm->files;
+    if (tree->view_count == 0) return true;
+    if (now_us >= files->check_kept_until_us) {
+        files->check_began_us = now_us;
+        lsm_verify_all(tree->lsm);
+    }
+    files->check_kept_until_us = now_us + CHECK_KEPT_US;
+    return (lsm_has_verified_all(tree->lsm) || now_us >= files->check_began_us + CHECK_US_MAX) &&
+           !lsm_tree_is_damaged(tree);
 }
 
 static struct slice full_key_of(uint64_t space, struct slice key, struct arena *arena) {
@@ -101,7 +118,10 @@ static void survey_take(struct lsm_tree *tree, struct lsm_file *file, struct sli
         block_add(tree, file, block, &capacity);
     }
     file->sorted.is_surveyed = true;
-    tree->hole_position = MAX(tree->hole_position, file->position);
+    tree->hole_position = 0;
+    for (struct damage_walk walk = {0}; walk_next(tree, &walk);)
+        if (walk.file->hole_count > 0)
+            tree->hole_position = MAX(tree->hole_position, lsm_file_of(walk.file)->position);
     tree->survey_count++;
 }
 

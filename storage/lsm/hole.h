@@ -22,9 +22,12 @@
 /* No file is surveyed before the first call. Call it periodically from FORMAT_LEVEL_0_10 on. */
 void lsm_allow_repair(struct lsm *lsm);
 bool lsm_may_repair(const struct lsm *lsm);
-/* Lets recovery claim a missing or truncated file, which then counts as damaged. */
+/* Lets recovery claim a missing or truncated file, which counts as damaged, unless all are gone. */
 void lsm_accept_missing(struct lsm *lsm);
 bool lsm_tree_is_damaged(const struct lsm_tree *tree);
+/* Begins to verify all files, unless a recent call has. Returns true once that has ended or has
+ * lasted a minute, if the tree has no known damage. */
+bool lsm_tree_is_checked(struct lsm_tree *tree, uint64_t now_us);
 
 /* It includes `lower` and excludes `upper`. An empty `upper` is the end of the key space. */
 struct lsm_interval {

@@ -3,7 +3,8 @@
  * A capture holds the files that the tree has at that moment, and adds the outputs of the frozen
  * buffers as new runs. Compactions go on meanwhile, and do not affect it.
  *
- *     description:  | varint height of the run | u8 flags | the file's own (sorted_file.h) |
+ *     description:  | varint height of the run | u8 flags | varint log position, if flagged |
+ *                   | the file's own (sorted_file.h) |
  */
 #include "storage/lsm/manifest.h"
 
@@ -11,7 +12,7 @@
 #include "storage/lsm/private.h"
 #include "storage/lsm/source_array.h"
 
-enum { FLAG_STALE = 1, FLAG_DAMAGED = 2 };
+enum { FLAG_STALE = 1, FLAG_DAMAGED = 2, FLAG_POSITION = 4 };
 
 struct manifest_entry {
     struct sorted_file *file;
@@ -117,9 +118,12 @@ struct lsm_manifest_file lsm_manifest_file(const struct lsm_manifest *manifest, 
     struct sorted_file *file = manifest->entries[index].file;
     struct buffer description = buffer_of(arena);
     buffer_append_varint(&description, manifest->entries[index].height);
-    const bool is_damaged = file->is_damaged && manifest->lsm->files.may_repair; /* E7 */
-    buffer_append_byte(&description, (lsm_file_of(file)->is_stale ? FLAG_STALE : 0) |
-                                         (is_damaged ? FLAG_DAMAGED : 0));
+    uint8_t flags = lsm_file_of(file)->is_stale ? FLAG_STALE : 0;
+    if (manifest->lsm->files.may_repair) /* E7 */
+        flags |= FLAG_POSITION | (file->is_damaged ? FLAG_DAMAGED : 0);
+    buffer_append_byte(&description, flags);
+    if ((flags & FLAG_POSITION) != 0)
+        buffer_append_varint(&description, lsm_file_of(file)->position);
     sorted_file_encode(file, &description);
     return (struct lsm_manifest_file){file->number, file->size, file->fingerprint,
                                       buffer_slice(&description)};
@@ -133,6 +137,7 @@ enum status lsm_manifest_add(struct lsm_manifest *manifest, const struct lsm_man
     struct reader reader = reader_of(named->description);
     uint64_t height = reader_varint(&reader);
     const uint8_t flags = reader_u8(&reader);
+    const uint64_t position = (flags & FLAG_POSITION) != 0 ? reader_varint(&reader) : 0;
     if (reader.failed || height >= UINT32_MAX || named->size == 0) return STATUS_CORRUPT;
     struct lsm_file *file = map_find(&manifest->lsm->files.by_number, named->number);
     const bool is_missing = file == NULL || file->sorted.size != named->size;
@@ -149,6 +154,7 @@ enum status lsm_manifest_add(struct lsm_manifest *manifest, const struct lsm_man
     if (status != STATUS_OK) return status;
     struct sorted_file *sorted = &file->sorted;
     file->is_stale |= (flags & FLAG_STALE) != 0;
+    if (file->tree_count == 0) file->position = position;
     sorted->is_damaged |= is_missing || (flags & FLAG_DAMAGED) != 0;
     manifest->space_end = MAX(manifest->space_end, full_key_space(sorted->last_key) + 1);
     manifest_append(manifest, (uint32_t)height, (struct sorted_run){&sorted, 1});

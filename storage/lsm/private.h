@@ -46,9 +46,9 @@ struct lsm_file {
     uint32_t tree_count;
     uint64_t live_space_count; /* The key spaces in its range when it entered its tree. */
     uint64_t waste;            /* The work that scans have wasted in its range (SWEEP-2). */
-    uint64_t position;         /* The owner's log position when the file entered its tree. */
-    struct arena *hole_arena;  /* It has sorted.holes, and is NULL before the first survey. */
-    bool slows_scans;          /* That work has made it due. */
+    uint64_t position; /* The owner's log position when the file first entered a tree, or 0. */
+    struct arena *hole_arena; /* It has sorted.holes, and is NULL before the first survey. */
+    bool slows_scans;         /* That work has made it due. */
     bool is_described;
     bool is_verified;     /* This process has checked it for the copy of a shard. */
     bool is_listed;       /* It was in the directory at the start, so recovery may claim it. */
@@ -75,6 +75,7 @@ struct lsm_files {
     struct lsm_file *verified; /* The file that `verify` reads now, or NULL. */
     uint64_t verify_us;
     uint64_t urgent_count; /* This many files at the head of `used` get no pause. */
+    uint64_t check_began_us, check_kept_until_us; /* See lsm_tree_is_checked. */
     bool may_repair, accepts_missing;
     struct verify_task survey;
     struct lsm_file *surveyed; /* The file that `survey` reads now, or NULL. */

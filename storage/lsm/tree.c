@@ -93,8 +93,9 @@ void tree_insert(struct lsm_tree *tree, uint32_t height, struct sorted_run files
         if (file->tree_count++ > 0) continue;
         uint64_t live_count = file_count_spaces(&file->sorted, &tree->spaces);
         file->live_space_count = MAX(live_count, file->sorted.space_count);
-        if (tree->owner.position != NULL)
-            file->position = tree->owner.position(tree->owner.context);
+        const uint64_t position =
+            tree->owner.position == NULL ? 0 : tree->owner.position(tree->owner.context);
+        if (file->position == 0 || file->position > position) file->position = position;
         lsm->files.live_bytes += file->sorted.size;
         lsm->files.is_damage_outdated |= file->sorted.is_damaged;
     }

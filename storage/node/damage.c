@@ -25,11 +25,11 @@
 #include "storage/state/rows.h"
 #include "storage/txn/participant.h"
 
-#define SETTLE_BEATS        3 /* The daemon waits this long for news before each of its two steps. */
-#define PATIENT_BEATS       100 /* Hand-overs wait this long for large transactions and old snapshots. */
-#define REPAIR_BEATS        20 /* A primary hands over if its repair takes longer. */
-#define STUCK_BEATS         50 /* A shard that cannot go on waits this long for a repair. */
-#define DESCRIBED_HOLES_MAX 64 /* of each shard */
+#define SETTLE_BEATS  3   /* The daemon waits this long for news before each of its two steps. */
+#define PATIENT_BEATS 100 /* Hand-overs wait this long for large transactions and old snapshots. */
+#define REPAIR_BEATS  20  /* A primary hands over if its repair takes longer. */
+#define STUCK_BEATS   50  /* A shard that cannot go on waits this long for a repair. */
+#define HOLES_MAX     64  /* The status looks at this many holes of each shard. */
 
 static const char *file_name(const struct damage *damage, struct arena *arena) {
     return arena_printf(arena, "sorted/%020lu.sorted", (unsigned long)damage->file_number);
@@ -202,18 +202,24 @@ void damage_on_unrecovered_beat(struct store *store, struct effects *out) {
     if (damage->covered_beats == 1) store->agent.register_us = store->common.now_us;
 }
 
+static bool has_peers(const struct cluster_configuration *configuration, uint16_t node) {
+    const struct configuration_node *own = configuration_node_find(configuration, node);
+    for (uint32_t i = 0; own != NULL && i < configuration->node_count; i++)
+        if (configuration->nodes[i].node != node && configuration->nodes[i].group == own->group)
+            return true;
+    return false;
+}
+
 void damage_on_stored_configuration(struct store *store) {
+    struct store_common *common = &store->common;
     struct arena arena;
-    arena_open(&arena, store->common.options.source, 0);
+    arena_open(&arena, common->options.source, 0);
     struct cluster_configuration *configuration;
-    if (configuration_read(store->directory.configuration, &arena, &configuration) == STATUS_OK) {
-        if (configuration->format_level >= FORMAT_LEVEL_0_10) lsm_allow_repair(store->common.lsm);
-        const struct configuration_node *own =
-            configuration_node_find(configuration, store->common.options.node);
-        store->damage.had_peers = false;
-        for (uint32_t i = 0; own != NULL && i < configuration->node_count; i++)
-            store->damage.had_peers |=
-                &configuration->nodes[i] != own && configuration->nodes[i].group == own->group;
+    if (configuration_read(store->directory.configuration, &arena, &configuration) == STATUS_OK &&
+        configuration->format_level >= FORMAT_LEVEL_0_10) {
+        lsm_allow_repair(common->lsm);
+        common->may_lack_dictionary = has_peers(configuration, common->options.node);
+        if (common->may_lack_dictionary) lsm_accept_missing(common->lsm);
     }
     arena_close(&arena);
 }
@@ -224,7 +230,6 @@ bool damage_tolerate(struct store *store) {
         return false;
     store->damage.is_tolerated = true;
     store->damaged_file = 0;
-    store->common.may_lack_dictionary = store->damage.had_peers;
     lsm_accept_missing(store->common.lsm);
     return true;
 }
@@ -233,8 +238,7 @@ bool damage_tolerate(struct store *store) {
 static const char *lost_table_name(const struct store *store, struct arena *arena) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct lsm_hole hole = {0};
-        for (uint32_t k = 0;
-             k < DESCRIBED_HOLES_MAX && lsm_hole_next(store->shards[i]->tree, &hole); k++)
+        for (uint32_t k = 0; k < HOLES_MAX && lsm_hole_next(store->shards[i]->tree, &hole); k++)
             if (hole.is_lost) return shard_space_name(store->shards[i], hole.space, arena);
     }
     return NULL;

@@ -14,7 +14,6 @@ struct damage {
     uint32_t covered_beats; /* for how long healthy peers have had all shards of this daemon */
     uint32_t unused_beats;  /* for how long it has also been outside all in-sync sets */
     bool is_peer_damaged;   /* whether another node of the group reports damage (DAMAGE-3) */
-    bool had_peers;         /* whether the stored configuration has other nodes in the group */
     bool is_tolerated;      /* see damage_tolerate */
     /* For how long each shard has needed a repair, and has been unable to go on. */
     struct shard_damage {
@@ -26,7 +25,7 @@ struct damage {
 };
 
 /* Recovery calls the first function for each configuration that it finds. The second lets it do
- * without missing files and the dictionary, and returns whether another attempt is worthwhile. */
+ * without missing files even without peers, and returns whether another attempt is worthwhile. */
 void damage_on_stored_configuration(struct store *store);
 bool damage_tolerate(struct store *store);
 void damage_on_beat(struct store *store, struct effects *out);

@@ -11,6 +11,7 @@
  * "Catching up".
  */
 #include "storage/log/redo.h"
+#include "storage/lsm/hole.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -340,6 +341,10 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     bool needs_copy = join->last_position == JOIN_NOTHING || !join_finds_log(shard, peer, common);
     bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
+    /* The learner would discard its rows, which may be the only intact copy of some (R13). */
+    if (needs_copy && join->last_position != JOIN_NOTHING && common > 0 &&
+        lsm_may_repair(shard->store->lsm))
+        is_too_early |= !lsm_tree_is_checked(shard->tree, shard->store->now_us);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
         /* Ignore this request to catch up, which the learner will repeat. Either the node's
          * previous process is still in the in-sync set (REPLICA-6), or the log that must follow a

@@ -202,18 +202,21 @@ static bool is_newer_than_holes(const struct fragment_patching *patching,
     return distance != 0 && distance <= patching->position - patching->hole->position;
 }
 
-/* Makes `truth` the history of its key, for which the readable blocks have `stored`. */
-static void history_restore(struct fragment *fragment, const struct fragment_patching *patching,
-                            const struct lsm_history *truth, const struct lsm_history *stored) {
-    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
-    const uint32_t count = history_needed_count(truth, &horizon);
-    bool is_stored = count == history_needed_count(stored, &horizon);
-    for (uint32_t i = 0; i < count && is_stored; i++)
-        is_stored =
-            truth->versions[i].timestamp == stored->versions[i].timestamp &&
-            ((truth->versions[i].position ^ stored->versions[i].position) & POSITION_MASK) == 0 &&
-            slice_equal(truth->versions[i].value, stored->versions[i].value);
-    if (is_stored) return;
+/* Returns whether all live snapshots see the same in both histories. */
+static bool histories_agree(const struct lsm_history *a, const struct lsm_history *b,
+                            const struct fragment_horizon *horizon) {
+    const uint32_t count = history_needed_count(a, horizon);
+    bool agree = count == history_needed_count(b, horizon);
+    for (uint32_t i = 0; i < count && agree; i++)
+        agree = a->versions[i].timestamp == b->versions[i].timestamp &&
+                ((a->versions[i].position ^ b->versions[i].position) & POSITION_MASK) == 0 &&
+                slice_equal(a->versions[i].value, b->versions[i].value);
+    return agree;
+}
+
+/* Replaces the history of a key by the first `count` versions of `truth`. */
+static void history_replace(struct fragment *fragment, const struct fragment_patching *patching,
+                            const struct lsm_history *truth, uint32_t count) {
     const struct slice key = truth->key.bytes;
     struct lsm_entry entry = {
         {patching->hole->space, key, (uint16_t)key.size},
@@ -259,7 +262,11 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
             versions_add(&list, patched->items[i]);
         truth = history_of(key, &list);
     }
-    history_restore(fragment, patching, &truth, stored);
+    /* The row of a stale bucket needs a tombstone, in case its block becomes readable again. */
+    const bool is_erased = truth.version_count == 0 && patched != NULL && patched->count > 0;
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    if (is_erased || !histories_agree(&truth, stored, &horizon))
+        history_replace(fragment, patching, &truth, history_needed_count(&truth, &horizon));
     return STATUS_OK;
 }
 

@@ -47,7 +47,7 @@ MUST_USE enum status fragment_apply_patch(struct fragment *fragment,
                                           struct fragment_patching *patching, uint32_t budget,
                                           struct arena *scratch);
 
-/* Returns OK if only lost holes keep a key from being loaded, and otherwise NOT_CACHED or DAMAGED. */
+/* Returns OK if only lost holes keep a key from loading, and otherwise NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_check_lost(const struct fragment *fragment, struct slice key);
 
 #endif

@@ -1,7 +1,7 @@
 /* range_repair.c: fills the holes of a replica with patches, supplies patches to its peers, and
  * runs the reindexes.
  *
- *     resting -> choosing -> reading -> asking -> applying
+ *        idle -> choosing -> reading -> asking -> applying
  *        ^---------'  ^---------^--------------------'
  *
  * A round visits each hole once, and goes through it in pieces. It tries the sources for a piece in
@@ -16,7 +16,6 @@
 #include "storage/shard/range_repair.h"
 
 #include "base/backoff.h"
-#include "base/planted.h"
 #include "base/timeout.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
@@ -27,17 +26,18 @@
 #include "storage/state/rows.h"
 #include "storage/txn/lost_write.h"
 
-#define REST_US_MIN 50000
-#define REST_US_MAX 60000000
-#define ANSWER_US   3000000
-#define HORIZON_US  1000000  /* How long a patch waits for the GC horizon of its source. */
-#define CATCH_UP_US 60000000 /* Likewise for its log position. */
+#define BACKOFF_US_MIN 50000
+#define BACKOFF_US_MAX 60000000
+#define LEARNER_US     1000000 /* Up to this backoff, a lost hole needs the answers of learners. */
+#define ANSWER_US      3000000
+#define HORIZON_US     1000000  /* How long a patch waits for the GC horizon of its source. */
+#define CATCH_UP_US    60000000 /* Likewise for its log position. */
 
-enum repair_state { RESTING, CHOOSING, READING, ASKING, APPLYING };
+enum repair_state { IDLE, CHOOSING, READING, ASKING, APPLYING };
 #define TO_NEXT (TO(CHOOSING) | TO(READING))
 static const struct machine_state states[] = {
-    [RESTING] = {"resting", TO(CHOOSING)},
-    [CHOOSING] = {"choosing", TO(RESTING) | TO(READING)},
+    [IDLE] = {"idle", TO(CHOOSING)},
+    [CHOOSING] = {"choosing", TO(IDLE) | TO(READING)},
     [READING] = {"reading", TO_NEXT | TO(ASKING) | TO(APPLYING)},
     [ASKING] = {"asking", TO_NEXT | TO(APPLYING)},
     [APPLYING] = {"applying", TO_NEXT},
@@ -45,9 +45,9 @@ static const struct machine_state states[] = {
 
 struct range_repair {
     struct machine machine;
-    uint64_t since_us, rest_us;
+    uint64_t since_us, backoff_us;
     uint64_t ticket;
-    uint64_t survey_count, revision; /* A change of either ends the rest. */
+    uint64_t survey_count, revision; /* A change of either ends the backoff. */
 
     /* The round. Its sets of sources have a bit for each index of `sources`. */
     uint16_t sources[GROUP_NODES_MAX];
@@ -56,6 +56,7 @@ struct range_repair {
 
     struct lsm_hole hole;
     uint32_t table_id;
+    uint32_t logged_id;         /* The table whose loss was logged last. */
     bool is_incomplete;         /* Some piece has got no sufficient patch. */
     bool may_complete;          /* An in-sync replica could not answer. */
     struct buffer lower, upper; /* The piece. An insufficient patch shortens it. */
@@ -74,7 +75,7 @@ struct range_repair {
 void range_repair_open(struct shard *shard) {
     struct range_repair *repair = shard->range_repair =
         arena_new(&shard->rows_arena, struct range_repair);
-    machine_open(&repair->machine, states, RESTING);
+    machine_open(&repair->machine, states, IDLE);
     machine_set_name(&repair->machine, "range repair", shard->id);
     repair->lower = repair->upper = buffer_of(&shard->rows_arena);
     arena_open(&repair->reply_arena, shard->store->options.source, 0);
@@ -193,7 +194,7 @@ static void round_begin(struct shard *shard) {
     repair->hole = (struct lsm_hole){0};
     repair->survey_count = lsm_survey_count(shard->tree);
     repair->revision = configuration->revision;
-    repair->rest_us = backoff_next(repair->rest_us, REST_US_MIN, REST_US_MAX);
+    repair->backoff_us = backoff_next(repair->backoff_us, BACKOFF_US_MIN, BACKOFF_US_MAX);
     repair_move(shard, CHOOSING);
 }
 
@@ -209,7 +210,7 @@ static void piece_begin(struct shard *shard, struct slice lower) {
 static void hole_choose(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
     if (!lsm_hole_next(shard->tree, &repair->hole)) {
-        repair_move(shard, RESTING);
+        repair_move(shard, IDLE);
         return;
     }
     const struct space_use use = fragments_find_space(shard->fragments, repair->hole.space);
@@ -234,8 +235,8 @@ static void piece_end(struct shard *shard, struct effects *out) {
     }
     if (!repair->is_incomplete) {
         if (!lost_write_exists(shard)) lsm_hole_set_copied(shard->tree, &repair->hole);
-        repair->rest_us =
-            REST_US_MIN; /* A peer may have needed this hole to fill one of its own. */
+        repair->backoff_us =
+            BACKOFF_US_MIN; /* A peer may have needed this hole to fill one of its own. */
     } else if (!repair->may_complete && !repair->hole.is_lost) {
         lsm_hole_set_lost(shard->tree, &repair->hole);
         store_want_checkpoint(shard->store); /* It saves the rows that memory has supplied. */
@@ -243,7 +244,9 @@ static void piece_end(struct shard *shard, struct effects *out) {
             out->arena,
             "no running replica of shard %u can read some rows of %s. See docs/operating/disks.md.",
             shard->id, shard_space_name(shard, repair->hole.space, out->arena));
-        effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+        if (repair->table_id != repair->logged_id)
+            effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+        repair->logged_id = repair->table_id;
     }
     repair_move(shard, CHOOSING);
 }
@@ -259,7 +262,8 @@ static void source_advance(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < repair->source_count; i++)
         repair->may_complete |=
             (repair->silent & BIT(i)) != 0 &&
-            (i == 0 || configuration_replica_find(&shard->configured, repair->sources[i]) != NULL);
+            (i == 0 || repair->backoff_us < LEARNER_US ||
+             configuration_replica_find(&shard->configured, repair->sources[i]) != NULL);
     repair->is_incomplete = true;
     repair->source = 0;
     piece_end(shard, out);
@@ -314,7 +318,7 @@ static enum status patch_request(struct shard *shard, uint32_t budget, struct ef
 
 static bool patch_is_due(const struct shard *shard) {
     const struct repair_rows *reply = &shard->range_repair->reply;
-    return (has_stamped(shard, reply->reach) || PLANTED(PATCH_EARLY)) && /* RANGE-REPAIR-2 */
+    return has_stamped(shard, reply->reach) && /* RANGE-REPAIR-2 */
            (shard->horizon.complete_below >= reply->complete_below ||
             has_waited(shard, HORIZON_US));
 }
@@ -430,11 +434,11 @@ void range_repair_on_beat(struct shard *shard, struct effects *out) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     if (configuration == NULL || !has_rows(shard)) return;
     const enum repair_state state = round_check(shard);
-    if (state == RESTING && lsm_tree_is_damaged(shard->tree)) {
+    if (state == IDLE && lsm_tree_is_damaged(shard->tree)) {
         if (repair->survey_count != lsm_survey_count(shard->tree) ||
             repair->revision != configuration->revision)
-            repair->rest_us = 0;
-        if (shard->store->now_us >= repair->since_us + repair->rest_us) round_begin(shard);
+            repair->backoff_us = 0;
+        if (shard->store->now_us >= repair->since_us + repair->backoff_us) round_begin(shard);
     } else if (state == ASKING
                    ? has_waited(shard, ANSWER_US)
                    : state == APPLYING && !patch_is_due(shard) && has_waited(shard, CATCH_UP_US)) {

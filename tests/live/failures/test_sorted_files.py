@@ -105,6 +105,22 @@ def test_two_replicas_repair_each_other_although_their_replays_need_the_blocks()
         check_each_replica(cluster, expected)
 
 
+def test_a_block_of_scattered_updates_is_repaired_across_an_older_hole_of_the_peer():
+    with Directories("--shards", "1") as cluster:
+        create_orders(cluster)
+        orders(cluster)  # Without a snapshot in between, both commits would have the same timestamp.
+        settle(cluster)
+        cluster.mysql("UPDATE d.orders SET b = CONCAT(RANDOM_BYTES(50), UNHEX(MD5(-id)), RANDOM_BYTES(50)) WHERE id IN (100, 1900)")
+        settle(cluster)
+        expected = orders(cluster)
+        cluster.down_in_sync()
+        flip(cluster, "store1", -100)
+        flip(cluster, "store2", 1000)
+        cluster.up()
+        assert wait_until(lambda: has_repaired(cluster, "store1") and has_repaired(cluster, "store2"))
+        check_each_replica(cluster, expected)
+
+
 def test_encrypted_files_are_repaired_whatever_they_have_lost(tmp_path):
     key = tmp_path / "master.key"
     key.write_text(secrets.token_hex(32) + "\n")

@@ -192,7 +192,7 @@ enum recovery_outcome world_recover(struct log_world *world) {
         .redo = world->redo,
         .checkpoint = world->checkpoint,
         .source = &world->chunks.source,
-        .sink = {world, sink_forget, sink_item, sink_record, sink_catch_up}};
+        .sink = {world, sink_forget, sink_item, sink_record, sink_catch_up, NULL}};
     turn_begin(world);
     world->recovery = recovery_open(&world->node_arena, &options, &world->out);
     turn_end(world);
