@@ -28,7 +28,7 @@
 
 #define BACKOFF_US_MIN 50000
 #define BACKOFF_US_MAX 60000000
-#define LEARNER_US     1000000 /* Up to this backoff, a lost hole needs the answers of learners. */
+#define LEARNER_US     1000000 /* For this long, no hole is lost while a learner may answer. */
 #define ANSWER_US      3000000
 #define HORIZON_US     1000000  /* How long a patch waits for the GC horizon of its source. */
 #define CATCH_UP_US    60000000 /* Likewise for its log position. */
@@ -45,7 +45,7 @@ static const struct machine_state states[] = {
 
 struct range_repair {
     struct machine machine;
-    uint64_t since_us, backoff_us;
+    uint64_t since_us, backoff_us, first_round_us;
     uint64_t ticket;
     uint64_t survey_count, revision; /* A change of either ends the backoff. */
 
@@ -194,6 +194,7 @@ static void round_begin(struct shard *shard) {
     repair->hole = (struct lsm_hole){0};
     repair->survey_count = lsm_survey_count(shard->tree);
     repair->revision = configuration->revision;
+    if (repair->backoff_us == 0) repair->first_round_us = shard->store->now_us;
     repair->backoff_us = backoff_next(repair->backoff_us, BACKOFF_US_MIN, BACKOFF_US_MAX);
     repair_move(shard, CHOOSING);
 }
@@ -262,7 +263,7 @@ static void source_advance(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < repair->source_count; i++)
         repair->may_complete |=
             (repair->silent & BIT(i)) != 0 &&
-            (i == 0 || repair->backoff_us < LEARNER_US ||
+            (i == 0 || shard->store->now_us < repair->first_round_us + LEARNER_US ||
              configuration_replica_find(&shard->configured, repair->sources[i]) != NULL);
     repair->is_incomplete = true;
     repair->source = 0;
