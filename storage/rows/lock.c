@@ -543,7 +543,9 @@ enum lock_mode lock_release_for_range(struct lock_table *table, struct lock_name
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held == MEMORY_NONE || holding_at(table, held)->origin != HOLDING_NEW) return LOCK_NONE;
     const enum lock_mode mode = (enum lock_mode)holding_at(table, held)->mode;
-    return holding_replace(table, lock, held) ? mode : LOCK_NONE;
+    if (!holding_replace(table, lock, held)) return LOCK_NONE;
+    owner_at(table, owner)->round_replaced_count++;
+    return mode;
 }
 
 void lock_make_implicit(struct lock_table *table, struct lock_name name, uint32_t owner) {
@@ -561,6 +563,7 @@ void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t 
     owner->final_first = owner->first;
     owner->is_first_round = owner->count == 0; /* Ranges and implicit locks have a gate. */
     owner->is_retracting = false;
+    owner->round_replaced_count = 0;
 }
 
 /* Gives back one lock of a retracted attempt to lock a batch of rows. The lock is released, or
@@ -592,6 +595,7 @@ bool lock_retract(struct lock_table *table, uint32_t number, uint32_t lock_round
         owner->retract_next = holding_at(table, held)->next;
         holding_retract(table, held);
     }
+    owner->replaced_count -= MIN(owner->replaced_count, owner->round_replaced_count);
     lock_enter_round(table, number, 0);
     range_reopen_gate(table, number);
     return true;
