@@ -140,7 +140,10 @@ static void draw_workloads(struct sim_cluster_options *options) {
     if (has[FEATURE_COLUMNS] || has[FEATURE_BUCKET_CLIENTS] || has[FEATURE_LOCK_ORDER])
         options->step_rows = seed_doubled(seed, "step rows", 8, 2);
     if (has[FEATURE_TINY_STEPS]) options->step_rows = 4;
-    if (has[FEATURE_TINY_STEPS] && seed_chance(seed, "few locks", 0.6)) options->row_lock_count = 4;
+    /* A move copies ranges (E6), so the monitor would see escalated lookups twice. */
+    const bool lists_copies = has[FEATURE_MONITOR] && has[FEATURE_BUCKETS];
+    if (has[FEATURE_TINY_STEPS] && !lists_copies && seed_chance(seed, "few locks", 0.6))
+        options->row_lock_count = 4;
     /* The clients conflict so often that few commits would be lazy otherwise. */
     options->prompt_commit_count = seed_doubled(seed, "prompt commits", 1, 2);
     /* Commits, moves and failovers then fall between the steps of a long read. */
