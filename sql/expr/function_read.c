@@ -69,10 +69,12 @@ enum status function_report_bad_string(const struct expr *expr, struct eval_cont
 
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes) {
     uint64_t bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
-    /* If the arena has no room for the result, the statement ends with ER_OUT_OF_SORTMEMORY (1038).
-     */
-    if (bytes <= bytes_max) return arena_has_room(context->arena, bytes);
+    if (bytes <= bytes_max && arena_has_room(context->arena, bytes)) return true;
     /* An error stays in the diagnostics, where exec_has_deferred_error finds it. */
+    if (bytes <= bytes_max) {
+        (void)!diagnostics_over_budget(context->diagnostics);
+        return false;
+    }
     (void)!expr_warn_or_fail(context, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
                              function_name_lower(expr, context->arena), (long)bytes_max);
     return false;
