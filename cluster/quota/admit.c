@@ -9,6 +9,7 @@
 #include "cluster/statistics.h"
 #include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
+#include "row/format/key_list.h"
 
 /* The size of an indexed value that no sample row shows. */
 #define PART_BYTES_GUESS 8u
@@ -32,18 +33,24 @@ struct txn_charge {
 
 /* ---- costs ---- */
 
-/* Estimates the keys of a row. An index table has a unique key as its key and in its row. */
+/* Estimates the keys of a row. Each index entry repeats the primary key, and an index table repeats
+ * the entry. */
 static uint64_t keys_bytes(const struct table *table, struct slice row, struct buffer *key) {
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < table->definition->index_count; i++) {
+    key->size = 0;
+    key_of_row(table->index_keys[0], row, key);
+    const size_t primary_bytes = key->size;
+    uint64_t bytes = primary_bytes;
+    for (uint32_t i = 1; i < table->definition->index_count; i++) {
         const struct index_definition *index = &table->definition->indexes[i];
-        key->size = 0;
         if (index_has_key_list(index)) {
-            bytes += row.size;
+            bytes += key_list_entries_bytes(index, table->layout, row, primary_bytes, key->arena);
+            if (index_has_table(index))
+                bytes += key_list_entries_bytes(index, table->layout, row, 0, key->arena);
             continue;
         }
+        key->size = 0;
         key_of_row(table->index_keys[i], row, key);
-        bytes += key->size * (i > 0 && index->kind == INDEX_UNIQUE ? 2 : 1);
+        bytes += (key->size + primary_bytes) * (index_has_table(index) ? 2 : 1);
     }
     return bytes;
 }

@@ -41,3 +41,15 @@ struct key_list_reader key_list_of_unique(const struct index_definition *index,
     struct value list = row_value(layout->row, row, index_list_column(index), arena);
     return key_list_of(value_slice(&list));
 }
+
+uint64_t key_list_entries_bytes(const struct index_definition *index,
+                                const struct row_layout *layout, struct slice row,
+                                size_t suffix_bytes, struct arena *arena) {
+    const struct value value = row_value(layout, row, index_list_column(index), arena);
+    struct key_list_reader list =
+        key_list_of(value.kind == VALUE_STRING ? value_slice(&value) : SLICE_EMPTY);
+    uint64_t bytes = 0;
+    for (struct key_list_item item; key_list_next(&list, &item);)
+        bytes += 1 + item.key.size + suffix_bytes;
+    return bytes == 0 ? 1 + suffix_bytes : bytes;
+}

@@ -51,5 +51,10 @@ struct key_range key_list_entries(struct key_range keys, struct arena *arena);
 struct key_list_reader key_list_of_unique(const struct index_definition *index,
                                           const struct key_layout *layout, struct slice row,
                                           struct arena *arena);
+/* Returns the size of a row's entries in an index with a key list, if each has `suffix_bytes` after
+ * its key. */
+uint64_t key_list_entries_bytes(const struct index_definition *index,
+                                const struct row_layout *layout, struct slice row,
+                                size_t suffix_bytes, struct arena *arena);
 
 #endif
