@@ -7,7 +7,7 @@
  * cluster/cluster.h explains the common statuses. Both functions that return one may suspend the
  * fiber, and also return
  *
- *     UNSUPPORTED  Buckets are moving or have moved, or the binlog is on.
+ *     UNSUPPORTED  Buckets are moving or have moved, the binlog is on, or rows are too heavy (M4).
  *     DUPLICATE    Two rows have the same primary or unique key. Only bulk_load_end detects that.
  *     TRUNCATED    The key of a secondary index is too long.
  */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/status.h"
+#include "wire/txn_limit.h"
 
 struct cluster;
 
@@ -33,7 +34,7 @@ struct cluster_fault {
     enum cluster_fault_kind kind;
     uint16_t shard;
     uint32_t term;
-    uint32_t txn_limit_mib; /* If not 0, FULL means that the transaction exceeds this (L11). */
+    uint32_t limit_detail; /* The limit that has caused FULL, if any (wire/txn_limit.h). */
 };
 /* Returns whether the shard that has ended a transaction has been unavailable for as long as a
  * request waits, or has aborted its commits for that long. A transaction that blames no shard still

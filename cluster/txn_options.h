@@ -32,6 +32,7 @@ struct txn_options {
      * its next transaction builds (D5). */
     bool awaits_sync;
     uint32_t lock_wait_ms;
+    uint64_t account; /* A hash of the account that pays for the locks, or 0 for the server (M5). */
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
     uint64_t session_floor;

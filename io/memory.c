@@ -25,6 +25,7 @@
 
 #include "base/limits.h"
 #include "io/file.h"
+#include "io/loop.h"
 
 #define BURST_BYTES (64 * MIB)
 
@@ -34,7 +35,9 @@ enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
 /* Returns whether a chunk is mapped on huge pages (IO-MEMORY-4). Under AddressSanitizer none is,
  * because it checks only memory from malloc. */
-static bool is_large(size_t size) { return size >= LARGE_BYTES && !sanitize_address; }
+static bool is_large(const struct heap *heap, size_t size) {
+    return size >= heap->mapped_bytes_min && !sanitize_address;
+}
 
 static size_t large_size(size_t size) {
     return (size + MEMORY_ALIGNMENT_BYTES - 1) & ~(MEMORY_ALIGNMENT_BYTES - 1);
@@ -55,7 +58,7 @@ static void *heap_take(struct chunk_source *source, size_t size) {
         heap->free_count--;
         return chunk;
     }
-    void *chunk = is_large(size) ? memory_reserve(large_size(size)) : malloc(size);
+    void *chunk = is_large(heap, size) ? memory_reserve(large_size(size)) : malloc(size);
     if (chunk == NULL) die_errno("cannot allocate %zu bytes", size);
     return chunk;
 }
@@ -73,7 +76,7 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     heap->give_count++;
     heap->given_bytes += size;
     heap->out_bytes -= size;
-    if (is_large(size)) {
+    if (is_large(heap, size)) {
         memory_release(chunk, large_size(size));
         return;
     }
@@ -91,7 +94,7 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
  * NULL for a small chunk or on failure. */
 static void *heap_widen(struct chunk_source *source, void *chunk, size_t size, size_t new_size) {
     struct heap *heap = CONTAINER_OF(source, struct heap, source);
-    if (!is_large(size)) return NULL;
+    if (!is_large(heap, size)) return NULL;
     void *wider = mremap(chunk, large_size(size), large_size(new_size), MREMAP_MAYMOVE);
     if (wider == MAP_FAILED) return NULL;
     heap_count_taken(heap, new_size - size);
@@ -99,7 +102,8 @@ static void *heap_widen(struct chunk_source *source, void *chunk, size_t size, s
 }
 
 void heap_open(struct heap *heap) {
-    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give, .widen = heap_widen}};
+    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give, .widen = heap_widen},
+                          .mapped_bytes_min = LARGE_BYTES};
 }
 
 void heap_close(struct heap *heap) {
@@ -207,4 +211,36 @@ uint64_t memory_resident_bytes(void) {
     close(fd);
     resident = was_read ? strchr(text, ' ') : NULL; /* It is the second number, in pages. */
     return resident == NULL ? 0 : strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+/* ---- the budget of the process ---- */
+
+enum {
+    GROWTH_BYTES_PER_US = 4096, /* A process touches new pages no faster than this. */
+    MEASURE_US_MIN = 1000,
+    /* Unless the process grows by this part of its budget, it trims only after a pause, which is a
+     * multiple of the time that the last trim took. */
+    GROWTH_PART = 64,
+    REPEAT_US_MIN = 50000,
+    REPEAT_FACTOR = 50,
+};
+
+bool resident_watch_poll(struct resident_watch *watch, uint64_t now_us) {
+    const uint64_t budget = watch->budget_bytes;
+    /* Most of the memory under a sanitizer is its own. */
+    if (now_us < watch->measure_us || budget == 0 || sanitize_address || sanitize_thread)
+        return false;
+    const uint64_t bytes = memory_resident_bytes();
+    watch->measure_us =
+        now_us + MEASURE_US_MIN + (budget - MIN(budget, bytes)) / GROWTH_BYTES_PER_US;
+    const bool has_grown = bytes > MAX(budget, watch->bytes + budget / GROWTH_PART);
+    const bool is_due = now_us >= watch->repeat_us && (bytes > budget || watch->is_pressed);
+    if (!has_grown && !is_due) {
+        watch->bytes = MIN(watch->bytes, bytes);
+        return false;
+    }
+    (void)malloc_trim(0);
+    watch->bytes = memory_resident_bytes();
+    watch->repeat_us = now_us + REPEAT_US_MIN + REPEAT_FACTOR * (clock_monotonic_us() - now_us);
+    return true;
 }

@@ -10,6 +10,7 @@ struct heap {
     struct chunk_source source;
     void *free; /* The cached chunks, linked through their first word. */
     uint32_t free_count;
+    size_t mapped_bytes_min;                      /* A chunk of this size bypasses malloc. */
     size_t out_bytes;                             /* The bytes that are currently allocated. */
     uint64_t take_count, give_count, given_bytes; /* The totals since the heap was opened. */
     size_t peak_bytes; /* The maximum of out_bytes since memory was last returned to the kernel. */
@@ -33,6 +34,18 @@ void memory_discard(uint8_t *memory, size_t size);
 void memory_prefault(uint8_t *memory, size_t size);
 /* Returns the resident memory of this process, or 0 if it is unknown. */
 uint64_t memory_resident_bytes(void);
+
+/* Compares the resident memory of the process with its budget (M1). Only budget_bytes is set at
+ * first, and 0 turns the watch off. */
+struct resident_watch {
+    uint64_t budget_bytes;
+    uint64_t bytes;  /* The least resident memory since the last trim. */
+    bool is_pressed; /* The owner sets this while it gives up memory, to learn when it may stop. */
+    uint64_t measure_us, repeat_us;
+};
+/* Call this in each iteration of the event loop. It returns true if the owner should adapt to
+ * `bytes`. It has then returned malloc's free pages to the kernel. */
+bool resident_watch_poll(struct resident_watch *watch, uint64_t now_us);
 
 /* A single-threaded pool of fiber stacks of FIBER_STACK_BYTES, each with a guard region below it.
  */

@@ -532,6 +532,8 @@ static void on_beat(struct controller *controller, const struct message *message
         repair_on_beat(controller, message);
         bucket_map_on_beat(controller, message);
         seal_on_beat(controller, message);
+        owner_note_room(&controller->state.ledger, message->header.from_node,
+                        message->beat.dictionary_room_bytes, controller->now_us);
         return;
     }
     struct message *beat = controller_message(controller, MESSAGE_BEAT, message->header.from_node);

@@ -6,12 +6,12 @@
 #include "io/entropy.h"
 #include "io/file.h"
 #include "io/log.h"
+#include "server/driver/peers.h"
 #include "server/machines.h"
 
 #define COMPARE_PAUSE_US ((uint64_t)600 * 1000000)
 /* The code, the buffers of connections, and what malloc retains for each thread, as measured. */
-#define PROCESS_BYTES         (36 * MIB)
-#define HELD_BUDGET_BYTES_MIN (96 * MIB) /* See storage/state/budget.h. */
+#define PROCESS_BYTES (36 * MIB)
 
 /* Returns the reserve for the redo log (D6). A small disk gets a smaller one, so that most of it
  * stays usable. */
@@ -34,6 +34,7 @@ static void step_store(void *machine, const struct event *event, struct effects 
     store_step(machine, event, out);
     if (since_ns != 0) store_set_step_time(machine, clock_monotonic_ns() - since_ns);
 }
+static size_t unsent_bytes(void *peers, uint16_t node) { return peers_unsent_bytes(peers, node); }
 static struct scheduler *scheduler_of_store(void *machine) { return store_scheduler(machine); }
 static void describe_store(const void *machine, struct json_builder *json) {
     store_describe(machine, json);
@@ -55,7 +56,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         daemon->options.memory_bytes / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
     size_t spare_bytes =
         store_spare_bytes(memory_bytes) / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
-    if (memory_bytes < HELD_BUDGET_BYTES_MIN)
+    if (memory_bytes < STORE_HELD_BYTES_MIN)
         log_print(LOG_LEVEL_WARNING,
                   "a storage daemon cannot stay within %zu MiB of memory, and may take about 100 "
                   "MiB under load. Raise --memory, or leave that much free on this host.",
@@ -78,6 +79,8 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .process_bytes = PROCESS_BYTES,
         .discard_pages = memory_discard,
         .prefault_pages = memory_prefault,
+        .unsent_bytes = unsent_bytes,
+        .links = driver_peers(daemon->driver),
         .source = &daemon->heap.source,
         .step_rows = (uint32_t)daemon->options.batch_rows,
         .eviction_mode = eviction_mode_of_tests(),

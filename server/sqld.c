@@ -15,6 +15,9 @@
 #include "server/machines.h"
 #include "server/process/layout.h"
 
+/* The code and the caches would take too much of a smaller budget from the connections (M1). */
+#define RESIDENT_BYTES_MIN (256 * MIB)
+
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
     "       tessera-sqld --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
@@ -344,10 +347,13 @@ static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOC
          sqld->is_safe_mode ? "DISABLED" : event_scheduler_states[sqld->event_scheduler]},
         {"persisted_globals_load", sqld->is_safe_mode ? "OFF" : "ON"},
     };
+    const uint64_t memory_bytes =
+        sqld->statement_bytes != 0 ? sqld->statement_bytes
+                                   : MIN(topology_memory_bytes() / 4, LAYOUT_STATEMENT_BYTES_MAX);
     sqld->front = front_open(&(struct front_options){
-        .memory_bytes = sqld->statement_bytes != 0
-                            ? sqld->statement_bytes
-                            : MIN(topology_memory_bytes() / 4, LAYOUT_STATEMENT_BYTES_MAX),
+        .memory_bytes = memory_bytes,
+        .resident_bytes_max = MAX(memory_bytes, RESIDENT_BYTES_MIN) +
+                              (sqld->is_embedded ? sqld->options.memory_bytes : 0),
         .loop = sqld->daemon.loop,
         .driver = sqld->daemon.driver,
         .driven = driven,

@@ -9,6 +9,9 @@
 #include "server/machines.h"
 #include "server/process/program.h"
 
+/* The row cache shrinks this early, because the copies of a few wide rows arrive in one turn. */
+#define HEADROOM_BYTES (8 * MIB)
+
 static const char usage[] =
     "tessera-stored --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
     "\n"
@@ -19,12 +22,20 @@ struct stored {
     uint16_t node;
     struct store *store;
     struct driven *driven;
+    struct resident_watch resident;
     cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
 };
 
 static bool stored_is_ready(void *context) {
     const struct stored *stored = context;
     return machines_store_serves(&stored->daemon, stored->node);
+}
+
+static void stored_on_turn(void *context) {
+    struct stored *stored = context;
+    struct resident_watch *watch = &stored->resident;
+    if (resident_watch_poll(watch, clock_monotonic_us()))
+        watch->is_pressed = store_set_resident(stored->store, watch->bytes, watch->budget_bytes);
 }
 
 static bool stored_drain(void *context, uint64_t until_us) {
@@ -69,6 +80,8 @@ int main(int argument_count, char **arguments) {
     stored.store = machines_open_store(&stored.daemon, options.data, options.name, stored.node,
                                        &stored.driven);
     stored.daemon.drain = stored_drain;
+    stored.daemon.on_turn = stored_on_turn;
+    stored.resident.budget_bytes = MAX(options.memory_bytes, STORE_HELD_BYTES_MIN) - HEADROOM_BYTES;
     daemon_connect_controllers(&stored.daemon);
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
     daemon_finish(&stored.daemon);

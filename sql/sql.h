@@ -83,6 +83,9 @@ void sql_server_close(struct sql_server *server);
 /* Sets the wall clock for the statements that start from now on, in microseconds since 1970 UTC.
  * The code that hosts the SQL layer calls this in each iteration of its event loop. */
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us);
+/* Reports the resident memory of the process and its budget (M1). Returns whether the connections
+ * have less memory than usual until the next call. */
+bool sql_server_set_resident(struct sql_server *server, uint64_t bytes, uint64_t budget_bytes);
 /* (fiber) Creates mysql.user and the root account if the cluster does not have them yet, and loads
  * the accounts. */
 MUST_USE enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waiter);

@@ -27,6 +27,9 @@ enum eviction_mode {
     EVICT_ALWAYS,    /* every eligible row after each step, and changes are flushed promptly */
 };
 
+/* A daemon cannot stay within a smaller budget than this. */
+#define STORE_HELD_BYTES_MIN (96 * MIB)
+
 struct store_options {
     uint16_t node; /* this storage node's id */
     struct slice node_name, node_address, node_host;
@@ -51,6 +54,9 @@ struct store_options {
     void (*discard_pages)(uint8_t *pages, size_t size);
     /* Announces that these pages of the region will be used soon. It may be NULL. */
     void (*prefault_pages)(uint8_t *pages, size_t size);
+    /* Returns the bytes of the messages that wait in the link to a node (M2). It may be NULL. */
+    size_t (*unsent_bytes)(void *links, uint16_t node);
+    void *links;
     struct chunk_source *source; /* allocator for everything except rows and indexes */
     /* Limit of open transactions in a shard. In this and the following fields, 0 selects the
      * default. */
@@ -73,6 +79,7 @@ struct store_options {
     uint32_t
         row_lock_count; /* limit of a transaction's locks on unwritten rows in a shard (X12a) */
     uint32_t step_rows; /* rows that a shard may process in one step */
+    uint32_t waiting_ops_bytes;  /* the operations that waiting WRITE requests may keep (M3) */
     uint64_t write_buffer_bytes; /* size of each of the two write buffers of the LSM trees */
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */
@@ -101,6 +108,9 @@ void store_step(struct store *store, const struct event *event, struct effects *
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
+/* Reports the resident memory of the process and its budget, between steps (M1). Returns whether
+ * the row cache is smaller than usual until the next call. It needs discard_pages. */
+bool store_set_resident(struct store *store, uint64_t bytes, uint64_t budget_bytes);
 /* Returns the scheduler of the store's long work. The deadline of a step does not cover that work.
  * The driver passes EVENT_QUANTUM while a quantum of this scheduler lasts (base/scheduler.h). */
 struct scheduler *store_scheduler(struct store *store);

@@ -149,6 +149,7 @@ enum node_action {
  * sync_us is the delay that the node adds to a commit (R14), or 0 if no sync of its log has ended
  * since the last BEAT. It is UINT32_MAX while the disk is stalled.
  * is_sealed tells the controller that the node takes no more records, and has synced all (E16).
+ * dictionary_room_bytes is the memory that is left for definitions, or 0 if it is unknown (M6).
  *
  * The remaining fields agree on the cluster time (X21). An offset turns the monotonic clock of the
  * node into microseconds since 1970, and is 0 if it is unknown.
@@ -172,7 +173,8 @@ enum node_action {
     F(u8, wants_clocks)                                                                            \
     F(u64, monotonic_us)                                                                           \
     F(u64, wall_offset_us)                                                                         \
-    F(u64, time_offset_us) F(u64, time_error_us) F(u8, time_has_majority)
+    F(u64, time_offset_us)                                                                         \
+    F(u64, time_error_us) F(u8, time_has_majority) F(u64, dictionary_room_bytes, FORMAT_LEVEL_0_10)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */

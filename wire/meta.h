@@ -83,7 +83,12 @@ enum ddl_kind {
  *     enum ddl_excess.
  *   - For a refused RENAME, `table_id` tells which rename of the list failed.
  */
-enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TOTAL = 2 };
+enum ddl_excess {
+    DDL_EXCEEDS_NOTHING = 0,
+    DDL_EXCEEDS_SHARE = 1,
+    DDL_EXCEEDS_TOTAL = 2,
+    DDL_EXCEEDS_MEMORY = 3, /* M6. It needs FORMAT_LEVEL_0_10. */
+};
 #define DDL_FIELDS(F)                                                                              \
     F(u8, ddl_kind)                                                                                \
     F(u64, nonce)                                                                                  \

@@ -33,6 +33,7 @@
 #ifndef WIRE_REQUEST_H
 #define WIRE_REQUEST_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 #include "wire/request_mode.h"
 
@@ -61,6 +62,9 @@
 /* In the reply to a READ or CHANGE, `examined` is the number of rows that the scan has looked
  * at. */
 #define EXAMINED_FIELD(F) F(u32, examined)
+
+/* A request that locks or writes names a hash of the account that pays for its memory (M5). */
+#define ACCOUNT_FIELDS(F) F(u64, account, FORMAT_LEVEL_0_10)
 
 /* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.
  *
@@ -107,7 +111,8 @@
     F(bytes, positions)                                                                            \
     F(bytes, resume)                                                                               \
     F(bytes, until)                                                                                \
-    F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) F(u8, omits_lost, FORMAT_LEVEL_0_10)
+    F(bytes, buckets)                                                                              \
+    EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) F(u8, omits_lost, FORMAT_LEVEL_0_10) ACCOUNT_FIELDS(F)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -182,7 +187,18 @@ enum commit_mode {
     F(u8, commit_mode)                                                                             \
     F(u32, op_count)                                                                               \
     F(bytes, ops)                                                                                  \
-    F(u8, is_deferred) F(u8, restates) F(u8, upsert_mode) F(bytes, carried) CACHE_REQUEST_FIELDS(F)
+    F(u8, is_deferred)                                                                             \
+    F(u8, restates)                                                                                \
+    F(u8, upsert_mode)                                                                             \
+    F(bytes, carried) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F) F(u8, resend, FORMAT_LEVEL_0_10)
+
+/* Whether a WRITE that has to wait may lose its operations (M3). */
+enum write_resend {
+    RESEND_NEVER = 0,
+    RESEND_ALLOWED = 1,
+    RESEND_INVITED = 2, /* It may, but the shard has asked for this repetition. */
+    RESEND_DROPPED = 3, /* It has lost them. A hand-over passes it on in this form. */
+};
 
 /* CHANGE: SQL daemon -> primary. It is an UPDATE or DELETE that is pushed down to the shard. The
  * shard locks the rows at the positions exclusively, and updates or deletes those that pass the
@@ -207,7 +223,8 @@ enum commit_mode {
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
-    F(bytes, positions) F(bytes, resume) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
+    F(bytes, positions)                                                                            \
+    F(bytes, resume) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F)
 
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
  * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the

@@ -56,6 +56,8 @@
 #include "row/format/stub.h"
 #include "row/program/program.h"
 
+/* Every shard copies the parameters. This is enough for Bloom filters and a broadcast table. */
+#define PARAMETER_BYTES_MAX (4 * MIB)
 /* The usual size of a reply, and the size for a long read whose requests are large themselves. */
 #define ANSWER_BYTES     65536
 #define ANSWER_BYTES_MAX (256 * KIB)
@@ -231,6 +233,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->statement_number = scan->statement;
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
     read->weight = entry == NULL ? 0 : txn_weight(txn);
+    read->account = scan_is_locking(scan) ? txn_account(txn) : 0;
     read->is_dirty = txn_reads_dirty(txn);
     read->table_id = scan->entries_of != NULL
                          ? scan_entry_table_id(scan->entries_of, part->partition)
@@ -488,7 +491,8 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->part_count = scan->part_capacity = split_count;
     scan->rows_given = scan->rows_in_use = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
-    scan->keeps_program = spec->parameters.size > cluster->options.row_bytes_max;
+    scan->keeps_program =
+        spec->parameters.size > MIN(PARAMETER_BYTES_MAX, cluster->options.row_bytes_max);
     scan->failed = STATUS_OK;
     scan->rows = NULL;
     scan->heap = NULL;

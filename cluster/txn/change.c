@@ -124,6 +124,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .request_number = entry->request_count,
         .statement_number = change->statement,
         .weight = txn_weight(txn),
+        .account = txn_account(txn),
         .table_id = scan_table_id(spec->table, part->split.partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,
@@ -447,7 +448,10 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
     /* The SQL daemon needs the old and new rows to write their images (V10). */
     if (spec->table->definition->shadow != NULL && !PLANTED(SKIP_MIRROR)) return STATUS_UNSUPPORTED;
-    if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
+    /* A CHANGE keeps its parameters while it waits, which a WRITE need not (M3). */
+    if (spec->parameters.size >
+        MIN((size_t)SMALL_WINDOW_BYTES, txn->cluster->options.row_bytes_max))
+        return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(txn, spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);

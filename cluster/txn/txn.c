@@ -585,15 +585,14 @@ static void txn_blame_shard(const struct txn *txn, uint16_t shard, uint32_t term
             (struct cluster_fault){.kind = CLUSTER_FAULT_SHARD, .shard = shard, .term = term};
 }
 
-/* Records the shard that has answered FULL, and the limit if the transaction alone is too large. */
+/* Records the shard that has answered FULL, and the limit that it has named. */
 static void txn_blame_memory(const struct txn *txn, const struct rpc *rpc) {
     txn_blame_shard(txn, rpc->shard, rpc->term);
     if (txn->options.fault_out == NULL || rpc->state != RPC_ANSWERED) return;
     uint32_t detail = 0;
     if (rpc->answer.header.kind == MESSAGE_ROWS) detail = rpc->answer.rows.error_detail;
     if (rpc->answer.header.kind == MESSAGE_WRITTEN) detail = rpc->answer.written.error_detail;
-    if (detail & TXN_LIMIT_DETAIL)
-        txn->options.fault_out->txn_limit_mib = detail & ~TXN_LIMIT_DETAIL;
+    txn->options.fault_out->limit_detail = detail;
 }
 
 /* Records the fault of the cluster, if any, that has ended a transaction with `shard_count` shards.
@@ -911,4 +910,8 @@ uint8_t txn_scheduling(const struct txn *txn) {
     if (waiter_is_long(txn->waiter)) return SCHEDULING_LONG + txn->waiter->entry.flow;
     return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE
                                               : SCHEDULING_SHORT + txn->waiter->entry.flow;
+}
+
+uint64_t txn_account(const struct txn *txn) {
+    return cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10 ? txn->options.account : 0;
 }

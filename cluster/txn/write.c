@@ -46,6 +46,9 @@
  *   (WRITE-16) A shard runs a WRITE in one step, and a link is a FIFO queue. So while clients are
  *       active, long work has small groups, and sends them through a sliding window. WRITE-1,
  *       WRITE-2 and WRITE-7 make the result independent of this division.
+ *   (WRITE-17) A shard may ask for a group again (M3). The next group for the same table and shard
+ *       must not overtake it, and so waits for its reply. A small group with such a successor does
+ *       not allow the repetition instead.
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -54,6 +57,7 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/deferred_write.h"
 #include "cluster/txn/write_batch.h"
+#include "wire/txn_limit.h"
 
 /* A batch that has met a lock is sent in pieces. The first piece after the lock wait has this many
  * writes, and later pieces double in size. So a batch with many locked rows is not resent as a
@@ -82,6 +86,7 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
         .request_number = entry->request_count,
         .statement_number = batch->statement,
         .weight = txn_weight(txn),
+        .account = txn_account(txn),
         .table_id = group->target->table_id,
         .wait_policy = batch->lock_round != 0 ? WAIT_NOWAIT : WAIT_TIMEOUT,
         .lock_wait_ms = txn->options.lock_wait_ms,
@@ -89,6 +94,7 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .cache_bytes_max = batch->cache.bytes_max,
         .restates = batch->restates,
+        .resend = (uint8_t)group->resend,
         .upsert_mode = (uint8_t)(upsert != NULL ? upsert->mode : UPSERT_NONE),
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
@@ -105,6 +111,9 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     /* The shard has retired. An unsent request counts as refused (txn_request_status). */
     if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
+    if (group->resend == RESEND_NEVER && cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10 &&
+        (!group->is_followed || group->ops.size >= SMALL_WINDOW_BYTES))
+        group->resend = RESEND_ALLOWED;
     write_request_fill(batch, group, entry,
                        rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard));
     return STATUS_OK;
@@ -115,10 +124,26 @@ static void batch_forget(struct write_batch *batch) {
         txn_forget_rpc(batch->txn, &batch->groups[i]->rpc);
 }
 
-/* Waits for the reply to one WRITE request and sets group->status. Returns CANCELLED if the fiber
- * is cancelled, and otherwise OK. */
+static bool group_is_invited(const struct write_group *group) {
+    const struct message *answer = &group->rpc.answer;
+    return group->status == STATUS_OK && answer->header.kind == MESSAGE_WRITTEN &&
+           answer->written.status == STATUS_BUSY && answer->written.error_detail == RESEND_DETAIL;
+}
+
+/* Waits for the reply to one WRITE request and sets group->status. Returns OK, unless the fiber is
+ * cancelled or the request cannot be sent again. */
 static enum status group_await(struct write_batch *batch, struct write_group *group) {
     group->status = rpc_wait(batch->txn->cluster, &group->rpc);
+    while (group_is_invited(group)) {
+        if (PLANTED(SKIP_RESEND) && !batch->is_commit) break;
+        rpc_forget(batch->txn->cluster, &group->rpc);
+        group->resend = RESEND_INVITED;
+        const enum status status = group_send(batch, group);
+        if (status != STATUS_OK) return status;
+        group->status = rpc_wait(batch->txn->cluster, &group->rpc);
+    }
+    group->resend = RESEND_NEVER;
+    if (PLANTED(SKIP_RESEND) && group_is_invited(group)) return STATUS_OK;
     if (group->status == STATUS_CANCELLED) {
         txn_note_waiting(batch->txn, group->shard);
         return STATUS_CANCELLED;
@@ -130,6 +155,11 @@ static enum status group_await(struct write_batch *batch, struct write_group *gr
     return STATUS_OK;
 }
 
+/* WRITE-17 */
+static bool group_could_overtake(const struct write_group *group) {
+    return group->previous != NULL && group->previous->resend != RESEND_NEVER;
+}
+
 /* Sends the groups in parallel (WRITE-16). It goes on after the error of a row, because a later
  * group may have an earlier row (WRITE-2). After other refusals, the unsent groups stay OK. */
 static enum status batch_send_at_once(struct write_batch *batch) {
@@ -138,7 +168,7 @@ static enum status batch_send_at_once(struct write_batch *batch) {
     enum status status = STATUS_OK;
     for (uint32_t sent = 0, done = 0, end = batch->group_count;
          done < end && status == STATUS_OK;) {
-        if (sent < end && bytes < bytes_max) {
+        if (sent < end && bytes < bytes_max && !group_could_overtake(batch->groups[sent])) {
             bytes += batch->groups[sent]->ops.size;
             status = group_send(batch, batch->groups[sent++]);
             continue;

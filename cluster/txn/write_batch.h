@@ -33,6 +33,10 @@ struct write_group {
     const struct write_target *target;
     uint16_t shard;
     uint32_t op_count;
+    /* The batch's previous group for the same target and shard, and whether it has a next one. */
+    const struct write_group *previous;
+    bool is_followed;
+    enum write_resend resend; /* It is RESEND_NEVER unless the group is in flight (WRITE-17). */
     struct buffer ops, origins;
     struct rpc rpc;
     enum status status;

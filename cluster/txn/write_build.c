@@ -16,8 +16,8 @@
 /* A longer row is split although it fits into a log record (WRITE-6). The limit is no lower because
  * a dirty read cannot see a row that is split (VERSION-6). */
 #define WHOLE_ROW_BYTES_MAX (2 * MIB)
-/* Stubs cannot spill, so such a row is split only if it is this many times as long as its stub. */
-#define ROW_BYTES_PER_STUB_BYTE 64
+/* Such a row is split only if it is this many times as long as its stub. */
+#define ROW_BYTES_PER_STUB_BYTE 2
 /* A part of this size takes about one quantum at each hop, and fills whole memory pages. A shard
  * deletes all parts of a row in one step, so the longest rows have larger ones. */
 #define SMALL_PART_BYTES ((uint32_t)(128 * KIB - 64))
@@ -112,8 +112,12 @@ static void batch_add(struct write_batch *batch, uint32_t index, const struct ba
                                                     : batch->entry->index_tables[index].partition;
     uint32_t place = route_place(batch->map, shard_key, op->partition);
     struct write_group **open = &batch->at->open[index * batch->map->shard_count + place];
-    if (*open == NULL || group_is_full(batch, *open))
+    struct write_group *last = *open;
+    if (last == NULL || group_is_full(batch, last)) {
         *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
+        (*open)->previous = last;
+        if (last != NULL) last->is_followed = true;
+    }
     struct pack_op packed = {op->kind, op->key, op->kind == WRITE_DELETE ? SLICE_EMPTY : op->row};
     if (index == 0 && write_may_split(batch->txn->cluster, packed.row))
         packed.row = batch_add_long(batch, *open, op);

@@ -40,7 +40,7 @@ static bool shards_are_reachable(const struct write_batch *batch) {
     return cluster->incarnation != 0;
 }
 
-/* Requests without replies cannot move a window (WRITE-16). */
+/* Requests without replies cannot move a window (WRITE-16), or be repeated (WRITE-17). */
 static bool batch_exceeds_window(const struct write_batch *batch) {
     size_t bytes = 0;
     for (uint32_t i = 0; i < batch->group_count; i++) bytes += batch->groups[i]->ops.size;
@@ -53,7 +53,7 @@ bool write_commit_is_advisable(const struct write_batch *batch) {
     if (batch->group_count < 2 || !batch->is_first_request || batch->has_tried_commit ||
         (upsert != NULL && upsert->needs_counts) || waiter_must_stop(batch->txn->waiter))
         return false;
-    if (batch->has_small_groups && batch_exceeds_window(batch)) return false;
+    if (batch_exceeds_window(batch)) return false;
     uint16_t *debt = debt_of(batch);
     if (*debt > 0) --*debt;
     return *debt < DEBT_HIGH && shards_are_reachable(batch);

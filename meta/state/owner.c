@@ -8,6 +8,12 @@
 /* The most ownership records of dropped dictionary entries that one request deletes. Only DROP
  * DATABASE can leave more than this many. */
 #define SWEEP_COUNT_MAX 4096
+/* An account may have this fraction of the memory that is left (M6). That leaves a margin for old
+ * heartbeats, and for entries that take more memory than they cost here. */
+#define ROOM_DIVISOR 3
+#define ROOM_US      2000000 /* The report of a silent node counts for this long. */
+/* Every shard has a table for each partition, whatever the size of its definition. */
+#define PARTITION_BYTES 1024
 
 struct owner {
     struct slice name; /* The bytes are stored directly after the struct. */
@@ -48,8 +54,11 @@ uint64_t owner_table_cost(const struct meta_state *state, struct slice key, stru
     struct table_definition *definition;
     uint64_t copies = 0;
     arena_open(&scratch, state->source, 0);
-    if (table_decode(bytes, &scratch, &definition) == STATUS_OK)
+    if (table_decode(bytes, &scratch, &definition) == STATUS_OK) {
         copies = physical_bytes(definition, &scratch);
+        if (definition->partitioning != NULL)
+            copies += (uint64_t)definition->partitioning->count * PARTITION_BYTES;
+    }
     arena_close(&scratch);
     return cost_of(key, SLICE_EMPTY) + MAX(copies, (uint64_t)bytes.size);
 }
@@ -209,6 +218,15 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
     return growth_out->cost > entry_cost(decision->state, growth_out->kind, growth_out->key);
 }
 
+void owner_note_room(struct owner_ledger *ledger, uint16_t node, uint64_t bytes, uint64_t now_us) {
+    const bool has_less = ledger->room_bytes != 0 && ledger->room_bytes < bytes &&
+                          ledger->room_node != node && now_us < ledger->room_us + ROOM_US;
+    if (bytes == 0 || has_less) return;
+    ledger->room_bytes = bytes;
+    ledger->room_us = now_us;
+    ledger->room_node = node;
+}
+
 enum ddl_excess owner_check(const struct decision *decision, const struct ddl *ddl) {
     const struct owner_ledger *ledger = &decision->state->ledger;
     const struct owner *owner = slice_map_find(&ledger->owners, ddl->owner);
@@ -227,7 +245,10 @@ enum ddl_excess owner_check(const struct decision *decision, const struct ddl *d
     }
     if (!grows) return DDL_EXCEEDS_NOTHING;
     if (all_bytes > ddl->all_bytes_max) return DDL_EXCEEDS_TOTAL;
-    return own_bytes > ddl->owner_bytes_max ? DDL_EXCEEDS_SHARE : DDL_EXCEEDS_NOTHING;
+    if (own_bytes > ddl->owner_bytes_max) return DDL_EXCEEDS_SHARE;
+    const bool is_administrator = MIN(ddl->owner_bytes_max, ddl->all_bytes_max) >= INT64_MAX;
+    const uint64_t room = is_administrator ? 0 : ledger->room_bytes;
+    return room != 0 && own_bytes > room / ROOM_DIVISOR ? DDL_EXCEEDS_MEMORY : DDL_EXCEEDS_NOTHING;
 }
 
 static struct slice stored_key(struct decision *decision, enum owner_kind kind, struct slice key) {

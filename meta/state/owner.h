@@ -38,10 +38,16 @@ struct owner_ledger {
      * requests delete them (OWNER-3). */
     struct list vacant;
     uint64_t bytes; /* The bytes of dictionary quota that all accounts use together. */
+    /* The least memory for definitions that a storage node has left, or 0 if it is unknown (M6).
+     * The other fields tell which node has reported it, and when. */
+    uint64_t room_bytes, room_us;
+    uint16_t room_node;
 };
 
 void owner_ledger_open(struct meta_state *state);
 void owner_ledger_close(struct meta_state *state);
+/* Takes the dictionary_room_bytes of a heartbeat. */
+void owner_note_room(struct owner_ledger *ledger, uint16_t node, uint64_t bytes, uint64_t now_us);
 /* Applies an owner record from the dictionary. `key` is the part after "owner/". Returns
  * STATUS_OK or STATUS_CORRUPT. */
 MUST_USE enum status owner_apply(struct meta_state *state, struct slice key, struct slice owner);

@@ -187,6 +187,9 @@ void disk_tasks_submit(struct disk_tasks *tasks, const struct disk_op *op) {
         .queue_index = queue_of(op),
         .op = *op};
     heap_open(&job->heap);
+    /* malloc would keep the largest block of each reader thread, even after malloc_trim. */
+    if (job->queue_index == TASK_READ || job->queue_index == TASK_LONG_READ)
+        job->heap.mapped_bytes_min = MIB / 2;
     arena_open(&job->result_arena, &job->heap.source, 0);
     if (job->queue_index == TASK_FLUSH || job->queue_index == TASK_COMPACTION)
         list_push_last(&tasks->merges, &job->link);

@@ -314,6 +314,11 @@ void peers_send(struct peers *peers, const struct message *message) {
     }
 }
 
+size_t peers_unsent_bytes(const struct peers *peers, uint16_t node) {
+    const struct neighbour *peer = node < NODE_NUMBER_END ? peers->by_node[node] : NULL;
+    return peer == NULL || peer->link == NULL ? 0 : stream_bytes_held(&peer->link->stream.out).size;
+}
+
 void peers_flush(struct peers *peers) {
     struct list dirty;
     list_open(&dirty);

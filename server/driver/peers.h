@@ -63,6 +63,8 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 /* Encodes the message into the buffer for header.to_node. The message is dropped if a standing
  * link is not open, because the protocols tolerate lost messages. */
 void peers_send(struct peers *peers, const struct message *message);
+/* Returns the bytes in that buffer. */
+size_t peers_unsent_bytes(const struct peers *peers, uint16_t node);
 /* Sends the buffered messages, with one send for each connection. */
 void peers_flush(struct peers *peers);
 /* Delivers received messages that earlier event loop iterations had no time for, up to a time limit

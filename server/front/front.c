@@ -326,6 +326,10 @@ static void front_run_quantum(void *context, uint64_t now_us) {
 static bool front_run(void *context, uint64_t now_us) {
     struct front *front = context;
     front->now_us = now_us;
+    struct resident_watch *watch = &front->resident;
+    if (resident_watch_poll(watch, now_us))
+        watch->is_pressed =
+            sql_server_set_resident(front->server, watch->bytes, watch->budget_bytes);
     front_take_deadlines(front);
     if (front->recheck_us <= now_us) front_recheck_listeners(front);
     if (tasks_deadline_us(&front->tasks) > now_us) return false;
@@ -459,6 +463,7 @@ struct front *front_open(const struct front_options *options) {
     deadline_open(&front->deadlines, options->source);
     list_open(&front->listeners);
     list_open(&front->connections);
+    front->resident.budget_bytes = options->resident_bytes_max;
     list_open(&front->dirty);
     admission_open(&front->admission);
     front->compressor = compressor_open(options->source);

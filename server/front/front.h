@@ -24,7 +24,8 @@ struct front_options {
     struct driven *driven; /* The driver's record of the `cluster` state machine. */
     struct cluster *cluster;
     struct chunk_source *source;
-    uint64_t memory_bytes; /* The memory limit for all connections, or 0 if it is unknown. */
+    uint64_t memory_bytes;       /* The memory limit for all connections, or 0 if it is unknown. */
+    uint64_t resident_bytes_max; /* The budget of the whole process, or 0 for none (M1). */
     uint16_t node;
     const char *certificate_directory;      /* An existing directory for the TLS and RSA keys. */
     const char *host_certificate_directory; /* The host's certificates, or NULL. */

@@ -5,6 +5,7 @@
 #include "base/codec/compress.h"
 #include "base/map.h"
 #include "base/slice_map.h"
+#include "io/memory.h"
 #include "server/front/admission.h"
 #include "server/front/client_tls.h"
 #include "server/front/front.h"
@@ -49,6 +50,7 @@ struct front {
     uint64_t now_us;
     uint32_t connection_count;
     struct admission admission;
+    struct resident_watch resident;
     bool is_ready;
     bool is_draining; /* FRONT-5 */
     uint8_t *scratch; /* A receive buffer of FRONT_SCRATCH_BYTES, shared by all connections. */

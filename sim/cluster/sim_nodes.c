@@ -49,11 +49,19 @@ static enum eviction_mode eviction_mode_of(const bool has[FEATURE_COUNT]) {
     return has[FEATURE_EVICT_ALWAYS] ? EVICT_ALWAYS : EVICT_AT_RANDOM;
 }
 
+/* The simulated network has no buffers, so each link counts as congested now and then (M2). */
+static size_t unsent_bytes_at_times(void *context, uint16_t to_node) {
+    const struct sim_cluster_node *node = context;
+    return (sim_now(node->sim_cluster->sim) / 3000 + node->node + to_node) % 7 == 0 ? SIZE_MAX : 0;
+}
+
 static void *store_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
                                 struct effects *out) {
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
     size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
+    const bool is_throttled =
+        !sim_cluster->has[FEATURE_MIXED] && seed_chance(sim_cluster->seed, "throttled", 0.3);
     struct store_options options = {
         .node = node->node,
         .node_name = slice_of_text(node->name),
@@ -85,6 +93,9 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
             sim_cluster->has[FEATURE_LOCK_ORDER] && !sim_cluster->has[FEATURE_ORDER_SPILLS],
         .compacts_always = !sim_cluster->has[FEATURE_MIXED] &&
                            seed_chance(sim_cluster->seed, "compacts always", 0.4),
+        .waiting_ops_bytes = is_throttled ? 32 : 0,
+        .unsent_bytes = is_throttled ? unsent_bytes_at_times : NULL,
+        .links = node,
         .long_read_pause_us = sim_cluster->long_read_pause_us,
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,

@@ -213,6 +213,13 @@ struct ddl_quota quota_of_dictionary(const struct session *session) {
 }
 
 enum status quota_refuse_dictionary(struct session *session, enum ddl_excess excess) {
+    if (excess == DDL_EXCEEDS_MEMORY)
+        return diagnostics_error_text(
+            session->frame->diagnostics, ER_USER_LIMIT_REACHED,
+            "User '%s' has exceeded its share of the storage daemons' memory for "
+            "'dictionary_bytes'. "
+            "Drop some of its tables, views or routines, or raise --memory",
+            arena_text(session->frame->arena, session->quota.account->name.user));
     return quota_refuse(session, QUOTA_DICTIONARY_BYTES,
                         excess == DDL_EXCEEDS_SHARE ? QUOTA_EXCEEDS_SHARE : QUOTA_EXCEEDS_TOTAL);
 }

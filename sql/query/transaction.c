@@ -124,6 +124,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
             isolation_of((enum ast_isolation)transaction->next_isolation, session->settings),
         .kind = kind,
         .is_of_client = true,
+        .account = session->quota.account->key_hash,
         .access = is_read_only ? TXN_READ_ONLY : TXN_READ_WRITE,
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,
@@ -429,14 +430,20 @@ enum status transaction_leave_statement(struct session *session, const struct tx
     return status;
 }
 
-static enum status report_too_large(struct diagnostics *diagnostics, const char *node,
-                                    uint32_t limit_mib) {
+static enum status report_limit(struct diagnostics *diagnostics, const char *node,
+                                uint32_t detail) {
+    if (detail & ROW_LIMIT_DETAIL)
+        return diagnostics_error_text(
+            diagnostics, ER_RECORD_FILE_FULL,
+            "The row is too large for the memory of %s: it needs more than %u MiB with its index "
+            "entries. Each word of a FULLTEXT index and each value of a multi-valued index repeats "
+            "the primary key, so shorten that key or the value, or raise --memory",
+            node, detail & LIMIT_DETAIL_MIB);
     return diagnostics_error_text(
         diagnostics, ER_RECORD_FILE_FULL,
-        "The transaction is too large: its keys and locks exceed the limit of %u MiB on %s. "
-        "Commit it in parts: repeat a DELETE with LIMIT, run an UPDATE or INSERT .. SELECT for "
-        "ranges of the primary key, and split the file of a LOAD DATA or use `tessera import`",
-        limit_mib, node);
+        "The open transactions of this account hold too many locks and rows: they exceed its "
+        "share of %u MiB on %s. Commit or roll back some of them, or raise --memory",
+        detail & LIMIT_DETAIL_MIB, node);
 }
 
 void transaction_explain_failure(struct session *session) {
@@ -461,9 +468,10 @@ void transaction_explain_failure(struct session *session) {
     fault->kind = CLUSTER_FAULT_NONE;
     if (!is_explained) return;
     diagnostics_clear(diagnostics);
-    enum status status = cause == STATUS_FULL && fault->txn_limit_mib != 0
-                             ? report_too_large(diagnostics, reason.text, fault->txn_limit_mib)
-                             : diagnostics_error_text(diagnostics, number, format, reason.text);
+    enum status status =
+        cause == STATUS_FULL && (fault->limit_detail & (TXN_LIMIT_DETAIL | ROW_LIMIT_DETAIL))
+            ? report_limit(diagnostics, reason.text, fault->limit_detail)
+            : diagnostics_error_text(diagnostics, number, format, reason.text);
     CHECK(status == STATUS_INVALID);
     diagnostics->cause = cause;
 }

@@ -30,6 +30,15 @@ void memory_set_totals(struct sql_server *server) {
         settings_global(server, VARIABLE_global_connection_memory_limit).u;
 }
 
+bool sql_server_set_resident(struct sql_server *server, uint64_t bytes, uint64_t budget_bytes) {
+    struct quotas *quotas = &server->quotas;
+    const uint64_t ordinary_max = quotas->limits[QUOTA_MEMORY_BYTES].ordinary_max;
+    const uint64_t peak_bytes = bytes - MIN(bytes, quotas->used[QUOTA_MEMORY_BYTES]) + ordinary_max;
+    quotas->unmetered_bytes = MIN(peak_bytes - MIN(peak_bytes, budget_bytes), ordinary_max / 2);
+    if (bytes < budget_bytes / 2) quotas->unmetered_bytes = 0; /* The pressure is over. */
+    return quotas->unmetered_bytes > 0;
+}
+
 /* ---- limits ---- */
 
 /* Unless the session has lowered tmp_table_size below its default, it gets a share of the daemon's
@@ -52,7 +61,10 @@ static enum quota_verdict check_quota(const struct quota_holder *quota, uint64_t
     /* An account that uses little memory is served even if other accounts have used up the total
      * (MEMORY-4). */
     if (of_account <= limits->total / SMALL_ACCOUNT_DIVISOR) return QUOTA_FITS;
-    return quota_check(quota, QUOTA_MEMORY_BYTES, size);
+    const struct quotas *quotas = quota->quotas;
+    const uint64_t of_all = quotas->used[QUOTA_MEMORY_BYTES] + quotas->unmetered_bytes + size;
+    return quota_check_demand(limits,
+                              (struct quota_demand){of_account, of_all, quota->is_administrator});
 }
 
 /* Returns the memory limit that `size` more bytes would exceed, if any. As in MySQL,

@@ -7,6 +7,7 @@
  */
 #include "sql/session/quota.h"
 
+#include "base/hash.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/session.h"
 
@@ -158,6 +159,7 @@ static struct quota_account *account_find_or_add(struct quotas *quotas,
     account = arena_new(&arena, struct quota_account);
     account->arena = arena;
     account->key = key;
+    account->key_hash = hash_bytes(key);
     account->name = quota_account_name(key);
     slice_map_put(&quotas->accounts, key, account);
     return account;

@@ -55,6 +55,7 @@ struct quota_limits {
 struct quota_account {
     struct arena arena; /* This struct itself is allocated in the arena. */
     struct slice key;
+    uint64_t key_hash;
     struct account_name name;
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
     uint32_t holder_count;
@@ -68,6 +69,8 @@ struct quotas {
     struct quota_limits limits[QUOTA_RESOURCE_COUNT];
     uint64_t totals[QUOTA_RESOURCE_COUNT]; /* The values given to quota_set_total. */
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
+    uint64_t
+        unmetered_bytes; /* The memory that connections leave to the rest of the process (M1). */
     struct slice_map accounts; /* Maps an account's key to its struct quota_account. */
 };
 

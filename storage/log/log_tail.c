@@ -121,7 +121,9 @@ void log_tail_trim(struct log_tail *tail, uint64_t position, size_t bytes_kept) 
     while (tail->oldest != NULL) {
         struct log_tail_chunk *chunk = tail->oldest;
         if (chunk->first + chunk->count > position + 1) return;
-        if (tail->bytes - chunk->used < bytes_kept) return;
+        /* One wide row must not multiply the memory that each shard keeps. */
+        const bool is_oversized = chunk->used > MAX(bytes_kept, 8 * LOG_TAIL_CHUNK_BYTES);
+        if (tail->bytes - chunk->used < bytes_kept && !is_oversized) return;
         if (chunk == tail->newest && bytes_kept == 0 && chunk->used < chunk->size / 2) {
             /* Keep the newest chunk, or a quiet shard would allocate a new chunk for each record.
              */

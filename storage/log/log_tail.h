@@ -47,7 +47,7 @@ void log_tail_append(struct log_tail *tail, struct slice record);
 /* Truncates the in-memory log, discarding the records above `position`. */
 void log_tail_cut(struct log_tail *tail, uint64_t position);
 /* Frees old chunks that hold only records at or below `position`, as long as at least `bytes_kept`
- * bytes remain. */
+ * bytes remain. A chunk with one very long record is not kept for that. */
 void log_tail_trim(struct log_tail *tail, uint64_t position, size_t bytes_kept);
 
 /* Returns the encoded record at `position`, which must be in the tail. */

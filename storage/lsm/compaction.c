@@ -12,11 +12,14 @@
  *   (COMPACTION-3) No compaction reads a file that is known to be damaged, until its holes are
  *       filled (hole.h). Newer files rest on top of it. If no level is left for them, the
  *       oldest run of level 0 becomes one.
+ *   (COMPACTION-4) A merge holds one block of each run, and a block holds at least one row. Runs
+ *       with wide rows are therefore merged a few at a time.
  */
 #include "storage/lsm/private.h"
 
 #define LEVEL_RATIO            5
 #define COMPACTION_BUFFERS_MAX 25
+#define HELD_BYTES_MIN         (8 * MIB) /* COMPACTION-4 */
 #define CHEAP_RATIO            4 /* A merge is cheap up to this many old bytes for each new one. */
 #define LEVEL0_SHARE           3 /* Level 0 is also due at a third of the levels' size. */
 #define RUNS_MERGED_MAX        RUNS_STALLED
@@ -192,6 +195,26 @@ static bool push_file(struct lsm_tree *tree, uint32_t height, uint32_t index, st
     return true;
 }
 
+/* Estimates the largest block of the files by the average entry of each key space. */
+static uint64_t run_block_bytes(struct sorted_run files) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < files.count; i++) {
+        for (uint32_t k = 0; k < files.files[i]->listed_count; k++) {
+            const struct listed_space *space = &files.files[i]->listed[k];
+            bytes = MAX(bytes, space->plain_bytes / MAX(space->entry_count, (uint64_t)1));
+        }
+    }
+    return bytes;
+}
+
+/* COMPACTION-4 */
+static bool selection_fits_memory(const struct lsm_tree *tree, const struct selection *selection) {
+    uint64_t bytes = 0;
+    for (uint32_t height = selection->low; height <= selection->high; height++)
+        bytes += run_block_bytes(tree_overlap(tree, height, selection->range));
+    return bytes <= MAX(2 * tree->lsm->options.buffer_bytes, HELD_BYTES_MIN);
+}
+
 /* Brings down a file of level 0 with its neighbours in as many runs as one compaction can take. */
 static bool push_together(struct lsm_tree *tree, uint32_t height, uint32_t index,
                           struct effects *out) {
@@ -201,6 +224,7 @@ static bool push_together(struct lsm_tree *tree, uint32_t height, uint32_t index
          count = count * 2 / 3) {
         const struct selection selection =
             select_around(tree, (struct sorted_run){&file, 1}, low, low + count - 1);
+        if (count > 2 && !selection_fits_memory(tree, &selection)) continue;
         const struct descent descent = descent_of(tree, &selection);
         if (descent.kind == DESCENT_MOVE)
             move(tree, file, height, descent.target);

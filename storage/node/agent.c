@@ -295,6 +295,15 @@ static void agent_on_beat(struct store *store, const struct message *message, st
         answer->beat.log_floors = directory_log_floors(store, out->arena);
 }
 
+/* Returns the memory that is left for definitions. It adds 1, because 0 means unknown (M6). */
+static uint64_t dictionary_room_bytes(const struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    if (configuration == NULL || configuration->format_level < FORMAT_LEVEL_0_10) return 0;
+    const struct memory *memory = &store->common.memory;
+    const uint64_t bytes_max = memory_pin_bytes(memory, MEMORY_PINS_MAX);
+    return bytes_max - MIN(bytes_max, memory->pinned_bytes) + 1;
+}
+
 static void agent_beat(struct store *store, struct effects *out) {
     CHECK(store->common.incarnation != 0);
     struct agent *agent = &store->agent;
@@ -307,6 +316,7 @@ static void agent_beat(struct store *store, struct effects *out) {
     report.led_shards = store_led_shards(store, out->arena);
     report.sync_us = disk_watch_take_delay_us(store);
     report.is_sealed = drain_is_sealed(store);
+    report.dictionary_room_bytes = dictionary_room_bytes(store);
     agent_message(store, MESSAGE_BEAT, store->common.leader.node, out)->beat = report;
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];

@@ -264,8 +264,8 @@ static bool goal_update(struct store *store) {
     struct evict *own = &store->evict;
     const struct memory *memory = &store->common.memory;
     const uint32_t count = memory_attainable_pages(memory);
-    const uint32_t usual =
-        memory->kept_page_count[MEMORY_GROW] + MEMORY_LEVEL_FULL * memory->margin_page_count;
+    const uint32_t usual = memory->kept_page_count[MEMORY_GROW] +
+                           MEMORY_LEVEL_FULL * memory->margin_page_count + memory->lent_page_count;
     if (count < usual) {
         own->goal_page_count = MAX(own->goal_page_count, usual);
     } else if (own->goal_page_count == 0 && memory->eviction.is_wanted &&
@@ -370,6 +370,16 @@ enum status evict_make_room(struct store *store) {
     return STATUS_END;
 }
 
+bool store_set_resident(struct store *store, uint64_t bytes, uint64_t budget_bytes) {
+    struct memory *memory = &store->common.memory;
+    const uint32_t lent_count = memory->lent_page_count;
+    if (store->common.stop_reason != NULL) return false;
+    memory_lend(memory, bytes, budget_bytes, store->common.options.discard_pages);
+    /* The next step computes the goal anew. */
+    if (memory->lent_page_count != lent_count) store->evict.goal_page_count = 1;
+    return memory->lent_page_count > 0;
+}
+
 /* ---- status ---- */
 
 void evict_describe(const struct store *store, struct json_builder *json) {
@@ -389,6 +399,7 @@ void evict_describe(const struct store *store, struct json_builder *json) {
     json_add_number(&cache, "misses", sum.miss_count);
     json_add_number(&cache, "evictions", sum.eviction_count);
     json_add_number(&cache, "limit_bytes", memory_limit_bytes(memory));
+    json_add_number(&cache, "lent_bytes", (uint64_t)memory->lent_page_count * MEMORY_PAGE_BYTES);
     json_add_number(&cache, "pinned_bytes", memory->pinned_bytes);
     json_add_number(&cache, "pinned_limit_bytes", memory_pin_bytes(memory, MEMORY_PINS_FULL));
     json_add_bool(&cache, "is_warming", is_warming);

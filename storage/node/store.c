@@ -70,20 +70,11 @@ static enum status store_make_room(struct shard *shard) {
     return defragment_insist(store) ? STATUS_END : STATUS_FULL;
 }
 
-static uint64_t store_txn_kept_bytes(struct shard *shard, const struct shard_txn *txn) {
-    const struct store *store = CONTAINER_OF(shard->store, struct store, common);
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        const struct shard_txn *part = participant_find(store->shards[i], txn->id);
-        if (part != NULL) bytes += participant_kept_bytes(store->shards[i], part);
-    }
-    return bytes;
-}
-
 void store_limit_memory(struct store *store, uint64_t bytes) {
     struct store_common *common = &store->common;
     common->budget = budget_divide(&common->options, MIN(bytes, common->options.memory_bytes));
     memory_set_limit(&common->memory, common->budget.row_bytes);
+    common->waiting_ops.share_bytes = common->budget.waiting_ops_bytes;
 }
 
 static void store_open_files(struct store_common *common) {
@@ -118,7 +109,6 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
     store->common.make_room = store_make_room;
-    store->common.txn_kept_bytes = store_txn_kept_bytes;
     store->common.options = *options;
     if (options->step_work == 0) store->common.options.step_work = STEP_WORK_MAX;
     if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;
@@ -155,6 +145,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
     cpu_quotas_open(&store->common.cpu_quotas, options->source);
+    store_accounts_open(&store->common.accounts, options->source);
     store_open_files(&store->common);
     store->common.floors = arena_new(&store->common.store_arena, struct floors);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
@@ -191,6 +182,7 @@ void store_close(struct store *store) {
         schedule_close(&store->schedule);
         agent_close(&store->agent);
         cpu_quotas_close(&store->common.cpu_quotas);
+        store_accounts_close(&store->common.accounts);
         directory_close(&store->directory);
         memory_close(&store->common.memory);
     }
@@ -943,6 +935,8 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.budget.total_bytes);
+    json_add_number(json, "transaction_bytes", store->common.accounts.bytes);
+    json_add_bool(json, "refuses_writes", participant_refuses_writes(&store->common));
     evict_describe(store, json);
     describe_allocations(&store->common.memory, json);
     if (store->recovery != NULL) {

@@ -56,6 +56,9 @@ struct fragment_pins {
 };
 /* Adds a key, which need not be resident yet. pins->names must have an arena. */
 void fragment_pin(const struct fragment *fragment, struct slice key, struct fragment_pins *pins);
+/* Does the same for the stub of a long row, but leaves its parts evictable. */
+void fragment_pin_stub(const struct fragment *fragment, struct slice key,
+                       struct fragment_pins *pins);
 void fragment_unpin_all(struct fragment_pins *pins);
 
 /* The progress of a pass that loads all rows. Start with an empty `resume`. */
@@ -107,5 +110,7 @@ struct fragment_cache_totals {
     uint64_t eviction_count;
 };
 struct fragment_cache_totals fragments_cache_totals(const struct fragments *fragments);
+/* Returns the newest version of a resident row, even if it is pending, or an empty slice. */
+struct slice fragment_newest_row(const struct fragment *fragment, const struct fragment_key *key);
 
 #endif

@@ -116,12 +116,20 @@ static uint64_t pin_name(const struct fragment *fragment, struct slice key) {
     return key_hash(key) + fragment->table_id;
 }
 
-void fragment_pin(const struct fragment *fragment, struct slice key, struct fragment_pins *pins) {
+static void pin_add(const struct fragment *fragment, uint64_t name, struct fragment_pins *pins) {
     struct map *counts = &fragment->owner->pin_counts;
-    const uint64_t name = pin_name(fragment, key);
     map_put(counts, name, (void *)((uintptr_t)map_find(counts, name) + 1));
     pins->fragments = fragment->owner;
     buffer_append_le64(&pins->names, name);
+}
+
+void fragment_pin(const struct fragment *fragment, struct slice key, struct fragment_pins *pins) {
+    pin_add(fragment, pin_name(fragment, key), pins);
+}
+
+void fragment_pin_stub(const struct fragment *fragment, struct slice key,
+                       struct fragment_pins *pins) {
+    pin_add(fragment, ~pin_name(fragment, key), pins);
 }
 
 void fragment_unpin_all(struct fragment_pins *pins) {
@@ -139,8 +147,10 @@ bool row_has_pin(const struct fragment *fragment, const struct row_anchor *ancho
     const struct map *counts = &fragment->owner->pin_counts;
     if (counts->count == 0) return false;
     const struct slice key = row_key(anchor);
-    return map_find(counts, pin_name(fragment, anchor_is_part(anchor) ? stub_row_key(key) : key)) !=
-           NULL;
+    if (anchor_is_part(anchor))
+        return map_find(counts, pin_name(fragment, stub_row_key(key))) != NULL;
+    const uint64_t name = pin_name(fragment, key);
+    return map_find(counts, name) != NULL || map_find(counts, ~name) != NULL;
 }
 
 /* ---- one row ---- */

@@ -287,7 +287,7 @@ static bool may_prefetch(const struct fragment *fragment) {
     return lsm_may_prefetch(lsm_of_tree(fragment->owner->tree));
 }
 
-static struct slice newest_row_of(const struct fragment *fragment, const struct fragment_key *key) {
+struct slice fragment_newest_row(const struct fragment *fragment, const struct fragment_key *key) {
     const struct memory *memory = fragment_memory(fragment);
     const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
     if (row == MEMORY_NONE) return SLICE_EMPTY;
@@ -297,7 +297,7 @@ static struct slice newest_row_of(const struct fragment *fragment, const struct 
 enum status fragment_load_parts(struct fragment *fragment, const struct fragment_key *key,
                                 enum memory_need need) {
     if (!fragment_has_cold_rows(fragment)) return STATUS_OK;
-    const struct slice bytes = newest_row_of(fragment, key);
+    const struct slice bytes = fragment_newest_row(fragment, key);
     if (!row_is_stub(bytes)) return STATUS_OK;
     const struct stub stub = stub_open(bytes);
     struct buffer *part_key = &fragment->owner->prefix;
@@ -315,7 +315,7 @@ enum status fragment_load_parts(struct fragment *fragment, const struct fragment
 }
 
 uint32_t fragment_parts_writer(const struct fragment *fragment, const struct fragment_key *key) {
-    const struct slice bytes = newest_row_of(fragment, key);
+    const struct slice bytes = fragment_newest_row(fragment, key);
     if (!row_is_stub(bytes)) return WRITER_NONE;
     const struct stub stub = stub_open(bytes);
     struct buffer *part_key = &fragment->owner->prefix;

@@ -180,6 +180,8 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
     if (PLANTED(SPLIT_CHANGE)) lsm_manifest_release(lsm_manifest_capture(fragment->owner->tree));
     for (uint32_t i = 1; i < fragment->index_count; i++) {
         const struct entry_bytes bytes = index_append(fragment, i, &fragment->indexes[i], change);
+        /* The step must end after a heavy row, so that the next one waits for a flush (M4). */
+        fragment->owner->copy_work += (bytes.added + bytes.removed) / KIB;
         if (index_counts_row(fragment, i, change->key)) index_count(&fragment->indexes[i], bytes);
     }
 }

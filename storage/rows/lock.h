@@ -179,6 +179,8 @@ bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_end
 
 /* Returns the number of locks and ranges that the owner holds or waits for. */
 uint64_t lock_count_of(const struct lock_table *table, uint32_t owner_number);
+/* Returns the memory of the owner's range locks, whose keys may be long. */
+uint64_t lock_range_bytes_of(const struct lock_table *table, uint32_t owner_number);
 /* Returns the number of locks that have a holder or a waiter. */
 uint64_t lock_count(const struct lock_table *table);
 uint32_t lock_wait_count(const struct lock_table *table);

@@ -96,6 +96,7 @@ struct lock_owner {
     uint64_t implicit_lists; /* a bit for each hash list of tables where it has implicit locks */
     uint32_t replaced_count; /* its row locks that ranges or pending versions have replaced */
     uint32_t round_replaced_count; /* those that the ranges of its current round have replaced */
+    uint64_t range_bytes;
     /* The number of this transaction's gate lock, or 0 if it has none. The gate is an exclusive
      * lock that stands for all its range locks, and writers that a range blocks wait on it
      * (RANGE-LOCK-2). */

@@ -98,6 +98,7 @@ struct memory_compaction {
     uint32_t pinned_gain;  /* the pages that the last futile pass could not gain */
     uint64_t begin_used_bytes;
     uint64_t pass_count, moved_bytes;
+    uint32_t lend_count; /* the calls of memory_lend */
     uint64_t room_count; /* grows whenever requests that wait for memory should try again */
 };
 
@@ -123,6 +124,9 @@ struct memory {
     uint64_t allocation_count; /* live allocations */
     uint64_t touch_count;      /* allocations plus frees so far, as a measure of work */
     uint32_t margin_page_count;
+    /* Eviction keeps this many more pages free, because the process needs their memory (M1). It
+     * refuses no allocation. */
+    uint32_t lent_page_count;
     /* The memory of the dictionary, of table definitions, and of tables with STORAGE MEMORY. */
     uint64_t pinned_bytes;
     uint64_t disk_table_bytes; /* the memory of tables with STORAGE DISK */
@@ -179,7 +183,8 @@ static inline bool memory_has_pages(const struct memory *memory, uint32_t page_c
            (uint64_t)memory->kept_page_count[need] + page_count;
 }
 static inline bool memory_has_level(const struct memory *memory, enum memory_level level) {
-    return memory_has_pages(memory, level * memory->margin_page_count, MEMORY_GROW);
+    const uint32_t lent_count = level == MEMORY_LEVEL_SHORT ? 0 : memory->lent_page_count;
+    return memory_has_pages(memory, level * memory->margin_page_count + lent_count, MEMORY_GROW);
 }
 /* Returns whether eviction has fallen behind, or finds nothing. A full cache is not short. */
 static inline bool memory_is_short(const struct memory *memory) {

@@ -108,7 +108,8 @@ bool memory_compact_begin(struct memory *memory) {
     if (!own->is_wanted) {
         const uint32_t hole_count = hole_pages(memory);
         own->pinned_gain = MIN(own->pinned_gain, hole_count);
-        const uint32_t free_count = pages_available(memory, memory->kept_page_count[MEMORY_GROW]);
+        const uint32_t free_count =
+            pages_available(memory, memory->kept_page_count[MEMORY_GROW] + memory->lent_page_count);
         if (hole_count < free_count) return false;
         const uint32_t worthwhile = own->pinned_gain + gain_min(memory);
         if (!memory_has_gain(memory, MAX(worthwhile, free_count))) return false;
@@ -161,6 +162,47 @@ void memory_discard_excess(struct memory *memory, uint32_t *page_io,
         }
         end = first - 1;
     }
+}
+
+/* ---- pages for the rest of the process (M1) ---- */
+
+/* Discards the `count` highest free pages that are resident, because the lowest are used first.
+ * Returns the pages that were resident before. The kernel may fill discarded pages again to form a
+ * huge page, so each call repeats the discards in one window of the region. */
+static uint32_t pages_discard(struct memory *memory, uint64_t count,
+                              void (*discard)(uint8_t *pages, size_t size)) {
+    const uint32_t window =
+        memory->compaction.lend_count++ % (memory->page_top / DISCARD_PAGES_MAX + 1);
+    uint32_t resident_count = memory->page_top;
+    size_t size = 0;
+    for (uint32_t page = memory->page_top; page-- > 0;) { /* Page 0 is never free. */
+        bool goes = page_is_free(memory, page);
+        if (goes && memory->pages[page].state == PAGE_DISCARDED) {
+            resident_count--;
+            goes = page / DISCARD_PAGES_MAX == window;
+        } else {
+            goes = goes && count > 0;
+            count -= goes;
+        }
+        if (goes) {
+            memory->pages[page].state = PAGE_DISCARDED;
+            size += MEMORY_PAGE_BYTES;
+        } else if (size > 0) {
+            discard(memory_at(memory, (page + 1) * PAGE_UNITS), size);
+            size = 0;
+        }
+    }
+    return resident_count;
+}
+
+void memory_lend(struct memory *memory, uint64_t resident_bytes, uint64_t goal_bytes,
+                 void (*discard)(uint8_t *pages, size_t size)) {
+    const uint64_t all = resident_bytes / MEMORY_PAGE_BYTES, goal = goal_bytes / MEMORY_PAGE_BYTES;
+    const uint64_t excess = MIN(all - MIN(all, goal), (uint64_t)DISCARD_PAGES_MAX);
+    const uint64_t own = pages_discard(memory, excess, discard), limit = limit_page(memory);
+    const uint64_t with_full_cache = all - MIN(all, own) + limit;
+    memory->lent_page_count =
+        (uint32_t)MIN(with_full_cache - MIN(with_full_cache, goal), limit / 3 * 2);
 }
 
 /* ---- closing and reopening pages ---- */

@@ -28,6 +28,10 @@ bool memory_compact_excess(struct memory *memory);
  * cursor *page_io descends, and wraps around. */
 void memory_discard_excess(struct memory *memory, uint32_t *page_io,
                            void (*discard)(uint8_t *pages, size_t size));
+/* Makes room in a process that has `resident_bytes`, and should have at most `goal_bytes` (M1). It
+ * passes free pages to `discard`, and sets lent_page_count, to at most 2/3 of the limit. */
+void memory_lend(struct memory *memory, uint64_t resident_bytes, uint64_t goal_bytes,
+                 void (*discard)(uint8_t *pages, size_t size));
 /* Continues the stage CLOSING or REOPENING, for the cost of about `budget` rows. */
 void memory_compact_sweep(struct memory *memory, uint32_t budget);
 /* Ends the stage MOVING. */

@@ -8,8 +8,9 @@ enum { CLASS_COUNT = 62, LIST_RUN = 0xff, PAGE_UNITS = MEMORY_PAGE_BYTES / MEMOR
 
 enum page_state {
     PAGE_OPEN,
-    PAGE_CLOSED, /* compaction is emptying the page, so it serves no allocation */
-    PAGE_PINNED, /* the page is open again, because the last compaction could not empty it */
+    PAGE_CLOSED,    /* compaction is emptying the page, so it serves no allocation */
+    PAGE_PINNED,    /* the page is open again, because the last compaction could not empty it */
+    PAGE_DISCARDED, /* the page is free, and memory_lend has returned it to the kernel */
 };
 
 struct memory_page {

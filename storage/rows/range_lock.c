@@ -92,6 +92,10 @@ static size_t range_bytes(size_t lower_size, size_t upper_size) {
     return sizeof(struct range) + lower_size + upper_size;
 }
 
+uint64_t lock_range_bytes_of(const struct lock_table *table, uint32_t owner_number) {
+    return owner_at(table, owner_number)->range_bytes;
+}
+
 static void range_link(struct lock_table *table, uint32_t handle) {
     struct range *range = range_at(table->memory, handle);
     struct range_set *set = set_at(table, range->set);
@@ -111,6 +115,7 @@ static void range_link(struct lock_table *table, uint32_t handle) {
     owner->mode_counts[range->row_mode]++;
     table->cover_counts[list_of(set->place.table_id)] += range->row_mode != LOCK_NONE;
     range_tree_insert(table->memory, &set->roots[range->row_mode], handle);
+    owner->range_bytes += range_bytes(range->lower_size, range->upper_size);
 }
 
 static enum status range_make(struct lock_table *table, uint32_t set,
@@ -154,6 +159,7 @@ static void range_drop(struct lock_table *table, uint32_t handle) {
     owner->mode_counts[range->row_mode]--;
     table->cover_counts[list_of(set_at(table, set)->place.table_id)] -=
         range->row_mode != LOCK_NONE;
+    owner->range_bytes -= range_bytes(range->lower_size, range->upper_size);
     memory_give(table->memory, handle, range_bytes(range->lower_size, range->upper_size));
     set_forget_empty(table, set);
 }

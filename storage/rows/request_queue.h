@@ -44,11 +44,19 @@ struct request_progress {
     size_t counted_bytes;
 };
 
+/* The operations that the waiting WRITE requests of a store keep, and could drop (M3). */
+struct waiting_ops {
+    uint64_t bytes, share_bytes;
+    uint64_t read_bytes; /* the large parameters of the READ requests that wait */
+    uint64_t invite_us;  /* when the next request may ask for its operations again */
+};
+
 struct request {
     struct list_link link; /* in the queue of the event that it waits for (REQUEST-QUEUE-1) */
     struct list_link all_link;
     struct arena request_arena;
     struct message *message; /* a copy in request_arena */
+    uint8_t *ops; /* the operations of that message if they count as waiting_ops, or NULL */
     enum request_wait wait;
     uint64_t id;          /* unique and ascending; matches a granted lock to its request */
     uint32_t writer_slot; /* the writer slot of its transaction, or WRITER_NONE */
@@ -78,6 +86,7 @@ struct request {
 
 struct request_queue {
     struct chunk_source *source;
+    struct waiting_ops *waiting_ops; /* If the owner leaves it NULL, no operations are dropped. */
     struct pool pool;
     struct list ready;            /* requests that can run again, in order (REQUEST-QUEUE-2) */
     struct list all;              /* all requests, oldest first */
@@ -90,9 +99,12 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
 /* Frees all requests without answering them. */
 void request_queue_close(struct request_queue *queue);
 /* Creates a request with a copy of `message`. Returns NULL if count_max requests exist, and the
- * caller then answers BUSY. */
+ * caller then answers BUSY. A large READ may get that too, and the copy of a WRITE may lack its
+ * operations (M3). */
 struct request *request_take(struct request_queue *queue, const struct message *message);
 void request_give(struct request_queue *queue, struct request *request);
+/* Keeps half of the share of waiting_ops from requests that now wait for another request. */
+void request_begin_long_wait(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
 /* Sets the deadline of a request that waits for an outcome, a bucket or the disk.

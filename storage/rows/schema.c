@@ -33,6 +33,10 @@
 #define EVICTION_CANDIDATES_MAX 64   /* tables that one eviction pass examines */
 #define WORK_TABLES_MAX         64   /* tables that one schema_work call advances */
 #define LOAD_WORK_ROWS          16u  /* the cost of loading a table, in rows */
+/* The cache of layouts shrinks to this while the process lacks memory (M1). */
+#define TABLES_LOADED_MIN 64
+/* The structs of a table and its fragment. They are on the heap, but count as pinned (M6). */
+#define TABLE_HEAP_BYTES 640
 
 void schema_open(struct shard_schema *schema, struct chunk_source *source, struct memory *memory,
                  struct fragments *fragments) {
@@ -88,8 +92,9 @@ static bool table_may_unload(const struct shard_table *table) {
 }
 
 void schema_evict(struct shard_schema *schema) {
-    for (uint32_t i = 0; i < EVICTION_CANDIDATES_MAX && schema->loaded_count > TABLES_LOADED_MAX;
-         i++) {
+    const uint32_t count_max =
+        schema->memory->lent_page_count > 0 ? TABLES_LOADED_MIN : TABLES_LOADED_MAX;
+    for (uint32_t i = 0; i < EVICTION_CANDIDATES_MAX && schema->loaded_count > count_max; i++) {
         struct shard_table *table =
             CONTAINER_OF(list_first(&schema->loaded), struct shard_table, loaded_link);
         if (!table->is_used && table_may_unload(table)) {
@@ -129,7 +134,7 @@ bool schema_evict_rows(struct shard_schema *schema, struct shard_table *table,
 /* ---- tables ---- */
 
 static void definition_give(struct shard_schema *schema, uint32_t handle, size_t size) {
-    schema->memory->pinned_bytes -= size;
+    schema->memory->pinned_bytes -= size + TABLE_HEAP_BYTES;
     memory_give(schema->memory, handle, size);
 }
 
@@ -370,7 +375,7 @@ static enum status definition_keep(struct shard_schema *schema, struct slice byt
     enum status status = memory_take(schema->memory, bytes.size, MEMORY_APPLY, allocation_out);
     if (status != STATUS_OK) return status;
     memcpy(memory_at(schema->memory, *allocation_out), bytes.data, bytes.size);
-    schema->memory->pinned_bytes += bytes.size;
+    schema->memory->pinned_bytes += bytes.size + TABLE_HEAP_BYTES;
     return STATUS_OK;
 }
 

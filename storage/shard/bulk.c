@@ -172,12 +172,24 @@ static enum status ops_prepare(const struct fragment_schema *layout, struct slic
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
+/* A record is applied in one step, so it has the limit of a single row (M4). */
+static bool ops_are_too_heavy(const struct shard *shard, const struct fragment_schema *layout,
+                              struct slice ops, struct arena *arena) {
+    struct reader reader = reader_of(ops);
+    uint64_t weight = 0;
+    for (struct pack_op op; unpack_op(&reader, &op);)
+        weight += budget_row_weight(layout, op.key, op.row, arena);
+    return weight > shard->store->budget.row_weight_max;
+}
+
 static enum status on_rows(struct shard *shard, const struct message *message,
                            const struct shard_table *table, struct effects *out) {
     const struct bulk_request *bulk = &message->bulk_request;
     struct record record = {.kind = RECORD_BULK_ROWS,
                             .bulk_rows = {bulk->table_id, bulk->number, bulk->ops}};
     enum status status = ops_prepare(table->layout, &record.bulk_rows.ops, out->arena);
+    if (status == STATUS_OK && ops_are_too_heavy(shard, table->layout, bulk->ops, out->arena))
+        return STATUS_UNSUPPORTED; /* The client then writes the rows in transactions. */
     if (status == STATUS_OK) status = replica_check_disks(shard, DISK_SHORT, &message->header, out);
     return status == STATUS_OK ? request_log(shard, message, &record, out) : status;
 }

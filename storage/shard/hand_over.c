@@ -51,6 +51,7 @@ struct hand_over_attempt *hand_over_open(struct shard *shard) {
     attempt->deadline_us = UINT64_MAX;
     attempt->obstacle = "";
     request_queue_open(&attempt->held, store->options.source, HELD_MAX);
+    attempt->held.waiting_ops = &store->waiting_ops;
     list_open(&attempt->outgoing);
     list_open(&attempt->incoming);
     list_open(&attempt->check.waiting);

@@ -8,6 +8,8 @@
 
 #include "storage/rows/ghost_list.h"
 #include "storage/rows/memory.h"
+#include "storage/rows/request_queue.h"
+#include "storage/state/accounts.h"
 #include "storage/state/budget.h"
 #include "storage/state/cpu_quotas.h"
 #include "storage/state/disks.h"
@@ -34,8 +36,11 @@ struct store_common {
      * again, NOT_CACHED if it must wait for a flush, and FULL if nothing can be freed. Only the
      * store knows all shards, so it supplies this. */
     enum status (*make_room)(struct shard *shard);
-    /* Returns the sum of participant_kept_bytes for this transaction over all shards. */
-    uint64_t (*txn_kept_bytes)(struct shard *shard, const struct shard_txn *txn);
+    struct store_accounts accounts;
+    struct waiting_ops waiting_ops;
+    const struct shard_txn *parts_loader; /* PARTICIPANT-LOAD-7; it may be NULL */
+    uint64_t large_ending_us;  /* when a large transaction was last being logged or stamped, or 0 */
+    uint64_t refuses_until_us; /* A request has got no memory shortly before this. */
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct lsm *lsm;

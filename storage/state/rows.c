@@ -141,10 +141,12 @@ enum status shard_apply_image(struct shard *shard, struct fragment *fragment,
     return fragment_apply(fragment, &blind);
 }
 
-/* The size of a delete does not tell its cost, because it may load a part of a long row. */
+/* The size of an operation does not tell its cost. A delete may load a part of a long row, and the
+ * index entries of one row may fill the write buffers (M4). */
 static enum status apply_charged(struct shard *shard, struct fragment *fragment,
                                  const struct fragment_image *image, uint32_t *rows_io) {
     if (*rows_io == 0) return STATUS_END;
+    if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
     const uint64_t before = image->is_delete ? fragments_search_work(shard->fragments) : 0;
     const enum status status = shard_apply_image(shard, fragment, image);
     const uint64_t after = image->is_delete ? fragments_search_work(shard->fragments) : 0;

@@ -66,6 +66,7 @@ struct follower_reads {
 struct follower_reads *follower_reads_open(struct shard *shard) {
     struct follower_reads *reads = arena_new(&shard->store->store_arena, struct follower_reads);
     request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
+    reads->queue.waiting_ops = &shard->store->waiting_ops;
     list_open(&reads->arrived);
     list_open(&reads->batch);
     for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) list_open(&reads->disk_waiting[i]);

@@ -116,8 +116,16 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
         return STATUS_OK;
     else if (run->request == NULL || !run->request->is_counted)
         return STATUS_WRONG_ORDER;
-    run->txn->gate_since_us = 0;
-    run->txn->gated_row.table_id = 0;
+    run->has_entered = true;
+    run->entered_slot = run->txn->slot;
+    /* An invited WRITE continues the lock wait of the request that it repeats (M3). */
+    if (run->message->header.kind != MESSAGE_WRITE ||
+        run->message->write.resend != RESEND_INVITED) {
+        run->txn->gate_since_us = 0;
+        run->txn->gated_row.table_id = 0;
+    } else if (run->txn->awaited.request_number + 1 == request->request_number) {
+        run->txn->awaited.request_number++;
+    }
     run->txn->met_range = MET_RANGE_NONE;
     txn_note_statement(run->txn, request);
     lock_enter_round(shard->locks, run->txn->slot, request->lock_round);
@@ -149,12 +157,17 @@ bool txn_may_wait_for_memory(const struct run *run) {
     const struct shard *shard = run->shard;
     const struct request *request = run->request;
     struct memory *memory = &shard->store->memory;
-    if (run->limit_detail != 0 || (request != NULL && request->is_last_try)) return false;
+    if (request != NULL && request->is_last_try) return false;
+    if (run->limit_detail != 0) return txn_may_wait_for_share(run);
     const bool has_waited = request != NULL && request->since_us != 0;
     if (!run->exceeds_pins && (memory_want_room(memory) || !has_waited ||
                                !memory_is_exhausted(memory, request->eviction_turn)))
         return true;
     if (!list_is_empty(&shard->participants->stamping)) return true;
+    /* The rows of a commit cannot spill, in any shard, but will soon be evictable. */
+    const uint64_t ending_us = shard->store->large_ending_us;
+    if (!run->exceeds_pins && ending_us != 0 && shard->store->now_us < ending_us + MEMORY_WANTED_US)
+        return true;
     /* A busy shard always has garbage, so the wait for its collection is not renewed. */
     if (has_waited && request->renewal_count > 0) return false;
     /* A pinned table that the client has just truncated may not be dropped here yet. */
@@ -530,6 +543,7 @@ static void run_wait_for_lock(const struct run *run, struct request *request) {
     struct awaited_key *awaited = &run->txn->awaited_key;
     request->wait = REQUEST_LOCK;
     awaited->key = arena_copy(&request->request_arena, awaited->key);
+    request_begin_long_wait(&run->shard->participants->requests, request);
     hot_keys_count_wait(run->shard, awaited);
     wait_report_want(run->shard);
     run_promote_holders(run);
@@ -628,6 +642,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         other = participants->by_slot[end->waits_for];
         request->queued_slot = other->slot;
         request_wait_in(&other->queued, request, REQUEST_TRANSACTION);
+        request_begin_long_wait(&participants->requests, request);
         return;
     case RUN_WAIT_MEMORY: run_wait_for_memory(run, request); return;
     case RUN_WAIT_DISK: run_wait_for_disk(run, request); return;
@@ -669,6 +684,8 @@ static void run_request(struct shard *shard, const struct message *message, stru
         run_suspend(&run, &end);
     else if (request != NULL)
         request_give(&shard->participants->requests, request);
+    txn = request_transaction(shard, run.has_entered ? run.entered_slot : slot);
+    if (txn != NULL) txn_charge(shard, txn);
     /* Start the transaction's next queued request unless this one still blocks it. A non-locking
      * read that now waits for another transaction's outcome does not block it. */
     txn = request_transaction(shard, slot); /* the request may have ended the transaction */
@@ -769,6 +786,7 @@ static bool txn_awaits_eviction(struct shard *shard, const struct shard_txn *txn
 static void run_stamping(struct shard *shard) {
     struct participants *participants = shard->participants;
     if (list_is_empty(&participants->stamping)) return;
+    shard->store->large_ending_us = shard->store->now_us;
     struct list paused;
     list_open(&paused);
     uint32_t rows = participants->work_left;

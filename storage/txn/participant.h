@@ -184,6 +184,8 @@ struct shard_txn {
     struct table_intention *intentions; /* the most recently used one is last */
     uint32_t intention_count, intention_capacity;
     struct table_intention intentions_inline[4];
+    struct store_account *account; /* NULL until this replica runs one of its requests (M5) */
+    uint64_t charged_bytes;
     uint64_t opened_us;
     struct request *suspended; /* its request that waits or is ready to run (PARTICIPANT-2) */
     struct list queued;        /* its later requests, which wait for `suspended` (PARTICIPANT-2) */
@@ -250,6 +252,8 @@ struct participants {
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     uint64_t binlog_retry_us; /* when those that wait for the stream nodes try again, or 0 */
+    /* The large records of the current round, and the position of the last one (M2). */
+    uint64_t round_bytes, round_position;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
     uint64_t stamped_us;  /* when one of them has last stamped a spilled row (PARTICIPANT-END-5) */
     uint64_t damage_retry_us;   /* when those with a damaged_file try again, or 0 */
@@ -290,8 +294,8 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
 void participants_close(struct participants *participants);
 
 struct shard_txn *participant_find(const struct shard *shard, struct writer_id id);
-/* Estimates the memory of the transaction in this shard that spilling cannot free. */
-uint64_t participant_kept_bytes(const struct shard *shard, const struct shard_txn *txn);
+/* Returns whether the store refuses writes, or those of an account, for lack of memory (M5). */
+bool participant_refuses_writes(const struct store_common *store);
 
 /* Runs a transaction's request, such as READ, WRITE, COMMIT or PREPARE. The caller has checked the
  * role and the term. */

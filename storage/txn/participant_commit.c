@@ -57,6 +57,7 @@
 #define AHEAD_BYTES_MIN    MIB
 #define AHEAD_BYTES_MAX    (8 * MIB)
 #define AHEAD_MEMORY_SHARE 256
+#define ROUND_TXN_BYTES    (32 * KIB) /* A smaller commit never waits for a round (M2). */
 /* While the daemon is contended, a part is smaller, and all its shards together stay within a
  * window. A small commit is sent, written and synced after those bytes. */
 #define CONTENDED_PART_BYTES  (32 * KIB)
@@ -370,6 +371,24 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
            store->disks.is_own_low || lsm_pressure(store->lsm) != LSM_RELAXED;
 }
 
+/* Returns whether the transaction's next record belongs to a round (M2). txn_is_ahead lets each
+ * transaction have one unconfirmed record, which is too much if there are hundreds of them. */
+static bool txn_needs_round(const struct shard *shard, const struct shard_txn *txn) {
+    if (txn->chain_first != 0) return txn->position <= shard->log.confirmed;
+    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
+    return writer->bytes + writer->replaced_bytes > ROUND_TXN_BYTES;
+}
+
+/* Begins a new round if the last one is applied, and returns whether the round has room. */
+static bool round_has_room(struct shard *shard) {
+    struct participants *participants = shard->participants;
+    const struct store_common *store = shard->store;
+    if (shard->log.applied >= MIN(participants->round_position, shard->log.appended))
+        participants->round_bytes = 0;
+    return participants->round_bytes <=
+           store->budget.unapplied_bytes * store->even_rows / store->options.step_rows;
+}
+
 /* Returns whether a long transaction must wait until the backups have applied earlier ones
  * (PARTICIPANT-COMMIT-6). It checks at intervals of bytes, so at most two intervals are
  *       unapplied. */
@@ -475,7 +494,9 @@ static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn,
  * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
-    if (shard->log.fed < shard->log.appended || txn_awaits_flush(shard, txn)) {
+    const bool needs_round = txn_needs_round(shard, txn);
+    if (shard->log.fed < shard->log.appended || txn_awaits_flush(shard, txn) ||
+        (needs_round && !round_has_room(shard))) {
         txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
         return;
     }
@@ -511,6 +532,11 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         participant_end(shard, txn, STATUS_ABORTED, out);
         return;
     }
+    if (needs_round || txn->chain_first != 0) shard->store->large_ending_us = shard->store->now_us;
+    if (needs_round) {
+        shard->participants->round_bytes += ops.ops.size;
+        shard->participants->round_position = shard->log.appended + 1;
+    }
     struct record_part part = {.op_count = ops.count, .ops = buffer_slice(&ops.ops)};
     if (status == STATUS_END) { /* more parts follow (PARTICIPANT-COMMIT-2) */
         txn_append_part(shard, txn, part, out);
@@ -522,7 +548,8 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     txn->timestamp = txn_propose_timestamp(shard, txn);
     /* From here on, readers wait for these rows (PARTICIPANT-COMMIT-3). */
     writer_prepare(shard->writers, txn->slot, txn->timestamp);
-    if (txn->chain_first != 0) {
+    /* Replicas keep a PREPARE record in memory until its outcome, but can spill a part (L10). */
+    if (txn->chain_first != 0 || (txn->is_for_prepare && ops.ops.size > ops.bytes_max / 2)) {
         part.state = PART_LAST;
         txn_append_part(shard, txn, part, out);
         part = (struct record_part){0};
@@ -538,17 +565,25 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
 void participant_log_waiting(struct shard *shard, struct effects *out) {
     struct list *waiting = &shard->participants->awaiting_log;
     const struct list_link *last = list_last(waiting), *link = NULL;
+    struct list served;
+    list_open(&served);
     while (link != last && shard->log.fed == shard->log.appended) {
         struct shard_txn *txn = CONTAINER_OF(list_pop_first(waiting), struct shard_txn, work_link);
         CHECK(txn->machine.state != TXN_AWAIT_TIMESTAMP && txn_awaits_append(txn));
         link = &txn->work_link;
         const uint64_t appended = shard->log.appended;
         txn_log(shard, txn, out);
-        if (shard->store->jobs.running != NULL && shard->log.appended > appended) {
-            job_continue(shard, JOB_LOG); /* The next quantum is for the next commit. */
-            return;
+        if (shard->log.appended == appended) continue;
+        /* It goes after the commits that have found no room, or it could take every round. */
+        if (list_last(waiting) == link) {
+            list_remove(&txn->work_link);
+            list_push_last(&served, &txn->work_link);
         }
+        if (shard->store->jobs.running == NULL) continue;
+        job_continue(shard, JOB_LOG); /* The next quantum is for the next commit. */
+        break;
     }
+    list_append(waiting, &served);
 }
 
 /* Returns whether this shard must fetch the snapshot counter as a lower bound (floor) for the

@@ -16,6 +16,8 @@
 
 /* The search for waiters covers this many of the oldest requests. */
 #define SEARCHED_REQUESTS_MAX 256
+/* No event announces the room for which a throttled request waits, so it polls. */
+#define THROTTLE_US 2000
 
 /* ---- inheritance ---- */
 
@@ -138,7 +140,9 @@ void run_enqueue(const struct run *run, struct request *request) {
     request->job = (struct scheduler_entry){.work_class = run_work_class(run),
                                             .flow = flow_of(header),
                                             .kind = job_kind_of(request->message)};
-    if (request->progress != NULL && store->options.long_read_pause_us != 0)
+    if (run->is_throttled)
+        scheduler_hold(&store->scheduler, &request->job, store->now_us + THROTTLE_US);
+    else if (request->progress != NULL && store->options.long_read_pause_us != 0)
         scheduler_hold(&store->scheduler, &request->job,
                        store->now_us + store->options.long_read_pause_us);
     else

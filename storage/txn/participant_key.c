@@ -23,7 +23,11 @@
 /* Returns whether the running request has waited for this lock, in any mode. */
 static bool has_waited_for(const struct run *run, struct lock_name name) {
     const struct awaited_lock *awaited = &run->txn->awaited;
-    return run->request != NULL && awaited->request_number == run->txn->request_count &&
+    const struct message *message = run->message;
+    const bool is_invited = /* It repeats a request that has waited (M3). */
+        message->header.kind == MESSAGE_WRITE && message->write.resend == RESEND_INVITED;
+    return (run->request != NULL || is_invited) &&
+           awaited->request_number == run->txn->request_count &&
            awaited->name.table_id == name.table_id && awaited->name.key_hash == name.key_hash;
 }
 

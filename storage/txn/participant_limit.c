@@ -1,32 +1,109 @@
-/* participant_limit.c: limits the memory that one transaction keeps in a storage daemon (L11).
+/* participant_limit.c: limits the memory that the transactions of one account keep in a store (M5).
  *
- * Only keys and locks count, because the values of rows can spill. The limit thus depends neither
- * on the progress of spilling nor on other transactions, and a refusal waits for no eviction.
- * It is checked before each request, so a transaction can exceed it by the work of one request.
+ * An account may grow while it has at most a multiple of the memory that no account has taken. This
+ * is the dynamic threshold of Choudhury and Hahne (IEEE/ACM Transactions on Networking, 1998). The
+ * share shrinks as more accounts become greedy, so some memory always stays free for the others.
+ * It is checked before each request, so an account can exceed it by the work of one request.
  */
-#include "storage/rows/fragment_spill.h"
 #include "storage/txn/run.h"
 #include "wire/txn_limit.h"
 
 enum {
-    LIMIT_PERCENT = 80, /* of the row memory that is not pinned */
-    LOCK_BYTES = 36,    /* a lock and its share of the hash table */
+    CAPACITY_PERCENT = 80, /* of the row memory that is not pinned */
+    /* The multiples. An account's large transactions stop before its small ones. */
+    LARGE_FACTOR = 2,
+    SMALL_FACTOR = 8,
+    SMALL_TXN_BYTES = 16 * KIB,
+    SMALL_ACCOUNT_BYTES = 128 * KIB, /* An account with less is never refused. */
+    LOCK_BYTES = 36,                 /* a lock and its share of the hash table */
+    RELEASE_US = 1000000,  /* Requests wait while transactions of their account end this often. */
+    REFUSAL_US = 10000000, /* how long the status shows a refusal */
 };
 
-uint64_t participant_kept_bytes(const struct shard *shard, const struct shard_txn *txn) {
-    if (txn->slot == WRITER_NONE) return 0;
-    return (uint64_t)lock_count_of(shard->locks, txn->slot) * LOCK_BYTES;
+/* ---- charges ---- */
+
+/* Estimates the memory that only the transaction's end can free. A large transaction's rows and
+ * their locks can leave for the disk (L11), and it waits for that (ROWS-MEMORY-6). */
+static uint64_t txn_kept_bytes(const struct shard *shard, const struct shard_txn *txn) {
+    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
+    const uint64_t row_bytes = writer->bytes + writer->replaced_bytes;
+    const uint64_t lock_bytes = lock_count_of(shard->locks, txn->slot) * LOCK_BYTES;
+    const uint64_t written_lock_bytes = MIN(writer->write_count * LOCK_BYTES, row_bytes);
+    uint64_t bytes = sizeof *txn + lock_bytes - MIN(lock_bytes, written_lock_bytes) +
+                     lock_range_bytes_of(shard->locks, txn->slot) +
+                     MIN(row_bytes, memory_large_bytes(&shard->store->memory));
+    const struct request *request = txn->suspended;
+    if (request != NULL && request->ops == NULL) bytes += message_size(request->message);
+    return bytes;
 }
 
-enum status txn_check_limit(struct run *run) {
-    const struct store_common *store = run->shard->store;
-    const struct memory *memory = &store->memory;
-    if (participant_kept_bytes(run->shard, run->txn) <= memory_large_bytes(memory))
-        return STATUS_OK;
-    const uint64_t pinned_bytes =
-        MIN(memory->pinned_bytes, memory_pin_bytes(memory, MEMORY_PINS_MAX));
-    const uint64_t limit_bytes = (memory_limit_bytes(memory) - pinned_bytes) / 100 * LIMIT_PERCENT;
-    if (store->txn_kept_bytes(run->shard, run->txn) <= limit_bytes) return STATUS_OK;
-    run->limit_detail = TXN_LIMIT_DETAIL | (uint32_t)(limit_bytes / MIB);
+static void charge_set(struct store_common *store, struct shard_txn *txn, uint64_t bytes) {
+    store->accounts.bytes += bytes - txn->charged_bytes;
+    txn->account->bytes += bytes - txn->charged_bytes;
+    txn->charged_bytes = bytes;
+}
+
+void txn_charge(struct shard *shard, struct shard_txn *txn) {
+    if (txn->account != NULL) charge_set(shard->store, txn, txn_kept_bytes(shard, txn));
+}
+
+void txn_leave_account(struct shard *shard, struct shard_txn *txn) {
+    struct store_common *store = shard->store;
+    struct store_account *account = txn->account;
+    if (account == NULL) return;
+    if (txn->charged_bytes > SMALL_TXN_BYTES) account->released_us = store->now_us;
+    if (account->is_awaited) store->memory.compaction.room_count++;
+    account->is_awaited = false;
+    charge_set(store, txn, 0);
+    store_accounts_leave(&store->accounts, account);
+    txn->account = NULL;
+}
+
+/* ---- shares ---- */
+
+static uint64_t capacity_bytes(const struct memory *memory) {
+    const uint64_t pinned = MIN(memory->pinned_bytes, memory_pin_bytes(memory, MEMORY_PINS_MAX));
+    return (memory_limit_bytes(memory) - pinned) / 100 * CAPACITY_PERCENT;
+}
+
+enum status txn_check_limit(struct run *run, uint64_t account_hash) {
+    struct store_common *store = run->shard->store;
+    struct shard_txn *txn = run->txn;
+    if (txn->account == NULL) txn->account = store_accounts_enter(&store->accounts, account_hash);
+    const struct store_account *account = txn->account;
+    if (account->bytes <= SMALL_ACCOUNT_BYTES) return STATUS_OK;
+    txn_charge(run->shard, txn);
+    const uint64_t capacity = capacity_bytes(&store->memory);
+    const uint64_t left = capacity - MIN(capacity, store->accounts.bytes - account->bytes);
+    const uint64_t factor = txn->charged_bytes > SMALL_TXN_BYTES ? LARGE_FACTOR : SMALL_FACTOR;
+    const uint64_t share = left / (factor + 1) * factor;
+    if (account->bytes <= share) return STATUS_OK;
+    run->limit_detail = TXN_LIMIT_DETAIL | (uint32_t)(share / MIB);
     return STATUS_FULL;
+}
+
+bool txn_may_wait_for_share(const struct run *run) {
+    if ((run->limit_detail & TXN_LIMIT_DETAIL) == 0) return false;
+    struct store_account *account = run->txn->account;
+    account->is_awaited = true;
+    if (run->request == NULL || run->request->renewal_count == 0) return account->txn_count > 1;
+    return run->shard->store->now_us < account->released_us + RELEASE_US;
+}
+
+/* ---- status ---- */
+
+void txn_note_refusal(const struct run *run) {
+    struct store_common *store = run->shard->store;
+    if (run->exceeds_pins || (run->limit_detail & ROW_LIMIT_DETAIL)) return;
+    store->refuses_until_us = store->now_us + REFUSAL_US;
+}
+
+bool participant_refuses_writes(const struct store_common *store) {
+    const struct memory *memory = &store->memory;
+    const bool is_futile = memory->eviction.futile_turn != 0 &&
+                           memory->eviction.futile_turn + 1 == memory->eviction.turn;
+    if (is_futile && !memory_has_pages(memory, 1, MEMORY_GROW)) return true;
+    /* A refusal no longer counts when the transactions that have caused it are over. */
+    return store->now_us < store->refuses_until_us &&
+           (memory_is_short(memory) || store->accounts.bytes > capacity_bytes(memory) / 2);
 }

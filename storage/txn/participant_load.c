@@ -15,6 +15,8 @@
  *   (PARTICIPANT-LOAD-6) A full block cache serves only the request that retries first. That is the
  *       one which has waited longest without progress, so no request starves. A long read gives up
  *       its place whenever it has saved some rows.
+ *   (PARTICIPANT-LOAD-7) The requests of a store take turns to load very long rows. Each could
+ *       otherwise pin a part of its row, until none has room for the rest.
  */
 #include "row/format/stub.h"
 #include "storage/lsm/cursor.h"
@@ -22,6 +24,7 @@
 #include "storage/state/rows.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
+#include "wire/txn_limit.h"
 
 /* A cold row behind a secondary index needs up to six reads, one after the other. */
 #define RESTART_COUNT_MAX 8
@@ -116,8 +119,10 @@ void request_explain_stuck(struct shard *shard, const struct request *request, u
 
 struct run_end run_wait_after(const struct run *run, enum status status) {
     if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
+    if (status == STATUS_FULL && run->is_throttled) return run_yielded();
     if (status == STATUS_FULL && txn_may_wait_for_memory(run))
         return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
+    if (status == STATUS_FULL) txn_note_refusal(run);
     if (status == STATUS_DAMAGED) request_explain_damage(run->shard, run->message, run->out);
     return run_done();
 }
@@ -130,6 +135,40 @@ static bool run_sees_row(const struct run *run, const struct shard_table *table,
     struct version_read read;
     view.writer = run->txn->slot;
     return fragment_read(table->fragment, key, &view, &read) == VERSION_VISIBLE;
+}
+
+/* Returns the size of the row's parts, or 0 if it has none. */
+static uint64_t row_parts_bytes(const struct shard_table *table, const struct fragment_key *key) {
+    if (!fragment_has_cold_rows(table->fragment)) return 0;
+    const struct slice row = fragment_newest_row(table->fragment, key);
+    if (!row_is_stub(row)) return 0;
+    const struct stub stub = stub_open(row);
+    return stub_whole_bytes(&stub, table->layout->row, NULL);
+}
+
+enum status run_load_parts(struct run *run, const struct shard_table *table,
+                           const struct fragment_key *key) {
+    struct store_common *store = run->shard->store;
+    const struct memory *memory = &store->memory;
+    const uint64_t bytes = row_parts_bytes(table, key);
+    if (bytes == 0) return STATUS_OK;
+    if (bytes <= memory_margin_bytes(memory))
+        return fragment_load_parts(table->fragment, key, MEMORY_SHRINK);
+    const uint64_t bytes_max =
+        memory_limit_bytes(memory) - MEMORY_LEVEL_FULL * memory_margin_bytes(memory);
+    if (bytes > bytes_max) {
+        run->limit_detail = ROW_LIMIT_DETAIL | (uint32_t)(bytes_max / MIB);
+        return STATUS_FULL;
+    }
+    const struct shard_txn *loader = store->parts_loader;
+    if (loader != NULL && loader != run->txn && loader->suspended != NULL &&
+        loader->suspended->pins.names.size > 0) { /* PARTICIPANT-LOAD-7 */
+        if (run->request != NULL) fragment_unpin_all(&run->request->pins);
+        run->is_throttled = true;
+        return STATUS_FULL;
+    }
+    store->parts_loader = run->txn;
+    return fragment_load_parts(table->fragment, key, MEMORY_SHRINK);
 }
 
 enum status run_load_ops(struct run *run, const struct shard_table *table, uint32_t *at_out) {
@@ -146,7 +185,7 @@ enum status run_load_ops(struct run *run, const struct shard_table *table, uint3
         if (status == STATUS_OK && row_is_part(op.row))
             status = parts_load_stub(run, table, op.key);
         if (status == STATUS_OK && op.kind != WRITE_INSERT)
-            status = fragment_load_parts(table->fragment, &key, MEMORY_SHRINK);
+            status = run_load_parts(run, table, &key);
         /* The request waits or fails at a duplicate (PARTICIPANT-KEY-2). Its later keys may have
          * rows too, whose size is unrelated to that of the request. */
         only_inserts &= op.kind == WRITE_INSERT;
@@ -161,7 +200,7 @@ enum status run_load_ops(struct run *run, const struct shard_table *table, uint3
 }
 
 void run_pin_rows(const struct run *run, struct request *request) {
-    const struct message *message = run->message;
+    const struct message *message = request->message;
     const struct shard_schema *schema = &run->shard->schema;
     if (run->stub_key.size > 0) {
         fragment_unpin_all(&request->pins);
@@ -172,9 +211,12 @@ void run_pin_rows(const struct run *run, struct request *request) {
     const struct shard_table *table = schema_peek(schema, message->write.table_id);
     if (table == NULL) return;
     struct reader ops = reader_of(message->write.ops);
-    for (struct pack_op op; unpack_op(&ops, &op);)
-        fragment_pin(table->fragment, row_is_part(op.row) ? stub_row_key(op.key) : op.key,
-                     &request->pins);
+    for (struct pack_op op; unpack_op(&ops, &op);) {
+        if (row_is_part(op.row))
+            fragment_pin_stub(table->fragment, stub_row_key(op.key), &request->pins);
+        else
+            fragment_pin(table->fragment, op.key, &request->pins);
+    }
 }
 
 /* ---- scans ---- */

@@ -118,6 +118,14 @@ static struct version_view read_view_probe(const struct run *run) {
     return view;
 }
 
+/* Returns whether earlier replies to the sender still take too much memory (M2). */
+static bool link_is_congested(const struct run *run) {
+    const struct store_common *store = run->shard->store;
+    return store->options.unsent_bytes != NULL &&
+           store->options.unsent_bytes(store->options.links, run->message->header.from_node) >
+               store->budget.unsent_bytes;
+}
+
 static enum status read_view(struct run *run, struct version_view *view_out) {
     const struct read *read = &run->message->read;
     if (read->lock_mode == LOCK_NONE) return read_view_plain(run, view_out);
@@ -131,7 +139,7 @@ static enum status read_view(struct run *run, struct version_view *view_out) {
                                   read->statement_number,
                                   read->lock_round};
     enum status status = txn_enter(run, &request);
-    if (status == STATUS_OK) status = txn_check_limit(run);
+    if (status == STATUS_OK) status = txn_check_limit(run, read->account);
     if (status != STATUS_OK && status != STATUS_END) return status;
     *view_out = version_view_newest();
     view_out->writer = run->txn->slot;
@@ -563,6 +571,7 @@ static struct run_end read_step(struct run *run) {
                                          (int64_t)read->expiry_threshold};
     enum status status = read_view(run, &scan.view);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, scan.view.writer};
+    if (status == STATUS_OK && link_is_congested(run)) return run_throttled(run);
     if (status == STATUS_OK && run_must_yield(run)) return run_yielded();
     if (status == STATUS_OK)
         status = schema_use(&run->shard->schema, read->table_id,
@@ -570,7 +579,8 @@ static struct run_end read_step(struct run *run) {
     if (status == STATUS_OK)
         status = table_index_ordinal(scan.table, run->message->header.schema_version,
                                      read->index_id, &scan.ordinal);
-    if (status != STATUS_OK) return read_failed(run, status, 0);
+    scan.status = status;
+    if (status != STATUS_OK) return read_wait_or_fail(run, &scan);
     struct long_read *long_read = long_read_begin_step(&scan);
     status = read_open(&scan, long_read);
     if (status != STATUS_OK) return read_failed(run, status, 0);

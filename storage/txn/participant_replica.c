@@ -164,6 +164,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     writer->next_free = participants->leaving_first;
     participants->leaving_first = txn->slot;
     participants->by_slot[txn->slot] = NULL;
+    txn_leave_account(shard, txn);
     txn->slot = WRITER_NONE;
     txn->restored_count = txn->restored_bytes = 0;
     txn->lost_writes = NULL;

@@ -38,11 +38,17 @@
 #include "row/table/row_compare.h"
 #include "storage/rows/fragment_bulk.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/memory_compact.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
+#include "wire/txn_limit.h"
 
 #define OPS_AHEAD 16
+/* Invitations are spaced, because the operations take no room until they arrive (M3). */
+#define INVITE_US 1000
+/* One is made this often even without room, because the repetition may not have to wait. */
+#define INVITE_US_MAX 100000
 
 static void answer_written(struct run *run, const struct written *written) {
     struct message answer;
@@ -236,17 +242,24 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
-/* Returns whether a write stays within the limits of ROWS-MEMORY-6. */
+/* Returns whether a write stays within the limits of ROWS-MEMORY-6 and M4. */
 static bool write_is_admitted(struct run *run, const struct shard_table *table,
                               const struct fragment_write *write) {
     const struct memory *memory = &run->shard->store->memory;
     const struct writer_slot *writer = writer_at(run->shard->writers, write->writer);
+    const uint64_t weight_max = run->shard->store->budget.row_weight_max;
+    if (write->kind != WRITE_DELETE && !write->restates &&
+        budget_row_weight(table->layout, write->key.bytes, write->row, run->out->arena) >
+            weight_max) {
+        run->limit_detail = ROW_LIMIT_DETAIL | (uint32_t)(weight_max / MIB);
+        return false;
+    }
     run->exceeds_pins = (table->layout->definition->options & TABLE_STORAGE_MEMORY) &&
                         write->kind != WRITE_DELETE && !write->restates &&
                         memory_pins_exceed(memory, MEMORY_PINS_FULL);
     const uint64_t bytes = writer->bytes + writer->replaced_bytes +
                            writer_spilled_bytes(run->shard->fragments, write->writer);
-    return !run->exceeds_pins && memory_admits(memory, bytes);
+    return !run->exceeds_pins && memory_admits(memory, bytes + write->row.size);
 }
 
 /* Writes one pending version. If it replaces a long row, the separately stored parts of that row
@@ -445,6 +458,28 @@ static struct run_end write_run_carried(struct run *run, const struct written *w
     return end;
 }
 
+/* Returns whether a large WRITE pauses until eviction has freed the lent pages, or has given up
+ * (M1). Its rows would otherwise take them, and could not leave before their flush. */
+static bool write_awaits_loan(const struct run *run) {
+    const struct memory *memory = &run->shard->store->memory;
+    return memory->lent_page_count > 0 && run->message->write.ops.size > MEMORY_PAGE_BYTES &&
+           (memory->eviction.futile_turn == 0 ||
+            memory->eviction.futile_turn + 1 != memory->eviction.turn) &&
+           memory_attainable_pages(memory) <
+               memory->kept_page_count[MEMORY_GROW] + memory->lent_page_count;
+}
+
+/* Asks for the operations that the request has dropped, as soon as they could wait here (M3). */
+static struct run_end write_invite(struct run *run) {
+    struct store_common *store = run->shard->store;
+    struct waiting_ops *waiting = &store->waiting_ops;
+    const bool has_room = waiting->bytes < waiting->share_bytes;
+    if (store->now_us < waiting->invite_us + (has_room ? 0 : INVITE_US_MAX))
+        return run_throttled(run);
+    waiting->invite_us = store->now_us + INVITE_US;
+    return write_failed(run, STATUS_BUSY, RESEND_DETAIL);
+}
+
 struct run_end participant_write(struct run *run) {
     CHECK(run->message->header.kind == MESSAGE_WRITE);
     const struct write *write = &run->message->write;
@@ -458,8 +493,10 @@ struct run_end participant_write(struct run *run) {
     if (write->is_deferred) return write_deferred(run, status);
     const bool ends_with_writes = message_ends_with_writes(run->message);
     if (status == STATUS_OK && ends_with_writes) status = write_follow_earlier(run);
-    if (status == STATUS_OK) status = txn_check_limit(run);
+    if (status == STATUS_OK && write->resend == RESEND_DROPPED) return write_invite(run);
+    if (status == STATUS_OK) status = txn_check_limit(run, write->account);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    if (write_awaits_loan(run)) return run_throttled(run);
     if (run_must_yield(run)) return run_yielded();
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);
@@ -556,7 +593,7 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
     const struct shard *shard = scan->run->shard;
     const uint64_t work_before = fragments_search_work(shard->fragments);
-    const enum status status = fragment_load_parts(scan->table->fragment, key, MEMORY_SHRINK);
+    const enum status status = run_load_parts(scan->run, scan->table, key);
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     position_scan_pin_loaded(scan, key->bytes, resident_count);
@@ -605,6 +642,10 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
     work->matched++;
     if (skip) return SCAN_STOP_NONE;
     scan->status = write_row(scan->run, scan->table, write);
+    if (scan->run->limit_detail != 0) { /* The SQL daemon may be able to split the row (M4). */
+        scan->run->limit_detail = 0;
+        return change_refuse(scan);
+    }
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     scan->is_row_written = true;
     work->changed++;
@@ -734,7 +775,7 @@ struct run_end participant_change(struct run *run) {
     if (run_must_yield(run)) return run_yielded();
     work.progress = run->request == NULL ? NULL : run->request->change;
     work.write_count = writer_at(run->shard->writers, run->txn->slot)->write_count;
-    status = txn_check_limit(run);
+    status = txn_check_limit(run, change->account);
     if (status == STATUS_OK) status = change_open(run, &scan);
     if (work.progress != NULL && (status != STATUS_OK || scope_is_in_doubt(run)))
         return change_end_early(run, &work);

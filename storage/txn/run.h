@@ -26,6 +26,8 @@ struct run {
     struct request *request;
     struct effects *out;
     struct shard_txn *txn; /* the request's transaction, once txn_enter has found it */
+    bool has_entered;      /* txn_enter has succeeded. `txn` may have ended since. */
+    uint32_t entered_slot;
     /* Whether the operations that this WRITE has locked so far include a DELETE. A later insert in
      * the request may then find its key free. */
     bool has_tombstone;
@@ -33,7 +35,8 @@ struct run {
     const struct bucket_set *scope;
     uint64_t held_until_us; /* for RUN_WAIT_BUCKET, when the request runs again at the latest */
     bool exceeds_pins;      /* A pinned table has refused a write, so eviction cannot help. */
-    uint32_t limit_detail;  /* the reply's error_detail if txn_check_limit has refused, or 0 */
+    uint32_t limit_detail;  /* the reply's error_detail if a limit has refused it, or 0 */
+    bool is_throttled;      /* It yields for lack of room, and so pauses before its next quantum. */
     struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
     /* The state of a long read in its first step, until the queued request takes it over. */
     struct request_progress *new_progress;
@@ -87,6 +90,10 @@ static inline bool txn_awaits_append(const struct shard_txn *txn) {
 }
 
 static inline struct run_end run_yielded(void) { return (struct run_end){RUN_YIELD, WRITER_NONE}; }
+static inline struct run_end run_throttled(struct run *run) {
+    run->is_throttled = true;
+    return run_yielded();
+}
 /* Sets the budget of a request that is long work. Returns false if it must yield first. */
 bool run_take_budget(struct run *run);
 /* Returns whether the request must wait for a quantum. A request that locks or writes asks after
@@ -160,8 +167,15 @@ static inline void txn_note_awaited_row(struct shard_txn *txn, struct slice key)
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number);
 /* Starts a single-shard commit. The reply to run->message is sent when the commit is confirmed. */
 void participant_commit(struct run *run);
-/* Returns FULL if the transaction is too large to write or lock more rows (L11). */
-MUST_USE enum status txn_check_limit(struct run *run);
+/* Returns FULL if the account with this hash may write or lock no more rows (M5). */
+MUST_USE enum status txn_check_limit(struct run *run, uint64_t account_hash);
+/* Returns whether a request that has a limit_detail should wait, because it may fit soon. */
+bool txn_may_wait_for_share(const struct run *run);
+/* Notes for the daemon's status that the request has finally got no memory. */
+void txn_note_refusal(const struct run *run);
+/* Brings the transaction's charge up to date. */
+void txn_charge(struct shard *shard, struct shard_txn *txn);
+void txn_leave_account(struct shard *shard, struct shard_txn *txn);
 /* Returns whether a request that ran out of memory should wait, because memory is being freed. */
 bool txn_may_wait_for_memory(const struct run *run);
 /* Frees memory after a restore has found none. Returns as store_common.make_room. */
@@ -240,6 +254,9 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
 /* Loads all rows of a WRITE, or fails as fragment_load. *at_out is then the failed operation. */
 MUST_USE enum status run_load_ops(struct run *run, const struct shard_table *table,
                                   uint32_t *at_out);
+/* Loads the parts of a row as fragment_load_parts does, when it is the request's turn. */
+MUST_USE enum status run_load_parts(struct run *run, const struct shard_table *table,
+                                    const struct fragment_key *key);
 /* Returns the wait that can cure a failure, or RUN_DONE. In that case, it has sent the explanation
  * that precedes a refusal with DAMAGED. */
 struct run_end run_wait_after(const struct run *run, enum status status);

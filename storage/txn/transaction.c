@@ -49,9 +49,10 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     participants->slot_count_max = transaction_count_max;
     pool_open(&participants->pool, source, sizeof(struct shard_txn), 2 * transaction_count_max);
     map_open(&participants->by_hash, source);
+    /* Only the slots that exist are initialized, so that the others take no memory. */
     participants->by_slot =
-        arena_array(&store->store_arena, struct shard_txn *, transaction_count_max);
-    memset(participants->by_slot, 0, transaction_count_max * sizeof(struct shard_txn *));
+        arena_alloc(&store->store_arena, transaction_count_max * sizeof(struct shard_txn *));
+    memset(participants->by_slot, 0, shard->writers->slot_count * sizeof(struct shard_txn *));
     list_open(&participants->transactions);
     list_open(&participants->awaiting_floor);
     list_open(&participants->lazy);
@@ -63,6 +64,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     list_open(&participants->held);
     participants->leaving_first = WRITER_NONE;
     request_queue_open(&participants->requests, source, 2 * transaction_count_max);
+    participants->requests.waiting_ops = &store->waiting_ops;
     deadline_open(&participants->finish_deadlines, source);
     wait_report_open(&participants->report, &store->store_arena, transaction_count_max);
     participants->hot_keys = hot_keys_open(&store->store_arena, shard->id);
@@ -145,6 +147,8 @@ static void txn_unhash(struct participants *participants, struct shard_txn *txn)
 static bool slots_grow(struct shard *shard) {
     uint32_t count = MIN(2 * shard->writers->slot_count, shard->participants->slot_count_max);
     if (count == shard->writers->slot_count) return false;
+    for (uint32_t slot = shard->writers->slot_count; slot < count; slot++)
+        shard->participants->by_slot[slot] = NULL;
     writers_grow(shard->writers, &shard->rows_arena, count);
     lock_table_grow(shard->locks, &shard->rows_arena, count);
     return true;
@@ -181,6 +185,8 @@ void txn_free(struct shard *shard, struct shard_txn *txn) {
         participants->by_slot[txn->slot] = NULL;
     }
     txn_leave_tables(shard, txn);
+    if (shard->store->parts_loader == txn) shard->store->parts_loader = NULL;
+    txn_leave_account(shard, txn);
     if (txn->buckets != NULL) bucket_use_leave(shard, txn);
     orphan_resolver_forget(shard, txn);
     chain_free(txn->chain);

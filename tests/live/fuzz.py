@@ -6,13 +6,14 @@
     functions  all functions, with arguments of all types
     sizes      large arguments and long statements, while another session's SELECT 1 must stay fast
     heavy      statements on long rows, while another session's SELECT 1 must stay fast
+    budget     many sessions with large values, while no daemon may exceed 115% of its memory budget
     kills      statements that are killed at random moments, after which nothing may stay locked
     beside     sessions that run concurrently with DDL, LOCK TABLES and KILL QUERY
     stranger   an account without privileges, which must neither see nor change a secret database
     tenant     the same for an account that has all privileges on one other database
 
 `places`, `functions`, `kills` and `beside` draw table variants and session settings (lib/variants.py).
-All generators except `sizes` and `heavy` need the sanitizer build BUILD-asan, which `./runtests --all`
+All generators except `sizes`, `heavy` and `budget` need the sanitizer build BUILD-asan, which `./runtests --all`
 makes. A case depends only on the seed and its number, so --seed S --generator NAME --case N repeats
 it. The faults that generators/fuzz.known lists are ignored, but they must still occur.
 """
@@ -22,11 +23,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from generators import concurrency, derivations, functions, intruders, long_rows, places  # noqa: E402
+from generators import budget, concurrency, derivations, functions, intruders, long_rows, places  # noqa: E402
 from generators.case_runner import CaseRunner, Fault, Step  # noqa: E402
 from generators.known import Known  # noqa: E402
 from generators.watched_cluster import SANITIZED, WatchedCluster  # noqa: E402
 from live import BUILD, EMBEDDED, REPLICATED, eviction_of  # noqa: E402
+from memory_watchdog import SMALL_MEMORY  # noqa: E402
 
 KNOWN = Known("fuzz.known")
 SLOW_MS = 50
@@ -37,6 +39,7 @@ GENERATORS = {row[0].name: row for row in (
     (functions.Functions, SANITIZED, EMBEDDED, places.SCHEMA, 0.15),
     (functions.Sizes, BUILD, EMBEDDED, places.SCHEMA, 0.15),
     (long_rows.Heavy, BUILD, EMBEDDED, long_rows.SCHEMA, 0.15),
+    (budget.Budget, BUILD, SMALL_MEMORY, budget.SCHEMA, 0.15),
     (concurrency.Kills, SANITIZED, REPLICATED, concurrency.SCHEMA, 0.15),
     (concurrency.Beside, SANITIZED, REPLICATED, concurrency.SCHEMA, 0.15),
     (intruders.Stranger, SANITIZED, EMBEDDED, (), 0.06),
@@ -63,7 +66,8 @@ def report(options, name, runner, number, fault):
 def run_generator(name, options, seconds):
     """Returns the kinds of fault that are not known. It prints each of them once, with the fewest steps that show it."""
     make, build, layout, schema, _ = GENERATORS[name]
-    with WatchedCluster(*layout, build=build, eviction=eviction_of(options.seed)) as watched:
+    eviction = None if name == "budget" else eviction_of(options.seed)  # That generator needs a full cache.
+    with WatchedCluster(*layout, build=build, eviction=eviction) as watched:
         runner, generator = getattr(make, "runner_type", CaseRunner)(watched, schema), make(options, KNOWN)
         generator.begin(runner)
         until, number, new = time.monotonic() + seconds, options.case or 0, set()

@@ -37,6 +37,7 @@ enum problem {
     PROBLEM_STOPPING,
     PROBLEM_NOT_READY,
     PROBLEM_SLOW,
+    PROBLEM_WRITES_REFUSED,
     PROBLEM_MEMORY_FULL,
     PROBLEM_CONNECTIONS_FULL,
     PROBLEM_UNSUPERVISED,
@@ -70,6 +71,10 @@ static const struct {
     [PROBLEM_STOPPING] = {"is stopping", "are stopping", NULL, "end the open transactions of"},
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
     [PROBLEM_SLOW] = {"is slow", "are slow", NULL, "check the disk and the CPU of"},
+    [PROBLEM_WRITES_REFUSED] = {"refuses writes for lack of memory",
+                                "refuse writes for lack of memory", NULL,
+                                "end the largest transactions in information_schema.INNODB_TRX, or "
+                                "raise --memory and restart"},
     [PROBLEM_MEMORY_FULL] =
         {"has no memory left for pinned tables", "have no memory left for pinned tables", NULL,
          "delete rows of tables with STORAGE MEMORY, or raise --memory and restart"},
@@ -154,6 +159,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (strcmp(node->state, "stopping") == 0) return PROBLEM_STOPPING;
     if (json_get_flag(store, "disk_slow")) return PROBLEM_SLOW;
     if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
+    if (json_get_flag(store, "refuses_writes")) return PROBLEM_WRITES_REFUSED;
     /* A refused statement is undone, so the pinned rows stay a little below their limit. */
     if (node_cache_number(node, "pinned_bytes") >
         node_cache_number(node, "pinned_limit_bytes") / 100 * MEMORY_FULL_PERCENT)

@@ -161,3 +161,27 @@ Test(memory, only_decided_changes_pass_the_limit_and_their_pages_are_given_back)
     cr_assert(kept[0] == 7 && kept[MEMORY_PAGE_BYTES - 1] == 7);
     region_close(&region);
 }
+
+Test(memory, lends_free_pages_to_the_process_and_refuses_nothing_for_it) {
+    uint32_t handles[100];
+    struct region region;
+    struct memory *memory = &region.memory;
+    region_open(&region, 4 << 20, 0);
+    memory_set_limit(memory, 2 << 20);
+    const uint32_t count = fill(memory, MEMORY_PAGE_BYTES, handles, ARRAY_COUNT(handles));
+    for (uint32_t i = 0; i < count; i++)
+        memset(memory_at(memory, handles[i]), 7, MEMORY_PAGE_BYTES);
+    const uint64_t rows = memory_page_bytes_used(memory), other = 1 << 20, goal = 2 << 20;
+    for (uint32_t i = 0; i < 40; i += 2) memory_give(memory, handles[i], MEMORY_PAGE_BYTES);
+    cr_assert(memory_has_level(memory, MEMORY_LEVEL_FULL));
+    memory_lend(memory, rows + other, goal, discard);
+    cr_assert_eq(discarded_bytes, 20u * MEMORY_PAGE_BYTES);
+    for (uint32_t i = 1; i < 40; i += 2) cr_assert_eq(*(uint8_t *)memory_at(memory, handles[i]), 7);
+    memory_lend(memory, rows - discarded_bytes + other, goal, discard);
+    cr_assert_eq(memory->lent_page_count, other / MEMORY_PAGE_BYTES);
+    cr_assert_not(memory_has_level(memory, MEMORY_LEVEL_FULL));
+    cr_assert_eq(fill(memory, MEMORY_PAGE_BYTES, handles, ARRAY_COUNT(handles)), 20);
+    memory_lend(memory, rows, goal, discard);
+    cr_assert_eq(memory->lent_page_count, 0);
+    region_close(&region);
+}
