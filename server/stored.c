@@ -10,7 +10,7 @@
 #include "server/process/program.h"
 
 /* The row cache shrinks this early, because the copies of a few wide rows arrive in one turn. */
-#define HEADROOM_BYTES (8 * MIB)
+#define HEADROOM_BYTES (12 * MIB)
 
 static const char usage[] =
     "tessera-stored --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"

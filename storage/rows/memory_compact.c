@@ -32,6 +32,7 @@ enum {
     LOAN_PART = 3,          /* MEMORY-COMPACT-3 */
     PAGES_PER_WORK_ROW = 64,
     DISCARD_PAGES_MAX = 2048, /* in one call */
+    REPAID_PART = 32, /* Bursts recur, so a call of memory_lend takes back only this part. */
 };
 
 /* ---- when a pass begins ---- */
@@ -198,11 +199,13 @@ static uint32_t pages_discard(struct memory *memory, uint64_t count,
 void memory_lend(struct memory *memory, uint64_t resident_bytes, uint64_t goal_bytes,
                  void (*discard)(uint8_t *pages, size_t size)) {
     const uint64_t all = resident_bytes / MEMORY_PAGE_BYTES, goal = goal_bytes / MEMORY_PAGE_BYTES;
-    const uint64_t excess = MIN(all - MIN(all, goal), (uint64_t)DISCARD_PAGES_MAX);
-    const uint64_t own = pages_discard(memory, excess, discard), limit = limit_page(memory);
+    const uint64_t lent = memory->lent_page_count, limit = limit_page(memory);
+    const uint64_t excess = all > goal ? MIN(all - goal + lent, (uint64_t)DISCARD_PAGES_MAX) : 0;
+    const uint64_t own = pages_discard(memory, excess, discard);
     const uint64_t with_full_cache = all - MIN(all, own) + limit;
-    memory->lent_page_count =
-        (uint32_t)MIN(with_full_cache - MIN(with_full_cache, goal), limit / 3 * 2);
+    const uint64_t needed = with_full_cache - MIN(with_full_cache, goal);
+    const uint64_t unpaid = lent * (REPAID_PART - 1) / REPAID_PART;
+    memory->lent_page_count = (uint32_t)MIN(MAX(needed, unpaid), limit / 3 * 2);
 }
 
 /* ---- closing and reopening pages ---- */

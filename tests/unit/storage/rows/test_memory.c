@@ -181,7 +181,7 @@ Test(memory, lends_free_pages_to_the_process_and_refuses_nothing_for_it) {
     cr_assert_eq(memory->lent_page_count, other / MEMORY_PAGE_BYTES);
     cr_assert_not(memory_has_level(memory, MEMORY_LEVEL_FULL));
     cr_assert_eq(fill(memory, MEMORY_PAGE_BYTES, handles, ARRAY_COUNT(handles)), 20);
-    memory_lend(memory, rows, goal, discard);
+    for (uint32_t i = 0; i < 32; i++) memory_lend(memory, rows, goal, discard);
     cr_assert_eq(memory->lent_page_count, 0);
     region_close(&region);
 }
