@@ -67,6 +67,8 @@ QUERIES = {
                            "SELECT COUNT(*), SUM(id) FROM r", ROWS + 1, ID_SUM),
     "group_concat": ("SELECT LENGTH(GROUP_CONCAT(pad)), LEFT(GROUP_CONCAT(DISTINCT pad ORDER BY pad), 32) = LEFT(MIN(DISTINCT pad), 32) "
                      "FROM big", 1024, 1),
+    "first of equal values": (f"SELECT LEFT(GROUP_CONCAT(DISTINCT {pad('id % 20000')} ORDER BY id DESC), 32) = MD5(0) "
+                              f"FROM (SELECT id FROM big ORDER BY id LIMIT {ROWS}) x", 1),
     "json": ("SELECT SUM(a), SUM(o) FROM (SELECT JSON_LENGTH(JSON_ARRAYAGG(CAST(pad AS CHAR))) a, "
              "JSON_LENGTH(JSON_OBJECTAGG(k, CAST(pad AS CHAR))) o FROM big GROUP BY k) x", ROWS, 100),
 }
