@@ -44,6 +44,7 @@ struct spill_files {
     /* Returns how many bytes all spill files together may currently hold. If this pointer is NULL,
      * there is no limit. */
     uint64_t (*capacity)(struct spill_files *files);
+    uint64_t count_max; /* How many files may be open at once, or 0 for no limit. */
 };
 
 #endif

@@ -76,7 +76,7 @@ struct directory_files {
     const struct tasks *tasks;
     struct worker *worker;
     struct list open_files;
-    uint64_t file_count, file_count_max;
+    uint64_t file_count;
     uint64_t bytes;         /* The total size of the open spill files. */
     uint64_t freeing_bytes; /* The part of them that the thread is about to truncate or close. */
     /* Triggers the check of free space. It runs only while a spill file is open. */
@@ -276,7 +276,7 @@ static enum status transfer_await(struct spill_file *file) {
 static enum status temporary_open(struct spill_files *files, struct spill_file **file_out) {
     struct directory_files *own = own_of(files);
     /* Too many descriptors are in use (FRONT-SPILL-3). */
-    if (own->file_count >= own->file_count_max) return STATUS_FULL;
+    if (own->file_count >= files->count_max) return STATUS_FULL;
     struct spill_file *file = calloc(1, sizeof *file);
     if (file == NULL) die_no_memory("a temporary file");
     file->own = own;
@@ -362,7 +362,7 @@ struct spill_files *spill_files_open(const char *directory, struct loop *loop,
     struct directory_files *own = calloc(1, sizeof *own);
     if (own == NULL) die_no_memory("temporary files");
     own->files = (struct spill_files){temporary_open, temporary_write, temporary_read,
-                                      temporary_close, temporary_capacity};
+                                      temporary_close, .capacity = temporary_capacity};
     own->directory = directory;
     own->tasks = tasks;
     own->worker = worker_open(loop);
@@ -371,7 +371,7 @@ struct spill_files *spill_files_open(const char *directory, struct loop *loop,
     int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     if (timer_fd < 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0)
         die_errno("cannot start the timer that checks the space for spill files");
-    own->file_count_max = limit.rlim_cur / 4;
+    own->files.count_max = limit.rlim_cur / 4;
     loop_watch_open(&own->timer, loop, timer_fd, on_tick);
     loop_watch_want(&own->timer, LOOP_READ);
     return &own->files;

@@ -26,6 +26,8 @@ void memory_set_totals(struct sql_server *server) {
                     MIN(server->memory_bytes / 2, TEMPORARY_BYTES_MAX));
     if (files != NULL && files->capacity != NULL)
         quota_set_total(server, QUOTA_SPILL_BYTES, files->capacity(files));
+    if (files != NULL && files->count_max != 0)
+        quota_set_total(server, QUOTA_SPILL_FILES, files->count_max);
     server->connections_bytes_max =
         settings_global(server, VARIABLE_global_connection_memory_limit).u;
 }
@@ -207,7 +209,8 @@ enum status memory_require(struct session *session, size_t size) {
 }
 
 static bool is_consequence(uint16_t error, const struct memory_refusal *refusal) {
-    if (refusal->limit == MEMORY_OF_QUOTA && refusal->resource == QUOTA_SPILL_BYTES)
+    if (refusal->limit == MEMORY_OF_QUOTA &&
+        (refusal->resource == QUOTA_SPILL_BYTES || refusal->resource == QUOTA_SPILL_FILES))
         return error == ER_TEMP_FILE_WRITE_FAILURE || error == ER_RECORD_FILE_FULL;
     return error == ER_QUERY_INTERRUPTED || error == ER_OUT_OF_SORTMEMORY ||
            error == ER_RECORD_FILE_FULL;

@@ -31,6 +31,7 @@ static const enum variable share_variables[QUOTA_RESOURCE_COUNT] = {
     [QUOTA_MEMORY_BYTES] = VARIABLE_tessera_account_max_memory_bytes,
     [QUOTA_TEMPORARY_BYTES] = VARIABLE_tessera_account_max_temporary_bytes,
     [QUOTA_SPILL_BYTES] = VARIABLE_tessera_account_max_spill_bytes,
+    [QUOTA_SPILL_FILES] = VARIABLE_tessera_account_max_spill_files,
     [QUOTA_PREPARED_STATEMENTS] = VARIABLE_tessera_account_max_prepared_statements,
     [QUOTA_NAMED_LOCKS] = VARIABLE_tessera_account_max_named_locks,
     [QUOTA_RUNNING_EVENTS] = VARIABLE_tessera_account_max_running_events,
@@ -72,7 +73,8 @@ static struct quota_limits totals_of(const struct sql_server *server,
     }
     case QUOTA_MEMORY_BYTES:
     case QUOTA_TEMPORARY_BYTES:
-    case QUOTA_SPILL_BYTES: return with_reserve(given);
+    case QUOTA_SPILL_BYTES:
+    case QUOTA_SPILL_FILES: return with_reserve(given);
     case QUOTA_PREPARED_STATEMENTS:
         return with_reserve(settings_global(server, VARIABLE_max_prepared_stmt_count).u);
     case QUOTA_NAMED_LOCKS: return with_open_reserve(with_reserve(given).ordinary_max);

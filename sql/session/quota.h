@@ -30,6 +30,7 @@ enum quota_resource {
     QUOTA_MEMORY_BYTES,
     QUOTA_TEMPORARY_BYTES, /* The rows and definitions of temporary tables. */
     QUOTA_SPILL_BYTES,
+    QUOTA_SPILL_FILES,
     QUOTA_PREPARED_STATEMENTS,
     QUOTA_NAMED_LOCKS,
     QUOTA_RUNNING_EVENTS,

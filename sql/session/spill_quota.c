@@ -18,13 +18,21 @@ static struct charged_file *charged_of(struct spill_file *file) {
     return (struct charged_file *)(void *)file;
 }
 
+static bool fits(struct session *session, enum quota_resource resource, uint64_t amount) {
+    const enum quota_verdict verdict = quota_check(&session->quota, resource, amount);
+    if (verdict != QUOTA_FITS) memory_note_quota(session, resource, verdict);
+    return verdict == QUOTA_FITS;
+}
+
 static enum status charged_open(struct spill_files *own, struct spill_file **file_out) {
     struct session *session = session_of(own);
     struct spill_files *files = session->server->options.spill_files;
     struct chunk_source *source = session_source(session);
     struct spill_file *file;
+    if (!fits(session, QUOTA_SPILL_FILES, 1)) return STATUS_FULL;
     enum status status = files->open(files, &file);
     if (status != STATUS_OK) return status;
+    quota_charge(&session->quota, QUOTA_SPILL_FILES, 1);
     struct charged_file *charged = source->take(source, sizeof *charged);
     *charged = (struct charged_file){.file = file};
     *file_out = (struct spill_file *)(void *)charged;
@@ -40,11 +48,7 @@ static enum status charged_write(struct spill_files *own, struct spill_file *fil
     if (more == 0) return files->write(files, charged->file, pieces, count);
     if (files->capacity != NULL)
         quota_set_total(session->server, QUOTA_SPILL_BYTES, files->capacity(files));
-    enum quota_verdict verdict = quota_check(&session->quota, QUOTA_SPILL_BYTES, more);
-    if (verdict != QUOTA_FITS) {
-        memory_note_quota(session, QUOTA_SPILL_BYTES, verdict);
-        return STATUS_FULL;
-    }
+    if (!fits(session, QUOTA_SPILL_BYTES, more)) return STATUS_FULL;
     quota_charge(&session->quota, QUOTA_SPILL_BYTES, more);
     charged->bytes += more;
     return files->write(files, charged->file, pieces, count);
@@ -63,6 +67,7 @@ static void charged_close(struct spill_files *own, struct spill_file *file) {
     struct charged_file *charged = charged_of(file);
     files->close(files, charged->file);
     quota_give(&session->quota, QUOTA_SPILL_BYTES, charged->bytes);
+    quota_give(&session->quota, QUOTA_SPILL_FILES, 1);
     source->give(source, charged, sizeof *charged);
 }
 

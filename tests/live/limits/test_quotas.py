@@ -297,6 +297,23 @@ def test_spill_files(tenants):
         unread.connection._result = unread._result = None  # PyMySQL would try to read the rest.
 
 
+def test_the_descriptors_of_spill_files(tenants):
+    """An idle session keeps the file of each temporary table, however small that is."""
+    fill = "INSERT INTO kept{} VALUES (REPEAT('a', 40000)), (REPEAT('b', 40000))"
+    with tenants.share("spill_files", 3):
+        greedy, modest = tenants.connect("greedy"), tenants.connect("modest")
+        for connection in greedy, modest:
+            run(connection, "SET tmp_table_size = 1024")
+            for number in range(4):
+                run(connection, f"CREATE TEMPORARY TABLE kept{number} (x TEXT)")
+            for number in range(3):
+                run(connection, fill.format(number))
+        expect_refusal("spill_files", run, greedy, fill.format(3))
+        run(greedy, "DROP TABLE kept0")
+        run(greedy, fill.format(3))
+        tenants.kill_greedy("spill_files")
+
+
 def test_a_unique_index_is_built_with_and_without_spill_files(tenants):
     """The entries exceed the memory of their sort. Without files, they are inserted in the order of the rows."""
     greedy = tenants.connect("greedy")

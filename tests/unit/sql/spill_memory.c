@@ -65,5 +65,6 @@ static void file_close(struct spill_files *files, struct spill_file *file) {
 }
 
 void spill_memory_open(struct spill_memory *memory) {
-    *memory = (struct spill_memory){.files = {file_open, file_write, file_read, file_close, NULL}};
+    *memory =
+        (struct spill_memory){.files = {file_open, file_write, file_read, file_close, NULL, 0}};
 }
