@@ -225,3 +225,13 @@ enum status spill_pages_make_room(struct spill_pages *pages) {
     const enum status status = spill_pages_trim(pages);
     return status == STATUS_OK && !list_is_empty(&pages->refused) ? STATUS_FULL : status;
 }
+
+enum status spill_pages_reserve(struct spill_pages *pages, uint64_t bytes) {
+    struct spill_files *files = pages->options.files;
+    if (files == NULL || pages->end + bytes <= pages->file_size) return STATUS_OK;
+    const struct spill_piece last = {pages->end + bytes + TRANSFER_BYTES, SLICE_LITERAL("\0")};
+    enum status status = pages->file != NULL ? STATUS_OK : files->open(files, &pages->file);
+    if (status == STATUS_OK) status = files->write(files, pages->file, &last, 1);
+    if (status == STATUS_OK) pages->file_size = last.offset;
+    return status;
+}

@@ -68,5 +68,7 @@ MUST_USE enum status spill_pages_get(struct spill_pages *pages, struct spill_pla
 MUST_USE enum status spill_pages_trim(struct spill_pages *pages);
 /* Does the same before data is added, and returns FULL while the file may not grow. */
 MUST_USE enum status spill_pages_make_room(struct spill_pages *pages);
+/* Extends the file, so that further pages of this total size will not be refused. */
+MUST_USE enum status spill_pages_reserve(struct spill_pages *pages, uint64_t bytes);
 
 #endif

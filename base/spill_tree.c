@@ -238,13 +238,16 @@ static size_t overflow_bytes(const struct overflow *cells, uint32_t from, uint32
 }
 
 /* Returns how many cells go to the left node. That may be all of them. */
-static uint32_t overflow_middle(const struct overflow *cells) {
+static uint32_t overflow_middle(const struct spill_pages *pages, const struct overflow *cells) {
     const uint32_t count = cells->node->count + 1, count_min = cells->node->is_leaf ? 1 : 2;
     const size_t bytes = overflow_bytes(cells, 0, count);
-    if (bytes <= NODE_BYTES - NODE_BYTES / 8 || count < 2 * count_min) return count;
+    /* Spare room delays the next rebuild, but an undo must not split a node that it refills. */
+    const size_t spare_bytes = pages->may_overdraw ? 0 : NODE_BYTES / 8;
+    if (bytes + spare_bytes <= NODE_BYTES || count < 2 * count_min) return count;
     if (cells->is_append) return count - count_min; /* Ascending keys leave full nodes. */
     uint32_t middle = 0;
-    for (size_t left = 0; left < bytes / 2 && middle < count - count_min; middle++)
+    for (size_t left = sizeof(struct node); left < bytes / 2 && middle < count - count_min;
+         middle++)
         left += cell_room(overflow_cell(cells, middle));
     return MAX(middle, count_min);
 }
@@ -292,7 +295,7 @@ static void path_insert(struct spill_tree *tree, struct spill_cursor *path, stru
     struct spill_level level = path->levels[--path->depth];
     while (!node_has_room(node_of(level.page), cell)) {
         const struct overflow cells = {node_of(level.page), level.index, cell, is_append};
-        const uint32_t count = cells.node->count + 1, middle = overflow_middle(&cells);
+        const uint32_t count = cells.node->count + 1, middle = overflow_middle(tree->pages, &cells);
         struct spill_page *left =
             overflow_build(tree->pages, &cells, 0, middle, MIN(4 * level.place.size, NODE_BYTES));
         struct spill_page *right =

@@ -17,6 +17,9 @@
  *       savepoints and transactions are undone as in the shards.
  *   (TEMP-TABLE-3) As in a shard, a secondary index key ends with the primary key
  *       (row/format/key.h). A unique key is therefore in use if some entry begins with it.
+ *   (TEMP-TABLE-4) An undo puts removed entries into half-full nodes, and so needs up to 3/2 of
+ *       their size in new pages. A batch fails unless the file or the memory has that room, because
+ *       a table whose undo cannot finish is unreadable.
  */
 #ifndef CLUSTER_TEMP_TABLE_TEMP_TABLE_H
 #define CLUSTER_TEMP_TABLE_TEMP_TABLE_H
@@ -47,6 +50,7 @@ struct temp_table {
     struct temp_keys *keys; /* One for each index. */
     struct buffer key;      /* A scratch buffer for building keys. */
     uint64_t undo_number;   /* The number of the next undo record. */
+    uint64_t removed_bytes; /* The size of the log's removed entries (TEMP-TABLE-4). */
     /* The changes from this statement number on must still be undone (TEMP-TABLE-1). */
     uint32_t undo_from;
     /* The first and the last batch of the open transaction, and the rows before the first. */

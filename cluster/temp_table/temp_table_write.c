@@ -5,10 +5,13 @@
  *     key:  | struct undo_head | the entry's key |      value:  the entry's old value
  *
  * A batch that exceeds a limit of memory or disk fails with FULL and is undone. A batch that only
- * deletes is exempt, so that a full table can be emptied. temp_table.h has the invariants.
+ * deletes may use memory in place of the disk, so that a full table can be emptied. temp_table.h
+ * has the invariants.
  */
 #include "base/meter.h"
 #include "cluster/temp_table/temp_table.h"
+
+#define UNRESERVED_BYTES_MAX MIB /* A smaller undo is not worth a file (TEMP-TABLE-4). */
 
 struct undo_head {
     uint8_t number[8];  /* Big-endian, so that the newest record is the last. */
@@ -33,6 +36,7 @@ static void log_discard(struct temp_table *table) {
     spill_pages_clear(&table->undo_pages);
     table->undo = spill_tree_of(&table->undo_pages);
     table->undo_from = TEMP_NO_UNDO;
+    table->removed_bytes = 0;
     if (table->statistics.rows > 0) return;
     spill_pages_clear(&table->pages);
     for (uint32_t i = 0; i < table->table.definition->index_count; i++)
@@ -57,6 +61,7 @@ static enum status entry_change(struct temp_table *table, struct entry_change ch
     const enum status status =
         spill_tree_put(&table->undo, buffer_slice(&table->key), change.before);
     if (status != STATUS_OK) return status;
+    if (change.after.size == 0) table->removed_bytes += table->key.size + change.before.size;
     return entry_set(&table->indexes[change.index], change.key, change.after);
 }
 
@@ -217,6 +222,20 @@ static enum status caches_trim(struct temp_table *table, struct waiter *waiter) 
     return status;
 }
 
+/* TEMP-TABLE-4 */
+static enum status undo_reserve(struct temp_table *table) {
+    struct spill_pages *pages = &table->pages;
+    /* A rollback to a savepoint does not lower removed_bytes. */
+    const uint64_t bytes = MIN(table->removed_bytes, table->undo_pages.end) * 3 / 2;
+    if (bytes <= UNRESERVED_BYTES_MAX) return STATUS_OK;
+    const enum status status = spill_pages_reserve(pages, bytes);
+    if (status != STATUS_OK && status != STATUS_FULL) return status;
+    if (status == STATUS_OK && list_is_empty(&table->undo_pages.refused)) return STATUS_OK;
+    const uint64_t reserved_bytes = pages->file_size - MIN(pages->file_size, pages->end);
+    return meter_has_room(pages->options.source, bytes - MIN(bytes, reserved_bytes)) ? STATUS_OK
+                                                                                     : STATUS_FULL;
+}
+
 enum status temp_write(struct txn *txn, const struct write_spec *spec) {
     struct temp_table *table = temp_table_of(spec->table);
     const uint32_t statement = txn_next_batch(txn);
@@ -231,6 +250,7 @@ enum status temp_write(struct txn *txn, const struct write_spec *spec) {
         status = write_one(table, &spec->writes[i], &error.index);
     }
     if (status == STATUS_OK) status = caches_trim(table, txn->waiter);
+    if (status == STATUS_OK) status = undo_reserve(table);
     if (status == STATUS_OK && !only_deletes && !meter_has_room(table->temp_tables->source, 0))
         status = STATUS_FULL;
     if (status == STATUS_OK) return STATUS_OK;

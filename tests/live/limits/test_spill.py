@@ -16,6 +16,7 @@ ROWS, PAD_BYTES, MEMORY_BYTES = 30000, 640, 12 << 20
 ID_SUM = ROWS * (ROWS + 1) // 2
 COLUMNS = "id INT PRIMARY KEY, k INT, pad VARBINARY(2000)"
 ER_DUP_ENTRY, ER_QUERY_INTERRUPTED, ER_ROW_IS_REFERENCED_2, ER_NO_REFERENCED_ROW_2 = 1062, 1317, 1451, 1452
+ER_USER_LIMIT_REACHED = 1226
 
 
 def pad(number):
@@ -130,6 +131,20 @@ def test_a_temporary_table_with_keys_and_rollbacks(small, root):
     expect(ROWS, ID_SUM)
     run(small, "TRUNCATE t")
     assert spilled_bytes(root) == 0
+
+
+@pytest.mark.parametrize("spare_bytes", [0, 16 << 20])
+def test_a_full_temporary_table_is_readable_after_a_rollback(small, root, spare_bytes):
+    run(small, f"CREATE TEMPORARY TABLE t ({COLUMNS}) SELECT * FROM big ORDER BY id")
+    run(root, f"SET GLOBAL tessera_account_max_spill_bytes = {spilled_bytes(root) + spare_bytes}")
+    try:
+        for sql in "BEGIN", "DELETE FROM t WHERE id % 12 = 5", "ROLLBACK":
+            run(small, sql)
+        assert error_of(small, "DELETE FROM t") == ER_USER_LIMIT_REACHED
+        assert run(small, "SELECT SUM(id) FROM t") == ((ID_SUM,),)
+        run(small, "DELETE FROM t LIMIT 1000")
+    finally:
+        run(root, "SET GLOBAL tessera_account_max_spill_bytes = DEFAULT")
 
 
 def test_an_update_of_one_table_under_two_aliases(small):
