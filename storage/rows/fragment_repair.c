@@ -265,8 +265,12 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
     /* The row of a stale bucket needs a tombstone, in case its block becomes readable again. */
     const bool is_erased = truth.version_count == 0 && patched != NULL && patched->count > 0;
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
-    if (is_erased || !histories_agree(&truth, stored, &horizon))
-        history_replace(fragment, patching, &truth, history_needed_count(&truth, &horizon));
+    if (!is_erased && histories_agree(&truth, stored, &horizon)) {
+        if (!patching->rescues) return STATUS_OK;
+        const enum status status = key_check(fragment, key, oldest_snapshot(fragment), scratch);
+        if (status != STATUS_DAMAGED) return status;
+    }
+    history_replace(fragment, patching, &truth, history_needed_count(&truth, &horizon));
     return STATUS_OK;
 }
 

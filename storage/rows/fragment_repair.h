@@ -39,6 +39,8 @@ struct fragment_patching {
     /* No row has a later change. This replica has stamped all changes that the patch has. */
     uint64_t position;
     const struct bucket_set *buckets; /* The rows of all others are erased, unless it is NULL. */
+    /* The hole is likely to stay, so even unchanged rows are appended if it puts them in doubt. */
+    bool rescues;
     bool is_sufficient; /* It is cleared if the hole may have had more than the patch tells. */
 };
 /* Appends the rows that the tree needs to be right without the hole. Returns END after the last, OK

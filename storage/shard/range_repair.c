@@ -1,8 +1,9 @@
 /* range_repair.c: fills the holes of a replica with patches, supplies patches to its peers, and
  * runs the reindexes.
  *
- *        idle -> choosing -> reading -> asking -> applying
- *        ^---------'  ^---------^--------------------'
+ *        idle -> choosing -> reading -> asking -> applying -> flushing
+ *        ^---------'  ^---------^--------------------'           |
+ *                     '------------------------------------------'
  *
  * A round visits each hole once, and goes through it in pieces. It tries the sources for a piece in
  * turn, and keeps the rows even of an insufficient patch. The first source is the replica itself,
@@ -12,6 +13,8 @@
  *   (RANGE-REPAIR-2) A replica applies a patch only when it has itself stamped all changes that the
  *       patch may have. Otherwise its log would skip them, and with them their index entries (D4).
  *   (RANGE-REPAIR-3) A reply states all that its validity depends on, so a late one does no harm.
+ *   (RANGE-REPAIR-4) The rows that a lost hole puts in doubt may be given up (R17). Before it counts
+ *       as lost, a second pass therefore appends and flushes all of them that some source knows.
  */
 #include "storage/shard/range_repair.h"
 
@@ -33,14 +36,15 @@
 #define HORIZON_US     1000000  /* How long a patch waits for the GC horizon of its source. */
 #define CATCH_UP_US    60000000 /* Likewise for its log position. */
 
-enum repair_state { IDLE, CHOOSING, READING, ASKING, APPLYING };
-#define TO_NEXT (TO(CHOOSING) | TO(READING))
+enum repair_state { IDLE, CHOOSING, READING, ASKING, APPLYING, FLUSHING };
+#define TO_NEXT (TO(CHOOSING) | TO(READING) | TO(FLUSHING))
 static const struct machine_state states[] = {
     [IDLE] = {"idle", TO(CHOOSING)},
     [CHOOSING] = {"choosing", TO(IDLE) | TO(READING)},
     [READING] = {"reading", TO_NEXT | TO(ASKING) | TO(APPLYING)},
     [ASKING] = {"asking", TO_NEXT | TO(APPLYING)},
     [APPLYING] = {"applying", TO_NEXT},
+    [FLUSHING] = {"flushing", TO(CHOOSING)},
 };
 
 struct range_repair {
@@ -59,6 +63,8 @@ struct range_repair {
     uint32_t logged_id;         /* The table whose loss was logged last. */
     bool is_incomplete;         /* Some piece has got no sufficient patch. */
     bool may_complete;          /* An in-sync replica could not answer. */
+    bool rescues;               /* RANGE-REPAIR-4 */
+    uint64_t generation;        /* The flush of the rescued rows. */
     struct buffer lower, upper; /* The piece. An insufficient patch shortens it. */
 
     struct arena reply_arena;
@@ -208,6 +214,14 @@ static void piece_begin(struct shard *shard, struct slice lower) {
     repair_move(shard, READING);
 }
 
+static void hole_begin(struct shard *shard, bool rescues) {
+    struct range_repair *repair = shard->range_repair;
+    repair->rescues = rescues;
+    repair->is_incomplete = repair->may_complete = false;
+    repair->source = 0;
+    piece_begin(shard, repair->hole.keys.lower);
+}
+
 static void hole_choose(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
     if (!lsm_hole_next(shard->tree, &repair->hole)) {
@@ -223,12 +237,27 @@ static void hole_choose(struct shard *shard) {
         return;
     }
     repair->table_id = use.table_id;
-    repair->is_incomplete = repair->may_complete = false;
-    repair->source = 0;
-    piece_begin(shard, repair->hole.keys.lower);
+    hole_begin(shard, repair->hole.is_lost);
 }
 
-static void piece_end(struct shard *shard, struct effects *out) {
+static enum status hole_lose(struct shard *shard, struct effects *out) {
+    struct range_repair *repair = shard->range_repair;
+    if (fragments_await_flush(shard->fragments, &repair->generation) != STATUS_OK)
+        return STATUS_NOT_CACHED;
+    lsm_hole_set_lost(shard->tree, &repair->hole);
+    store_want_checkpoint(shard->store); /* It saves the rows that memory has supplied. */
+    const char *text = arena_printf(
+        out->arena,
+        "no running replica of shard %u can read some rows of %s. See docs/operating/disks.md.",
+        shard->id, shard_space_name(shard, repair->hole.space, out->arena));
+    if (repair->table_id != repair->logged_id)
+        effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+    repair->logged_id = repair->table_id;
+    repair_move(shard, CHOOSING);
+    return STATUS_OK;
+}
+
+static void piece_end(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
     if (!slice_equal(buffer_slice(&repair->upper), repair->hole.keys.upper)) {
         piece_begin(shard, buffer_slice(&repair->upper));
@@ -239,20 +268,18 @@ static void piece_end(struct shard *shard, struct effects *out) {
         repair->backoff_us =
             BACKOFF_US_MIN; /* A peer may have needed this hole to fill one of its own. */
     } else if (!repair->may_complete && !repair->hole.is_lost) {
-        lsm_hole_set_lost(shard->tree, &repair->hole);
-        store_want_checkpoint(shard->store); /* It saves the rows that memory has supplied. */
-        const char *text = arena_printf(
-            out->arena,
-            "no running replica of shard %u can read some rows of %s. See docs/operating/disks.md.",
-            shard->id, shard_space_name(shard, repair->hole.space, out->arena));
-        if (repair->table_id != repair->logged_id)
-            effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
-        repair->logged_id = repair->table_id;
+        if (!repair->rescues) { /* RANGE-REPAIR-4 */
+            hole_begin(shard, true);
+            return;
+        }
+        repair->generation = lsm_want_flush(shard->tree);
+        repair_move(shard, FLUSHING);
+        return;
     }
     repair_move(shard, CHOOSING);
 }
 
-static void source_advance(struct shard *shard, struct effects *out) {
+static void source_advance(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
     repair->tried |= (uint32_t)BIT(repair->source);
     repair->source = (uint32_t)__builtin_ctz(~repair->tried);
@@ -267,18 +294,18 @@ static void source_advance(struct shard *shard, struct effects *out) {
              configuration_replica_find(&shard->configured, repair->sources[i]) != NULL);
     repair->is_incomplete = true;
     repair->source = 0;
-    piece_end(shard, out);
+    piece_end(shard);
 }
 
 /* Does without the current source for the rest of the round. */
-static void source_give_up(struct shard *shard, struct effects *out) {
+static void source_give_up(struct shard *shard) {
     shard->range_repair->silent |= (uint32_t)BIT(shard->range_repair->source);
-    source_advance(shard, out);
+    source_advance(shard);
 }
 
 /* ---- patches ---- */
 
-static void patch_take(struct shard *shard, const struct repair_rows *reply, struct effects *out) {
+static void patch_take(struct shard *shard, const struct repair_rows *reply) {
     struct range_repair *repair = shard->range_repair;
     struct arena *arena = &repair->reply_arena;
     const struct fragment_patch patch = {
@@ -290,13 +317,16 @@ static void patch_take(struct shard *shard, const struct repair_rows *reply, str
     if (reply->status != STATUS_OK || is_too_long || !fragment_patch_is_valid(&patch) ||
         reply->reach < reply->position ||
         MAX(reply->history_start, reply->complete_below) > TIMESTAMP_MAX) {
-        source_give_up(shard, out);
+        source_give_up(shard);
         return;
     }
     repair->reply = *reply;
     repair->reply.lower = repair->reply.upper = repair->reply.rows = SLICE_EMPTY;
-    repair->patching = (struct fragment_patching){
-        .hole = &repair->hole, .patch = patch, .resume = buffer_of(arena), .is_sufficient = true};
+    repair->patching = (struct fragment_patching){.hole = &repair->hole,
+                                                  .patch = patch,
+                                                  .resume = buffer_of(arena),
+                                                  .rescues = repair->rescues,
+                                                  .is_sufficient = true};
     repair_move(shard, APPLYING);
 }
 
@@ -313,7 +343,7 @@ static enum status patch_request(struct shard *shard, uint32_t budget, struct ef
     }
     const struct repair_rows reply = patch_read(shard, &read, budget, out->arena);
     if (reply.status == STATUS_NOT_CACHED) return STATUS_NOT_CACHED;
-    patch_take(shard, &reply, out);
+    patch_take(shard, &reply);
     return STATUS_OK;
 }
 
@@ -329,7 +359,7 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
     const struct repair_rows *reply = &repair->reply;
     if (reply->reach_term != shard_log_term(shard, reply->reach) ||
         reply->ownership_version != shard->ownership.version) {
-        source_give_up(shard, out);
+        source_give_up(shard);
         return STATUS_OK;
     }
     if (fragments_await_room(shard->fragments, LSM_PRESSED) != STATUS_OK) return STATUS_NOT_CACHED;
@@ -352,9 +382,9 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
     if (status != STATUS_END)
         repair_move(shard, CHOOSING);
     else if (repair->patching.is_sufficient)
-        piece_end(shard, out);
+        piece_end(shard);
     else
-        source_advance(shard, out);
+        source_advance(shard);
     return STATUS_OK;
 }
 
@@ -398,7 +428,7 @@ void range_repair_work(struct shard *shard, struct effects *out) {
     struct range_repair *repair = shard->range_repair;
     const enum repair_state state = round_check(shard);
     const bool round_goes_on =
-        state == CHOOSING || state == READING || (state == APPLYING && patch_is_due(shard));
+        state == APPLYING ? patch_is_due(shard) : state != IDLE && state != ASKING;
     if (!round_goes_on && repair->request == NULL && repair->reindex.table_id == 0) return;
     if (!has_rows(shard) || shard_awaits_ticket(shard, repair->ticket)) return;
     const uint32_t budget = job_budget(shard, JOB_REPAIR, shard->store->even_rows / 2 + 1);
@@ -410,6 +440,8 @@ void range_repair_work(struct shard *shard, struct effects *out) {
         status = reindex_continue(shard, budget);
     else if (state == CHOOSING)
         hole_choose(shard);
+    else if (state == FLUSHING)
+        status = hole_lose(shard, out);
     else
         status =
             state == READING ? patch_request(shard, budget, out) : patch_apply(shard, budget, out);
@@ -426,7 +458,7 @@ void range_repair_on_rows(struct shard *shard, const struct message *message, st
         message->header.from_node == repair->sources[repair->source] &&
         reply->table_id == repair->table_id && reply->position == repair->hole.position &&
         slice_equal(reply->lower, buffer_slice(&repair->lower))) /* RANGE-REPAIR-3 */
-        patch_take(shard, reply, out);
+        patch_take(shard, reply);
     range_repair_work(shard, out);
 }
 
@@ -443,7 +475,7 @@ void range_repair_on_beat(struct shard *shard, struct effects *out) {
     } else if (state == ASKING
                    ? has_waited(shard, ANSWER_US)
                    : state == APPLYING && !patch_is_due(shard) && has_waited(shard, CATCH_UP_US)) {
-        source_give_up(shard, out);
+        source_give_up(shard);
     }
     if (repair->reindex.table_id == 0) reindex_begin(shard);
     range_repair_work(shard, out);

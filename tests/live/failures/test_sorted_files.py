@@ -170,6 +170,23 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         assert wait_until(lambda: "all rows have 1 copy" in cluster.tool("status"))
 
 
+def test_a_lost_hole_costs_no_rows_that_a_peer_can_read():
+    with Directories("--shards", "1") as cluster:
+        create_orders(cluster)
+        cluster.mysql("UPDATE d.orders SET b = CONCAT(RANDOM_BYTES(200), UNHEX(MD5(-id)), RANDOM_BYTES(200)) WHERE id % 20 = 1")
+        settle(cluster)
+        cluster.down_in_sync()
+        for path, _ in files_with(cluster, "store1", -1001):
+            path.unlink()
+        flip(cluster, "store2", -1001)
+        cluster.up()
+        assert wait_until(lambda: "lost_rows_of" in store_of(cluster, "store1")) and wait_until(cluster.are_all_in_sync)
+        cluster.tool("stop", "store2")
+        cluster.mysql("REPAIR TABLE d.orders USE_FRM")
+        kept = {int(i) for i in cluster.mysql("SELECT id FROM d.orders", "-N").split()}
+        assert len(kept) > ROWS - 100 and 1001 not in kept
+
+
 def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
     with Directories(*ALONE) as cluster:
         create_orders(cluster)
