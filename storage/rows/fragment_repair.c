@@ -310,20 +310,28 @@ enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patc
 
 /* ---- lost rows ---- */
 
-enum status fragment_check_lost(const struct fragment *fragment, struct slice key) {
-    struct arena scratch;
-    arena_open(&scratch, fragment->owner->arena->source, 0);
+/* Returns DAMAGED if the key lies in damage that may yet be repaired, or else OK or NOT_CACHED. */
+static enum status key_pass_lost(const struct fragment *fragment, struct slice key,
+                                 struct arena *arena) {
     const struct lsm_range range =
-        range_of(fragment, (struct lsm_interval){key, key_after(key, &scratch)}, LSM_PASS_LOST);
+        range_of(fragment, (struct lsm_interval){key, key_after(key, arena)}, LSM_PASS_LOST);
     struct lsm_history history;
     const enum status status =
-        lsm_cursor_next(lsm_cursor_open(fragment->owner->tree, &range, &scratch), &history);
-    const enum status loaded = key_check(fragment, key, oldest_snapshot(fragment), &scratch);
-    arena_close(&scratch);
-    if (loaded == STATUS_OK) return STATUS_DAMAGED; /* The damage is among intents (L11). */
+        lsm_cursor_next(lsm_cursor_open(fragment->owner->tree, &range, arena), &history);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+enum status fragment_check_lost(const struct fragment *fragment, struct slice key) {
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    const enum status status = key_pass_lost(fragment, key, &scratch);
+    const enum status loaded = key_check(fragment, key, oldest_snapshot(fragment), &scratch);
+    arena_close(&scratch);
+    if (loaded == STATUS_OK) return STATUS_DAMAGED; /* The damage is among intents (L11). */
+    return status;
+}
+
+/* Returns NOT_FOUND if the row or part is lost. */
 static enum status record_check(const struct fragment_scan *scan, struct slice key,
                                 struct arena *arena) {
     const struct fragment *fragment = scan->fragment;
@@ -331,7 +339,10 @@ static enum status record_check(const struct fragment_scan *scan, struct slice k
     if (fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE ||
         lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, &keys, arena) == 0)
         return STATUS_OK;
-    return key_check(fragment, key, scan->view.snapshot, arena);
+    enum status status = key_check(fragment, key, scan->view.snapshot, arena);
+    if (status != STATUS_DAMAGED) return status;
+    status = key_pass_lost(fragment, key, arena);
+    return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
 static enum status row_check(const struct fragment_scan *scan, const struct fragment_row *row,
@@ -352,8 +363,9 @@ enum status batch_omit_lost(const struct fragment_scan *scan, struct fragment_ba
     uint32_t count = 0;
     for (uint32_t i = 0; i < batch->row_count; i++) {
         const enum status status = row_check(scan, &batch->rows[i], batch->arena);
-        if (status == STATUS_NOT_CACHED) return status;
-        if (status == STATUS_OK) batch->rows[count++] = batch->rows[i];
+        if (status == STATUS_NOT_FOUND) continue;
+        if (status != STATUS_OK) return status;
+        batch->rows[count++] = batch->rows[i];
     }
     batch->row_count = count;
     batch->cold_count = MIN(batch->cold_count, count);
