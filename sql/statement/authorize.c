@@ -223,6 +223,9 @@ enum status needs_for_maintenance(struct session *session, const struct ast_stat
     const struct ast_names *tables = &statement->maintain->tables;
     bool only_reads = statement->kind == AST_CHECK_TABLE || statement->kind == AST_CHECKSUM_TABLE;
     uint64_t needed = PRIVILEGE(SELECT) | (only_reads ? 0 : PRIVILEGE(INSERT));
+    for (uint32_t i = 0; i < statement->maintain->options.count; i++)
+        if (slice_is_word(statement->maintain->options.items[i], "USE_FRM"))
+            needed |= PRIVILEGE(ALTER) | PRIVILEGE(DELETE); /* It gives up rows (R17). */
     enum status status = STATUS_OK;
     if (statement->kind == AST_OPTIMIZE_TABLE && statement->maintain->no_write_to_binlog)
         status = privilege_check_global(session, PRIVILEGE(OPTIMIZE_LOCAL_TABLE));

@@ -162,6 +162,9 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         assert wait_until(lambda: "some rows have no intact copy" in cluster.tool("status"))
         assert "table 'd.orders'" in cluster.node("store1")["note"]
 
+        cluster.mysql("CREATE USER app; GRANT SELECT, INSERT, DELETE ON d.* TO app")
+        with cluster.log_in("app") as connection, pytest.raises(pymysql.Error, match="1142.*ALTER"):
+            run(connection, "REPAIR TABLE d.orders USE_FRM")
         assert "given up" in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
         lost = set(range(ROWS)) - {int(i) for i in cluster.mysql("SELECT id FROM d.orders", "-N").split()}
         assert {1000, 1001, 1500} < lost and 500 not in lost and len(lost) < 100
