@@ -31,8 +31,8 @@
 #define STUCK_BEATS   50  /* A shard that cannot go on waits this long for a repair. */
 #define HOLES_MAX     64  /* The status looks at this many holes of each shard. */
 
-static const char *file_name(const struct damage *damage, struct arena *arena) {
-    return arena_printf(arena, "sorted/%020lu.sorted", (unsigned long)damage->file_number);
+static const char *file_name(uint64_t number, struct arena *arena) {
+    return arena_printf(arena, "sorted/%020lu.sorted", (unsigned long)number);
 }
 
 static bool is_recent(const struct store *store, uint64_t heard_us) {
@@ -102,11 +102,11 @@ static bool shard_give_up(struct store *store, struct shard *shard, struct effec
 }
 
 static void damage_log(const struct store *store, struct effects *out) {
-    const char *text =
-        arena_printf(out->arena,
-                     "the file %s of %s is damaged or missing. Check the disk. The daemon repairs "
-                     "it if other replicas have the rows: see docs/operating/disks.md.",
-                     file_name(&store->damage, out->arena), store->common.disks.own.description);
+    const char *text = arena_printf(
+        out->arena,
+        "the file %s of %s is damaged or missing. Check the disk. The daemon repairs "
+        "it if other replicas have the rows: see docs/operating/disks.md.",
+        file_name(store->damage.file_number, out->arena), store->common.disks.own.description);
     effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
 
@@ -177,7 +177,7 @@ void damage_on_beat(struct store *store, struct effects *out) {
     store_stop(common, STOP_REBUILD,
                arena_printf(&common->store_arena,
                             "the file %s is damaged, and other replicas serve all shards",
-                            file_name(damage, out->arena)));
+                            file_name(damage->file_number, out->arena)));
 }
 
 bool damage_peers_are_verified(struct store *store) {
@@ -234,12 +234,16 @@ bool damage_tolerate(struct store *store) {
     return true;
 }
 
-/* Names a table with rows that no running replica can read, or returns NULL. */
-static const char *lost_table_name(const struct store *store, struct arena *arena) {
+/* Names a table with rows that no running replica can read, and finds their file. Or returns NULL. */
+static const char *lost_table_name(const struct store *store, struct arena *arena,
+                                   uint64_t *file_number_out) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct lsm_hole hole = {0};
-        for (uint32_t k = 0; k < HOLES_MAX && lsm_hole_next(store->shards[i]->tree, &hole); k++)
-            if (hole.is_lost) return shard_space_name(store->shards[i], hole.space, arena);
+        for (uint32_t k = 0; k < HOLES_MAX && lsm_hole_next(store->shards[i]->tree, &hole); k++) {
+            if (!hole.is_lost) continue;
+            *file_number_out = hole.file_number;
+            return shard_space_name(store->shards[i], hole.space, arena);
+        }
     }
     return NULL;
 }
@@ -248,7 +252,8 @@ void damage_describe(const struct store *store, struct json_builder *json) {
     json_add_bool(json, "is_damaged",
                   store->common.is_recovered && store->common.disks.own.is_damaged);
     if (store->damage.file_number == 0) return;
-    json_add_text(json, "damaged_file_name", file_name(&store->damage, json->arena));
-    const char *lost = lost_table_name(store, json->arena);
+    uint64_t number = store->damage.file_number;
+    const char *lost = lost_table_name(store, json->arena, &number);
+    json_add_text(json, "damaged_file_name", file_name(number, json->arena));
     if (lost != NULL) json_add_text(json, "lost_rows_of", lost);
 }
