@@ -134,7 +134,7 @@ bool binlog_spills_await_checkpoint(const struct binlog_files *files) {
     return files->spills.awaits_checkpoint;
 }
 
-/* ---- checkpoints (SPILL-FILE-1) ---- */
+/* ---- checkpoints (BINLOG-SPILL-1) ---- */
 
 struct slice spills_save(struct binlog_files *files, struct arena *arena) {
     struct buffer out = buffer_of(arena);
@@ -178,7 +178,7 @@ bool spills_are_listed(const struct binlog_files *files) {
 
 /* ---- the disk ---- */
 
-/* SPILL-FILE-2 */
+/* BINLOG-SPILL-2 */
 static bool spill_is_needed(const struct binlog_files *files, const struct binlog_spill *spill) {
     const struct checkpoints *checkpoints = &files->checkpoints;
     if (!spill->is_released || spill == files->spills.writing) return true;

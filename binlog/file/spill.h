@@ -2,12 +2,12 @@
  *
  * The writer chooses the number of a file, and its first append creates it.
  *
- *   (SPILL-FILE-1) A checkpoint names every file that is not released, with its size, and is
+ *   (BINLOG-SPILL-1) A checkpoint names every file that is not released, with its size, and is
  *       written after those bytes are synced. Recovery continues there, and removes all others.
- *   (SPILL-FILE-2) A released file is removed when neither recovery nor the other node's copy can
+ *   (BINLOG-SPILL-2) A released file is removed when neither recovery nor the other node's copy can
  *       use a checkpoint that names it.
- *   (SPILL-FILE-3) The number of a file that a checkpoint names determines its bytes, on all nodes
- *       of a stream. A copy is therefore right even if its source restarts meanwhile.
+ *   (BINLOG-SPILL-3) The number of a file that a checkpoint names determines its bytes, on all
+ *       nodes of a stream. A copy is therefore right even if its source restarts meanwhile.
  */
 #ifndef BINLOG_FILE_SPILL_H
 #define BINLOG_FILE_SPILL_H

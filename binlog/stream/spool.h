@@ -12,7 +12,7 @@
 #include "base/external_sort.h"
 #include "binlog/file/spill.h"
 
-/* The file of a chain has its shard above this many bits of its first position (SPILL-FILE-3).
+/* The file of a chain has its shard above this many bits of its first position (BINLOG-SPILL-3).
  * Scratch files have the shard 0. */
 #define SPOOL_POSITION_BITS 50
 static_assert(SHARDS_TOTAL_MAX < 1 << (64 - SPOOL_POSITION_BITS), "a number has room for a shard");

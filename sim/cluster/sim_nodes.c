@@ -149,7 +149,7 @@ static void *stream_machine_open(void *context, struct chunk_source *source, uin
                                  struct effects *out) {
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
-    /* The nodes read ahead, spill and checkpoint differently, which must not show in their files. */
+    /* Nodes read ahead, spill and checkpoint differently, which must not show in their files. */
     const struct stream_node_options options = {
         .files = {.node = node->node,
                   .node_name = slice_of_text(node->name),

@@ -234,7 +234,7 @@ bool damage_tolerate(struct store *store) {
     return true;
 }
 
-/* Names a table with rows that no running replica can read, and finds their file. Or returns NULL. */
+/* Names a table with rows that no running replica can read, and their file, or returns NULL. */
 static const char *lost_table_name(const struct store *store, struct arena *arena,
                                    uint64_t *file_number_out) {
     for (uint32_t i = 0; i < store->shard_count; i++) {

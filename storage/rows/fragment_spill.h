@@ -65,7 +65,8 @@ MUST_USE enum status writer_stamp_spilled(struct fragments *fragments, uint32_t 
  * OK, the shard must refuse the snapshots before the commit. */
 MUST_USE enum status writer_stamp_blind(struct fragments *fragments, uint32_t writer);
 /* Copies the next spilled versions into memory for fragment_pending_of, so it suits only small
- * transactions. It returns as writer_log_spilled, or FULL. A new batch or a rollback frees the copies. */
+ * transactions. It returns as writer_log_spilled, or FULL. A new batch or a rollback frees the
+ * copies. */
 MUST_USE enum status writer_copy_spilled(struct fragments *fragments, uint32_t writer);
 bool writer_has_copied(const struct fragments *fragments, uint32_t writer);
 

@@ -13,7 +13,7 @@
  *       leaves a reserve below the limit. MEMORY_SHRINK, for memory that is held only briefly, may
  *       use that reserve. MEMORY_APPLY, for changes that are already decided, may use the whole
  *       region.
- *   (ROWS-MEMORY-6) Eviction cannot free a transaction's keys and locks, or a pinned table. Large
+ *   (ROWS-MEMORY-6) Eviction frees a transaction's rows slowly, and a pinned table never. Large
  *       transactions therefore stop one margin earlier than small ones, and pinned data has a fixed
  *       share, so that neither can stop the other clients.
  *   - In AddressSanitizer builds, free slots and the bytes after the requested size are poisoned.

@@ -13,8 +13,8 @@
  *   (RANGE-REPAIR-2) A replica applies a patch only when it has itself stamped all changes that the
  *       patch may have. Otherwise its log would skip them, and with them their index entries (D4).
  *   (RANGE-REPAIR-3) A reply states all that its validity depends on, so a late one does no harm.
- *   (RANGE-REPAIR-4) The rows that a lost hole puts in doubt may be given up (R17). Before it counts
- *       as lost, a second pass therefore appends and flushes all of them that some source knows.
+ *   (RANGE-REPAIR-4) The rows that a lost hole puts in doubt may be given up (R17). Before it is
+ *       declared lost, a second pass thus appends and flushes all of them that some source knows.
  */
 #include "storage/shard/range_repair.h"
 
@@ -214,9 +214,8 @@ static void piece_begin(struct shard *shard, struct slice lower) {
     repair_move(shard, READING);
 }
 
-static void hole_begin(struct shard *shard, bool rescues) {
+static void hole_begin(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
-    repair->rescues = rescues;
     repair->is_incomplete = repair->may_complete = false;
     repair->source = 0;
     piece_begin(shard, repair->hole.keys.lower);
@@ -237,7 +236,8 @@ static void hole_choose(struct shard *shard) {
         return;
     }
     repair->table_id = use.table_id;
-    hole_begin(shard, repair->hole.is_lost);
+    repair->rescues = repair->hole.is_lost;
+    hole_begin(shard);
 }
 
 static enum status hole_lose(struct shard *shard, struct effects *out) {
@@ -265,11 +265,12 @@ static void piece_end(struct shard *shard) {
     }
     if (!repair->is_incomplete) {
         if (!lost_write_exists(shard)) lsm_hole_set_copied(shard->tree, &repair->hole);
-        repair->backoff_us =
-            BACKOFF_US_MIN; /* A peer may have needed this hole to fill one of its own. */
+        /* A peer may have needed this hole to fill one of its own. */
+        repair->backoff_us = BACKOFF_US_MIN;
     } else if (!repair->may_complete && !repair->hole.is_lost) {
         if (!repair->rescues) { /* RANGE-REPAIR-4 */
-            hole_begin(shard, true);
+            repair->rescues = true;
+            hole_begin(shard);
             return;
         }
         repair->generation = lsm_want_flush(shard->tree);

@@ -115,6 +115,7 @@ live_tests = {
     'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],
     'limits/long_values': ['extended'],
+    'limits/memory_budget': ['extended', 'all-alone'],
     'limits/quotas': [],
     'limits/spill': [],
     'limits/yielding': ['extended'],

@@ -15,6 +15,13 @@ BYSTANDER_SCHEMA = (
 )
 
 
+def peak_percent(node, pid):
+    """Returns the highest resident memory of a daemon in percent of its budget, or 0 under a sanitizer, which adds its own."""
+    with open(f"/proc/{pid}/status") as status, open(f"/proc/{pid}/maps") as maps:
+        peak_kib = int(re.search(r"VmHWM:\s+(\d+)", status.read())[1])
+        return 0 if re.search("lib[at]san", maps.read()) else peak_kib * 102400 // BUDGETS[node]
+
+
 class Watchdog:
     """While it is entered, the bystander writes small rows. Afterwards, `faults` lists its errors, and the daemons
     whose resident memory has ever exceeded PERCENT_MAX of their budget. The kernel records that peak."""
@@ -40,13 +47,11 @@ class Watchdog:
     def __exit__(self, *_):
         self.has_ended.set()
         self.thread.join()
-        for node, budget in BUDGETS.items():
+        for node in BUDGETS:
             try:
-                with open(f"/proc/{self.pids[node]}/status") as status, open(f"/proc/{self.pids[node]}/maps") as maps:
-                    self.percents[node] = int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) * 102400 // budget
-                    is_sanitized = re.search("lib[at]san", maps.read())
+                self.percents[node] = peak_percent(node, self.pids[node])
             except (OSError, TypeError):
                 self.faults.append(f"{node} has ended")
                 continue
-            if self.percents[node] > PERCENT_MAX and not is_sanitized:
+            if self.percents[node] > PERCENT_MAX:
                 self.faults.append(f"{node} has taken {self.percents[node]}% of its budget")

@@ -7,6 +7,8 @@ import pytest
 from live import Cluster, wait_until
 from memory_watchdog import BYSTANDER_SCHEMA, SMALL_MEMORY, Watchdog
 
+pytestmark = pytest.mark.alone  # A starved daemon would fail over, which the bystander notices.
+
 
 @pytest.fixture(scope="module")
 def cluster():

@@ -11,6 +11,7 @@ import pymysql
 import pytest
 
 from live import Cluster, wait_until
+from memory_watchdog import PERCENT_MAX, peak_percent
 
 pytestmark = pytest.mark.alone  # A starved daemon would fail over, which aborts the transaction.
 KEY_BYTES = int(os.environ.get("TESSERA_KEY_BYTES", 1000))
@@ -48,11 +49,10 @@ def cluster():
 
 
 @pytest.fixture(autouse=True)
-def peaks(cluster):
+def storage_daemons_keep_their_budget(cluster):
     yield
-    for node in cluster.nodes():
-        with open(f"/proc/{cluster.pid(node)}/status", encoding="ascii") as file:
-            print(node, next(int(line.split()[1]) // 1024 for line in file if line.startswith("VmHWM")), end=" ")
+    for node in "store1", "store2":
+        assert peak_percent(node, cluster.pid(node)) <= PERCENT_MAX
 
 
 def test_an_update_of_one_row_without_an_index(cluster):

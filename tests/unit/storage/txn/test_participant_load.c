@@ -380,7 +380,7 @@ Test(participant_load, a_damaged_block_fails_only_its_keys_and_names_its_file) {
     world_close(world);
 }
 
-/* Returns a world in which Bob has inserted and spilled all rows, and the number of his requests. */
+/* Returns a world in which Bob has inserted and spilled all rows, and counts his requests. */
 static struct shard_world *world_with_spilled_rows(uint32_t *request_count_out) {
     struct shard_world *world = world_open(1, 1);
     world_create_table(world);
@@ -450,12 +450,13 @@ Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and
 Test(participant_load, a_spilled_commit_replaces_damaged_rows) {
     struct shard_world *world = world_with_rows(1, 1);
     evict_always(world, 0);
-    const struct world_write update = {.txn = BOB, .kind = WRITE_UPDATE, .k = 1};
-    ask_ok(world, write_many(world, update, ROW_COUNT, 2));
+    struct world_write write = {.txn = BOB, .kind = WRITE_UPDATE, .k = 1, .note_bytes = NOTE_BYTES};
+    for (write.request = 1; write.id < ID_END; write.id += 200, write.request++)
+        ask_ok(world, write_many(world, write, 100, 2));
     world_run_for(world, SECOND_US);
     cr_assert_eq(fragment_resident_count(fragment_on(world, 0)), 0);
     damage_space(world, fragment_on(world, 0)->indexes[0].space);
-    cr_assert_eq(world_commit(world, 1, BOB, 1), STATUS_OK);
+    cr_assert_eq(world_commit(world, 1, BOB, write.request - 1), STATUS_OK);
     world_run_for(world, 3 * SECOND_US);
     cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
     cr_assert_eq(fragment_index_health(fragment_on(world, 0)), INDEXES_STALE);
@@ -528,15 +529,18 @@ Test(participant_load, a_slow_disk_of_the_successor_aborts_no_transaction) {
     world_close(world);
 }
 
-Test(participant_load, a_backup_that_needs_a_damaged_block_leaves_the_in_sync_set) {
+Test(participant_load, a_backup_that_needs_a_damaged_block_repairs_it_and_stays_in_sync) {
     struct shard_world *world = world_with_rows(2, 1);
     evict_always(world, 1);
     damage_files(world, 1);
     const struct world_write update = {.kind = WRITE_UPDATE, .k = 1, .mode = COMMIT_AFTER};
     ask_ok(world, write_many(world, update, 1, 0));
     world_run_for(world, 3 * SECOND_US);
-    cr_assert_eq(world->shards[0].replica_count, 1);
-    cr_assert_eq(world_read(world, 1, 0, 0), 1);
+    cr_assert_eq(world->shards[0].replica_count, 2);
+    world_kill(world, 0);
+    world_run_for(world, SECOND_US);
+    for (int32_t id = 0; id < ID_END; id += 2)
+        cr_assert_eq(world_read(world, 1, (uint32_t)id, 0), MAX(id, 1));
     world_close(world);
 }
 
