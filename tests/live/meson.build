@@ -13,6 +13,7 @@ live_tests = {
     'binlog/cut_over': [],
     'binlog/expiry_replica': [],
     'binlog/images': [],
+    'binlog/large_transactions': ['extended'],
     'binlog/schedule': ['extended'],
     'binlog/logged_statements': [],
     'binlog/source': [],

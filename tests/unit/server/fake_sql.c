@@ -46,6 +46,13 @@ struct sql_limits sql_server_limits(const struct sql_server *server) {
     return server->limits;
 }
 
+bool sql_server_set_resident(struct sql_server *server, uint64_t bytes, uint64_t budget_bytes) {
+    (void)server;
+    (void)bytes;
+    (void)budget_bytes;
+    return false;
+}
+
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us) {
     (void)server;
     CHECK(wall_us > 0);
