@@ -229,7 +229,12 @@ void replica_on_resign(struct shard *shard, const struct message *message, struc
         return;
     struct replica_peer *peer =
         replica_find(shard, message->header.from_node, message->header.from_incarnation);
-    if (peer != NULL && replica_may_leave(peer)) replica_leave(shard, peer, out);
+    if (peer == NULL) return;
+    if (replica_may_leave(peer))
+        replica_leave(shard, peer, out);
+    else if (peer->machine.state != REPLICA_GONE)
+        replica_lose(shard, peer); /* A learner is rebuilt only when it gets no more log (R13). */
+    replica_forget_gone(shard);
 }
 
 static bool node_has_ended(const struct cluster_configuration *configuration,
