@@ -32,7 +32,9 @@ static uint64_t txn_kept_bytes(const struct shard *shard, const struct shard_txn
     uint64_t bytes = sizeof *txn + lock_bytes - MIN(lock_bytes, written_lock_bytes) +
                      lock_range_bytes_of(shard->locks, txn->slot) +
                      MIN(row_bytes, memory_large_bytes(&shard->store->memory));
-    const struct request *request = txn->suspended;
+    /* Below format level 18, all clients share account 0, and no WRITE can drop its rows (M3). The
+     * queue for one wide row would then use up the share of every client. */
+    const struct request *request = txn->account->hash != 0 ? txn->suspended : NULL;
     if (request != NULL && request->ops == NULL) bytes += message_size(request->message);
     return bytes;
 }
