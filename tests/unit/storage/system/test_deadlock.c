@@ -100,7 +100,8 @@ Test(deadlock, a_lost_list_is_sent_again) {
 
 static struct shard_world *world_with_many_slots(void) {
     struct shard_world *world = world_of_two(1);
-    world->transaction_count = 0; /* selects the default limit */
+    world->transaction_count = 0;           /* selects the default limit */
+    world->memory_bytes = 4 * WORLD_MEMORY; /* An account pays for its slots (M5). */
     world_kill(world, 0);
     world_start(world, 0);
     world_run_for(world, 200000);
