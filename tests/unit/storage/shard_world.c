@@ -117,6 +117,10 @@ void world_start(struct shard_world *world, uint32_t node_index) {
     arena_close(&arena);
 }
 
+static uint8_t first_format_level = FORMAT_LEVEL_0_10;
+
+void world_use_old_format(void) { first_format_level = FORMAT_LEVEL; }
+
 struct shard_world *world_open(uint32_t node_count, uint32_t shard_count) {
     return world_open_durable(node_count, shard_count, DURABILITY_SYNC);
 }
@@ -132,6 +136,7 @@ static struct shard_world *world_new(uint32_t node_count, uint32_t shard_count,
     random_open(&world->random, 7);
     world->now_us = 1000000;
     world->durability = durability;
+    world->format_level = first_format_level;
     world->is_verbose = getenv("WORLD_LOUD") != NULL;
     world->node_count = node_count;
     world->shard_count = shard_count;
@@ -335,7 +340,7 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
                                                   .durability = (uint8_t)world->durability,
                                                   .replicas_wanted = wanted,
                                                   .binlog = world->binlog,
-                                                  .format_level = FORMAT_LEVEL_0_10,
+                                                  .format_level = world->format_level,
                                                   .shard_id_max = world->shard_id_max,
                                                   .node_count = count,
                                                   .shard_count = world->shard_count,

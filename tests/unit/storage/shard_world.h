@@ -57,6 +57,7 @@ struct shard_world {
     /* The state of the minimal controller. */
     uint64_t revision;
     uint32_t next_incarnation;
+    uint8_t format_level;
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
     uint16_t shard_id_max;
@@ -78,6 +79,9 @@ struct shard_world {
     uint64_t fresh_txn_count; /* transaction numbers that world_fresh_txn has returned */
 };
 
+/* Makes the clusters that this test opens begin at the format level of 0.9.0, as in an upgrade.
+ * Each test has its own process. */
+void world_use_old_format(void);
 /* Opens a cluster with the `sync` durability mode. */
 struct shard_world *world_open(uint32_t node_count, uint32_t shard_count);
 struct shard_world *world_open_durable(uint32_t node_count, uint32_t shard_count,

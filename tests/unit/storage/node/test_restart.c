@@ -376,7 +376,7 @@ Test(restart, a_damaged_sorted_file_is_named) {
     world_close(world);
 }
 
-Test(restart, a_replay_that_needs_a_damaged_block_names_its_file) {
+static struct shard_world *world_replayed_over_damage(void) {
     struct shard_world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     put_row(world, 1, 1, 100);
@@ -387,6 +387,21 @@ Test(restart, a_replay_that_needs_a_damaged_block_names_its_file) {
     fake_disk_file(world->nodes[0].disk, DISK_SORTED, 1)->now[20] ^= 1;
     world_start(world, 0);
     world_run(world);
+    return world;
+}
+
+/* R13 */
+Test(restart, a_replay_does_not_wait_for_a_damaged_block) {
+    struct shard_world *world = world_replayed_over_damage();
+    world_run_for(world, 3000000);
+    cr_assert_null(world->nodes[0].store->directory.damage);
+    for (uint32_t id = 1; id <= 2; id++) cr_assert_eq(world_read(world, 1, id, 0), 2);
+    world_close(world);
+}
+
+Test(restart, a_replay_that_needs_a_damaged_block_names_its_file) {
+    world_use_old_format();
+    struct shard_world *world = world_replayed_over_damage();
     cr_assert_str_eq(world->nodes[0].store->directory.damage,
                      "the file sorted/00000000000000000001.sorted is damaged or missing");
     world_close(world);

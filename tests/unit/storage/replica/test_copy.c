@@ -62,7 +62,13 @@ static void setup(void) {
 
 static void teardown(void) { world_close(world); }
 
+static void setup_old_format(void) {
+    world_use_old_format();
+    setup();
+}
+
 TestSuite(copy, .init = setup, .fini = teardown);
+TestSuite(old_format_copy, .init = setup_old_format, .fini = teardown);
 
 static uint64_t digest(uint32_t node) {
     return inspect_fragment_digest(
@@ -83,6 +89,19 @@ static void damage_all_files(uint32_t node) {
         if (file->is_visible && file->file.kind == DISK_SORTED)
             fake_disk_rot(file, file->now_bytes / 2);
     }
+}
+
+static void assert_files_have_all_rows(void) {
+    for (uint32_t node = 0; node < 2; node++) {
+        cr_assert_null(world->nodes[node].stopped);
+        inspect_verify_files(world->nodes[node].store);
+        world_run(world);
+        cr_assert_not(inspect_is_damaged(world->nodes[node].store));
+    }
+    for (uint32_t node = 0; node < 2; node++) world_kill(world, node);
+    for (uint32_t node = 0; node < 2; node++) world_start(world, node);
+    finish();
+    for (uint32_t id = 1; id <= ROWS; id++) cr_assert_eq(world_read(world, 1, id, 0), 1);
 }
 
 Test(copy, it_keeps_its_files_while_the_primary_compacts) {
@@ -129,7 +148,18 @@ Test(copy, kept_files_that_are_damaged_are_fetched_again) {
     finish();
 }
 
-Test(copy, damage_does_not_spread_and_the_last_replica_serves) {
+/* R13 */
+Test(copy, it_ends_after_the_primary_has_repaired_its_files_from_memory) {
+    const uint64_t before = digest(0);
+    damage_all_files(0);
+    blocked_file = COPY_NO_FILE;
+    world_run_for(world, 10000000); /* The learner pauses after a damaged file. */
+    finish();
+    cr_assert_eq(digest(1), before);
+    assert_files_have_all_rows();
+}
+
+Test(old_format_copy, damage_does_not_spread_and_the_last_replica_serves) {
     damage_all_files(0);
     blocked_file = COPY_NO_FILE;
     world_run_for(world, 4000000);
@@ -151,7 +181,15 @@ static uint64_t damage_last_file(uint32_t node) {
     return number;
 }
 
-Test(copy, a_replica_is_not_given_up_for_one_with_unnoticed_damage) {
+Test(copy, damage_of_one_replica_gets_the_unnoticed_damage_of_the_other_repaired) {
+    finish();
+    damage_last_file(0);
+    lsm_file_suspect(world->nodes[1].store->common.lsm, damage_last_file(1));
+    finish();
+    assert_files_have_all_rows();
+}
+
+Test(old_format_copy, a_replica_is_not_given_up_for_one_with_unnoticed_damage) {
     finish();
     damage_last_file(0);
     lsm_file_suspect(world->nodes[1].store->common.lsm, damage_last_file(1));

@@ -5,6 +5,7 @@
 #include "storage/lsm/private.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_spill.h"
 #include "tests/unit/storage/move/move_world.h"
 #include "tests/unit/storage/test_table.h"
 
@@ -51,14 +52,16 @@ static uint64_t read_count(const struct move_world *test) {
     return count;
 }
 
-/* Both nodes get the damage, so that neither gives its replicas up. */
+static void damage_files_of(struct move_world *test, uint32_t node) {
+    for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
+        struct fake_file *file = &test->world->nodes[node].disk->files[i];
+        if (file->is_visible && file->file.kind == DISK_SORTED) fake_disk_make_unreadable(file, 0);
+    }
+}
+
+/* Both nodes get the damage, so that neither repairs it or gives its replicas up. */
 static void damage_files(struct move_world *test) {
-    for (uint32_t node = 0; node < 2; node++)
-        for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
-            struct fake_file *file = &test->world->nodes[node].disk->files[i];
-            if (file->is_visible && file->file.kind == DISK_SORTED)
-                fake_disk_make_unreadable(file, 0);
-        }
+    for (uint32_t node = 0; node < 2; node++) damage_files_of(test, node);
 }
 
 /* ---- moves ---- */
@@ -96,6 +99,7 @@ Test(cold_passes, a_move_waits_for_disk_space_on_the_backup_too) {
 }
 
 Test(cold_passes, a_damaged_source_cedes_nothing) {
+    world_use_old_format();
     struct move_world test;
     cold_world_open(&test);
     damage_files(&test);
@@ -103,6 +107,31 @@ Test(cold_passes, a_damaged_source_cedes_nothing) {
     move_order(&test, SOURCE, TARGET, SECOND_US / 4);
     cr_assert_eq(move_owned_count(&test, TARGET), 0);
     cr_assert(read_count(&test) > reads && read_count(&test) < reads + 50);
+    world_close(test.world);
+}
+
+/* R17 */
+Test(cold_passes, a_source_with_lost_rows_cedes_nothing) {
+    struct move_world test;
+    cold_world_open(&test);
+    damage_files(&test);
+    move_order(&test, SOURCE, TARGET, 10 * SECOND_US);
+    const uint64_t reads = read_count(&test);
+    move_run_for(&test, 2 * SECOND_US);
+    cr_assert_eq(move_owned_count(&test, TARGET), 0);
+    cr_assert_eq(move_read(&test, SOURCE, 0, 0), WORLD_REFUSED);
+    cr_assert_lt(read_count(&test), reads + 50);
+    world_close(test.world);
+}
+
+/* R13 */
+Test(cold_passes, a_repaired_source_moves_all_rows) {
+    struct move_world test;
+    cold_world_open(&test);
+    damage_files_of(&test, (uint32_t)world_primary(test.world, SOURCE));
+    move_order(&test, SOURCE, TARGET, 5 * SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, COLD_ROWS);
+    for (int32_t i = 0; i < ROWS; i++) cr_assert_eq(move_read(&test, TARGET, (uint32_t)i, 0), i);
     world_close(test.world);
 }
 
@@ -153,6 +182,23 @@ Test(cold_passes, a_backfill_that_meets_damage_fails_and_is_rolled_back) {
     cr_assert_eq(alter(&test, SCHEMA_ALTER, 3, INDEX_WRITE_ONLY), STATUS_OK);
     cr_assert_eq(alter(&test, SCHEMA_ALTER, 4, INDEX_DELETE_ONLY), STATUS_OK);
     cr_assert_eq(move_primary(&test, SOURCE)->schema.work_count, 0);
+    world_close(test.world);
+}
+
+Test(cold_passes, a_damaged_backup_ends_up_with_a_complete_new_index) {
+    struct move_world test;
+    cold_world_open(&test);
+    const uint32_t backup = world_primary(test.world, SOURCE) == 0;
+    cr_assert_eq(alter(&test, SCHEMA_ALTER, 2, INDEX_WRITE_ONLY), STATUS_OK);
+    damage_files_of(&test, backup);
+    cr_assert_eq(alter(&test, SCHEMA_BACKFILL, 2, INDEX_WRITE_ONLY), STATUS_OK);
+    cr_assert_eq(alter(&test, SCHEMA_ALTER, 3, INDEX_PUBLIC), STATUS_OK);
+    move_run_for(&test, 3 * SECOND_US);
+    cr_assert_not(inspect_is_damaged(test.world->nodes[backup].store));
+    move_assert_rows(&test, SOURCE, COLD_ROWS);
+    const uint64_t space = fragment_space(move_fragment(&test, backup, SOURCE), 2);
+    cr_assert_eq(lsm_space_size(world_shard(test.world, backup, SOURCE)->tree, space).value_count,
+                 COLD_ROWS);
     world_close(test.world);
 }
 
@@ -261,6 +307,17 @@ static void assert_even(struct slice histograms, int32_t count) {
     }
 }
 
+/* Returns the transaction, which stays open. */
+static uint64_t write_200_rows(struct move_world *test) {
+    struct world_write write = {
+        .shard = SOURCE, .txn = world_fresh_txn(test->world), .statement = 1, .kind = WRITE_PUT};
+    for (write.k = COLD_ROWS; write.k < COLD_ROWS + 200; write.k++) {
+        write.id = 100000 + ++write.request;
+        cr_assert_eq(world_write(test->world, &write), STATUS_OK);
+    }
+    return write.txn;
+}
+
 Test(cold_passes, statistics_combine_one_sample_of_the_files_with_the_resident_rows) {
     struct move_world test;
     cold_world_open(&test);
@@ -274,14 +331,25 @@ Test(cold_passes, statistics_combine_one_sample_of_the_files_with_the_resident_r
               reply.bytes_used < 3 * COLD_ROWS * NOTE_BYTES);
     assert_even(reply.samples, COLD_ROWS);
 
-    struct world_write write = {
-        .shard = SOURCE, .txn = world_fresh_txn(test.world), .statement = 1, .kind = WRITE_PUT};
-    for (write.k = COLD_ROWS; write.k < COLD_ROWS + 200; write.k++) {
-        write.id = 100000 + ++write.request;
-        cr_assert_eq(world_write(test.world, &write), STATUS_OK);
-    }
+    move_primary(&test, SOURCE)->store->options.eviction_mode = EVICT_WHEN_SHORT;
+    (void)write_200_rows(&test);
     reply = statistics_of(&test, SOURCE, (struct statistics){0});
     cr_assert(!reply.is_sampling);
     assert_even(reply.samples, COLD_ROWS + 200);
+    world_close(test.world);
+}
+
+Test(cold_passes, statistics_include_spilled_rows_once_they_are_committed) {
+    struct move_world test;
+    cold_world_open(&test);
+    const uint64_t txn = write_200_rows(&test);
+    cr_assert(fragments_have_spilled(move_primary(&test, SOURCE)->fragments));
+    for (int32_t count = COLD_ROWS; count <= COLD_ROWS + 200; count += 200) {
+        if (count > COLD_ROWS) cr_assert_eq(world_commit(test.world, SOURCE, txn, 200), STATUS_OK);
+        move_run_for(&test, SECOND_US);
+        cr_assert(statistics_of(&test, SOURCE, (struct statistics){0}).is_sampling);
+        move_run_for(&test, TICK_US);
+        assert_even(statistics_of(&test, SOURCE, (struct statistics){0}).samples, count);
+    }
     world_close(test.world);
 }

@@ -529,13 +529,26 @@ Test(participant_load, a_slow_disk_of_the_successor_aborts_no_transaction) {
     world_close(world);
 }
 
-Test(participant_load, a_backup_that_needs_a_damaged_block_repairs_it_and_stays_in_sync) {
+static struct shard_world *world_updated_over_damaged_backup(void) {
     struct shard_world *world = world_with_rows(2, 1);
     evict_always(world, 1);
     damage_files(world, 1);
     const struct world_write update = {.kind = WRITE_UPDATE, .k = 1, .mode = COMMIT_AFTER};
     ask_ok(world, write_many(world, update, 1, 0));
     world_run_for(world, 3 * SECOND_US);
+    return world;
+}
+
+Test(participant_load, a_backup_that_needs_a_damaged_block_leaves_the_in_sync_set) {
+    world_use_old_format();
+    struct shard_world *world = world_updated_over_damaged_backup();
+    cr_assert_eq(world->shards[0].replica_count, 1);
+    cr_assert_eq(world_read(world, 1, 0, 0), 1);
+    world_close(world);
+}
+
+Test(participant_load, a_backup_that_needs_a_damaged_block_repairs_it_and_stays_in_sync) {
+    struct shard_world *world = world_updated_over_damaged_backup();
     cr_assert_eq(world->shards[0].replica_count, 2);
     world_kill(world, 0);
     world_run_for(world, SECOND_US);
