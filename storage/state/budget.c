@@ -65,3 +65,30 @@ uint64_t budget_row_weight(const struct fragment_schema *layout, struct slice ke
                                             key.size + ENTRY_OVERHEAD_BYTES, arena);
     return bytes;
 }
+
+static struct key_list_reader keys_of(const struct fragment_schema *layout, uint32_t index,
+                                      struct slice row, struct arena *arena) {
+    const uint32_t column = index_list_column(&layout->definition->indexes[index]);
+    const struct value list = row_value(layout->row, row, column, arena);
+    return key_list_of(list.kind == VALUE_STRING ? value_slice(&list) : SLICE_EMPTY);
+}
+
+uint64_t budget_kept_weight(const struct fragment_schema *layout, struct slice key,
+                            struct slice row, struct slice old_row, struct arena *arena) {
+    if (row_is_part(row) || row_is_part(old_row)) return 0;
+    uint64_t bytes = 0;
+    for (uint32_t i = 1; i < layout->definition->index_count; i++) {
+        if (layout->entries[i] != NULL) continue;
+        struct key_list_reader keys = keys_of(layout, i, row, arena);
+        struct key_list_reader old_keys = keys_of(layout, i, old_row, arena);
+        struct key_list_item item, old;
+        bool has_old = key_list_next(&old_keys, &old);
+        while (has_old && key_list_next(&keys, &item)) {
+            while (has_old && slice_compare(old.key, item.key) < 0)
+                has_old = key_list_next(&old_keys, &old);
+            if (has_old && slice_equal(old.key, item.key))
+                bytes += 1 + item.key.size + key.size + ENTRY_OVERHEAD_BYTES;
+        }
+    }
+    return bytes;
+}

@@ -34,5 +34,8 @@ struct store_budget budget_divide(const struct store_options *options, uint64_t 
 /* Estimates the memory outside the row cache that the commit of a valid row takes at once (M4). */
 uint64_t budget_row_weight(const struct fragment_schema *layout, struct slice key, struct slice row,
                            struct arena *arena);
+/* Returns the part of that weight which is for index entries that `old_row` has too. */
+uint64_t budget_kept_weight(const struct fragment_schema *layout, struct slice key,
+                            struct slice row, struct slice old_row, struct arena *arena);
 
 #endif

@@ -242,15 +242,33 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
+/* Applies M4. Only a row that is above the limit already is excused the entries that it keeps. Any
+ * row could otherwise grow in steps, until its DELETE does not fit. */
+static bool write_is_too_heavy(const struct run *run, const struct shard_table *table,
+                               const struct fragment_write *write) {
+    const struct store_common *store = run->shard->store;
+    const uint64_t weight_max = store->budget.row_weight_max;
+    const struct slice key = write->key.bytes;
+    struct arena *arena = run->out->arena;
+    const uint64_t weight = budget_row_weight(table->layout, key, write->row, arena);
+    if (weight <= weight_max || store->configuration->format_level < FORMAT_LEVEL_0_10)
+        return false;
+    const struct version_view committed = version_view_newest();
+    struct version_read read;
+    if (fragment_read(table->fragment, &write->key, &committed, &read) != VERSION_VISIBLE)
+        return true;
+    const struct slice old_row = version_row(read.version);
+    return budget_row_weight(table->layout, key, old_row, arena) <= weight_max ||
+           weight - budget_kept_weight(table->layout, key, write->row, old_row, arena) > weight_max;
+}
+
 /* Returns whether a write stays within the limits of ROWS-MEMORY-6 and M4. */
 static bool write_is_admitted(struct run *run, const struct shard_table *table,
                               const struct fragment_write *write) {
     const struct memory *memory = &run->shard->store->memory;
     const struct writer_slot *writer = writer_at(run->shard->writers, write->writer);
     const uint64_t weight_max = run->shard->store->budget.row_weight_max;
-    if (write->kind != WRITE_DELETE && !write->restates &&
-        budget_row_weight(table->layout, write->key.bytes, write->row, run->out->arena) >
-            weight_max) {
+    if (write->kind != WRITE_DELETE && !write->restates && write_is_too_heavy(run, table, write)) {
         run->limit_detail = ROW_LIMIT_DETAIL | (uint32_t)(weight_max / MIB);
         return false;
     }

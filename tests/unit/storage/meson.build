@@ -66,6 +66,7 @@ shard_tests = {
     'txn/long_read': 'txn/test_long_read.c',
     'txn/participant_job': 'txn/test_participant_job.c',
     'txn/participant': 'txn/test_participant.c',
+    'txn/participant_limit': 'txn/test_participant_limit.c',
     'txn/participant_load': 'txn/test_participant_load.c',
     'txn/participant_range': 'txn/test_participant_range.c',
     'txn/participant_scope': 'txn/test_participant_scope.c',
