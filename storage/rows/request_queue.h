@@ -70,6 +70,7 @@ struct request {
     uint64_t eviction_turn;  /* the turn of the hand during which that wait first began */
     uint64_t since_us;       /* when its wait for memory began or was renewed */
     uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
+    uint64_t throttled_us;   /* when it first paused for lack of room, or 0 */
     struct deadline timeout; /* limits a wait for an outcome, a bucket or the disk */
     uint64_t ticket;         /* the blocks for which it waits in state REQUEST_DISK */
     uint64_t disk_since_us;  /* when it first waited for blocks after its last progress, or 0 */

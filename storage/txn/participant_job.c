@@ -140,6 +140,7 @@ void run_enqueue(const struct run *run, struct request *request) {
     request->job = (struct scheduler_entry){.work_class = run_work_class(run),
                                             .flow = flow_of(header),
                                             .kind = job_kind_of(request->message)};
+    if (run->is_throttled && request->throttled_us == 0) request->throttled_us = store->now_us;
     if (run->is_throttled)
         scheduler_hold(&store->scheduler, &request->job, store->now_us + THROTTLE_US);
     else if (request->progress != NULL && store->options.long_read_pause_us != 0)

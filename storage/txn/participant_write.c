@@ -49,6 +49,8 @@
 #define INVITE_US 1000
 /* One is made this often even without room, because the repetition may not have to wait. */
 #define INVITE_US_MAX 100000
+/* The longest pause for lent pages (M1). Eviction never gives up while a flush is stalled. */
+#define LOAN_WAIT_US 5000000
 
 static void answer_written(struct run *run, const struct written *written) {
     struct message answer;
@@ -480,6 +482,8 @@ static struct run_end write_run_carried(struct run *run, const struct written *w
  * (M1). Its rows would otherwise take them, and could not leave before their flush. */
 static bool write_awaits_loan(const struct run *run) {
     const struct memory *memory = &run->shard->store->memory;
+    const uint64_t since_us = run->request == NULL ? 0 : run->request->throttled_us;
+    if (since_us != 0 && run->shard->store->now_us >= since_us + LOAN_WAIT_US) return false;
     return memory->lent_page_count > 0 && run->message->write.ops.size > MEMORY_PAGE_BYTES &&
            (memory->eviction.futile_turn == 0 ||
             memory->eviction.futile_turn + 1 != memory->eviction.turn) &&

@@ -21,3 +21,22 @@ Test(participant_limit, no_row_is_too_heavy_for_an_older_format_level) {
     ((struct cluster_configuration *)store->configuration)->format_level = FORMAT_LEVEL_0_10 - 1;
     cr_assert_eq(ask(world, PUT(.id = 1, .note_bytes = 1000)), STATUS_OK);
 }
+
+Test(participant_limit, a_write_stops_waiting_for_lent_pages) {
+    struct message *write = PUT(.txn = 5, .request = 1);
+    struct buffer ops = buffer_of(&world->arena);
+    uint32_t count = 0;
+    while (ops.size <= MEMORY_PAGE_BYTES)
+        buffer_append(&ops, PUT(.id = count++, .note_bytes = WORLD_NOTE_MAX)->write.ops);
+    write->write.ops = buffer_slice(&ops);
+    write->write.op_count = count;
+    store->memory.lent_page_count = 100000;
+    const uint64_t start_us = world->now_us;
+    world_send(world, write);
+    while (status_of(world, write) == WAITING && world->now_us < start_us + 6000000) {
+        store->memory.eviction.futile_turn = 0; /* as with a stalled flush */
+        world_run_for(world, 500);
+    }
+    cr_assert_eq(status_of(world, write), STATUS_OK);
+    cr_assert_geq(world->now_us, start_us + 5000000);
+}
