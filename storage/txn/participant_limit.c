@@ -16,6 +16,7 @@ enum {
     SMALL_TXN_BYTES = 16 * KIB,
     SMALL_ACCOUNT_BYTES = 128 * KIB, /* An account with less is never refused. */
     LOCK_BYTES = 36,                 /* a lock and its share of the hash table */
+    SEARCHED_REQUESTS_MAX = 256,     /* The search for waiters covers the oldest requests. */
     RELEASE_US = 1000000,  /* Requests wait while transactions of their account end this often. */
     REFUSAL_US = 10000000, /* how long the status shows a refusal */
 };
@@ -35,7 +36,8 @@ static uint64_t txn_kept_bytes(const struct shard *shard, const struct shard_txn
     /* Below format level 18, all clients share account 0, and no WRITE can drop its rows (M3). The
      * queue for one wide row would then use up the share of every client. */
     const struct request *request = txn->account->hash != 0 ? txn->suspended : NULL;
-    if (request != NULL && request->ops == NULL) bytes += message_size(request->message);
+    if (request != NULL && request->ops == NULL && request->wait != REQUEST_MEMORY)
+        bytes += message_size(request->message);
     return bytes;
 }
 
@@ -68,6 +70,28 @@ static uint64_t capacity_bytes(const struct memory *memory) {
     return (memory_limit_bytes(memory) - pinned) / 100 * CAPACITY_PERCENT;
 }
 
+/* Returns whether the transaction stays small even if its request has to wait. */
+static bool txn_stays_small(const struct run *run) {
+    const struct message *message = run->message;
+    const bool may_drop =
+        message->header.kind == MESSAGE_WRITE && message->write.resend != RESEND_NEVER;
+    const size_t bytes = may_drop || run->txn->account->hash == 0 ? 0 : message_size(message);
+    return run->txn->charged_bytes + bytes <= SMALL_TXN_BYTES;
+}
+
+static bool txn_blocks_request(const struct shard *shard, const struct shard_txn *txn) {
+    if (lock_count_of(shard->locks, txn->slot) == 0) return false;
+    uint32_t count = 0;
+    LIST_EACH(link, &shard->participants->requests.all) {
+        const struct request *request = CONTAINER_OF(link, struct request, all_link);
+        if (request->wait == REQUEST_LOCK &&
+            lock_waits_for(shard->locks, request->writer_slot, txn->slot))
+            return true;
+        if (++count == SEARCHED_REQUESTS_MAX) break;
+    }
+    return false;
+}
+
 enum status txn_check_limit(struct run *run, uint64_t account_hash) {
     struct store_common *store = run->shard->store;
     struct shard_txn *txn = run->txn;
@@ -77,8 +101,10 @@ enum status txn_check_limit(struct run *run, uint64_t account_hash) {
     txn_charge(run->shard, txn);
     const uint64_t capacity = capacity_bytes(&store->memory);
     const uint64_t left = capacity - MIN(capacity, store->accounts.bytes - account->bytes);
-    const uint64_t factor = txn->charged_bytes > SMALL_TXN_BYTES ? LARGE_FACTOR : SMALL_FACTOR;
-    const uint64_t share = left / (factor + 1) * factor;
+    uint64_t share = left / (LARGE_FACTOR + 1) * LARGE_FACTOR;
+    /* The waiters for a lock may have taken that share, and only its holder can release them. */
+    if (account->bytes > share && (txn_stays_small(run) || txn_blocks_request(run->shard, txn)))
+        share = left / (SMALL_FACTOR + 1) * SMALL_FACTOR;
     if (account->bytes <= share) return STATUS_OK;
     run->limit_detail = TXN_LIMIT_DETAIL | (uint32_t)(share / MIB);
     return STATUS_FULL;

@@ -40,3 +40,29 @@ Test(participant_limit, a_write_stops_waiting_for_lent_pages) {
     cr_assert_eq(status_of(world, write), STATUS_OK);
     cr_assert_geq(world->now_us, start_us + 5000000);
 }
+
+enum { ANN = 7, HOLDER = 5, WAITER_COUNT = 900 };
+
+static struct message *wide_put(uint64_t account, uint64_t txn, uint32_t request) {
+    struct message *put = PUT(.txn = txn, .request = request, .note_bytes = WORLD_NOTE_MAX);
+    put->write.account = account;
+    return put;
+}
+
+/* The requests in the queue are larger than the store's memory. */
+static void queue_for_one_row(uint64_t account) {
+    cr_assert_eq(ask(world, wide_put(account, HOLDER, 1)), STATUS_OK);
+    for (uint32_t i = 1; i <= WAITER_COUNT; i++)
+        cr_assert_eq(ask(world, wide_put(account, HOLDER + i, 1)), WAITING);
+}
+
+Test(participant_limit, a_queue_leaves_room_for_the_holder_of_its_lock) {
+    queue_for_one_row(ANN);
+    cr_assert_lt(lock_wait_count(primary_of(world, 1)->locks), WAITER_COUNT);
+    cr_assert_eq(ask(world, wide_put(ANN, HOLDER, 2)), STATUS_OK);
+}
+
+Test(participant_limit, waiting_requests_without_an_account_are_not_charged) {
+    queue_for_one_row(0);
+    cr_assert_eq(lock_wait_count(primary_of(world, 1)->locks), WAITER_COUNT);
+}
