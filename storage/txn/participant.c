@@ -582,6 +582,7 @@ static void run_wait_for_memory(struct run *run, struct request *request) {
     if (list_is_empty(&participants->memory_waiting) || retry_us < participants->memory_retry_us)
         participants->memory_retry_us = retry_us;
     request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
+    if (run->limit_detail != 0) request_begin_long_wait(&participants->requests, request);
     run_pin_rows(run, request);
     /* Free the memory of the request's own undone writes before the used memory is noted.
      * Otherwise freeing it later would wake the request for nothing. */

@@ -515,9 +515,10 @@ struct run_end participant_write(struct run *run) {
     if (write->is_deferred) return write_deferred(run, status);
     const bool ends_with_writes = message_ends_with_writes(run->message);
     if (status == STATUS_OK && ends_with_writes) status = write_follow_earlier(run);
-    if (status == STATUS_OK && write->resend == RESEND_DROPPED) return write_invite(run);
     if (status == STATUS_OK) status = txn_check_limit(run, write->account);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    /* An invitation above the share would restart the wait for it, which could then never fail. */
+    if (write->resend == RESEND_DROPPED) return write_invite(run);
     if (write_awaits_loan(run)) return run_throttled(run);
     if (run_must_yield(run)) return run_yielded();
     status = write_use_table(run, write->table_id, &table);

@@ -66,3 +66,18 @@ Test(participant_limit, waiting_requests_without_an_account_are_not_charged) {
     queue_for_one_row(0);
     cr_assert_eq(lock_wait_count(primary_of(world, 1)->locks), WAITER_COUNT);
 }
+
+Test(participant_limit, writes_above_the_share_drop_their_rows_and_still_time_out) {
+    queue_for_one_row(ANN);
+    store->waiting_ops.share_bytes = 100 * KIB;
+    struct message *put = NULL;
+    for (uint32_t i = 0; i < 10; i++) {
+        put = wide_put(ANN, world_fresh_txn(world), 1);
+        put->write.resend = RESEND_ALLOWED;
+        store->accounts.bytes += GIB; /* of other accounts */
+        cr_assert_eq(ask(world, put), WAITING);
+    }
+    cr_assert_leq(store->waiting_ops.bytes, 50 * KIB);
+    world_run_for(world, 3000000);
+    cr_assert_eq(status_of(world, put), STATUS_FULL);
+}
