@@ -66,6 +66,7 @@ struct request {
     /* Whether this queued unlock or deferred write may run although a rollback has skipped its
      * sequence number (X2). */
     bool is_counted;
+    bool has_yielded;        /* It has become long work, whatever its header says. */
     uint8_t renewal_count;   /* how often its wait for memory was renewed */
     uint64_t eviction_turn;  /* the turn of the hand during which that wait first began */
     uint64_t since_us;       /* when its wait for memory began or was renewed */

@@ -1,6 +1,7 @@
 /* participant_job.c: the requests that are long work, and therefore wait for quanta.
  *
- * A request is long if its header says so, or if it has yielded once. It waits as it would for a
+ * A request is long if its header says so, or if it has yielded once. The pause of a read
+ * for its link does not count, because other clients may have caused it (M2). A long request waits as it would for a
  * lock, so a rollback, an abort and a hand-over find it in the usual place.
  *
  *   (PARTICIPANT-JOB-1) While a short request waits for a lock or for the outcome of a
@@ -106,10 +107,18 @@ static enum job_kind job_kind_of(const struct message *message) {
     }
 }
 
+static bool request_is_long(const struct request *request) {
+    return request->has_yielded || request_header_is_long(&request->message->header);
+}
+
 bool run_take_budget(struct run *run) {
     struct store_common *store = run->shard->store;
     const struct request *request = run->request;
     const bool has_quantum = request != NULL && store->jobs.running == &request->job;
+    if (request != NULL && !request_is_long(request)) {
+        if (has_quantum) run->shard->participants->work_left = store->options.step_rows;
+        return true;
+    }
     if (run->txn != NULL) run->txn->flow = flow_of(&run->message->header);
     lsm_set_class(store->lsm, has_quantum ? request->job.work_class : WORK_LONG);
     if (!has_quantum && !request_must_use_blocks(store, request))
@@ -137,9 +146,10 @@ void run_enqueue(const struct run *run, struct request *request) {
     wait_clock_switch(&request->waits, LISTED_WAIT_NONE, store->now_us);
     if (scheduler_is_contended(&store->scheduler))
         wait_clock_switch(&request->waits, LISTED_WAIT_CPU, store->now_us + own_us);
-    request->job = (struct scheduler_entry){.work_class = run_work_class(run),
-                                            .flow = flow_of(header),
-                                            .kind = job_kind_of(request->message)};
+    request->has_yielded |= !run->is_throttled || header->kind != MESSAGE_READ;
+    const enum work_class work_class = request_is_long(request) ? run_work_class(run) : WORK_SHORT;
+    request->job = (struct scheduler_entry){
+        .work_class = work_class, .flow = flow_of(header), .kind = job_kind_of(request->message)};
     if (run->is_throttled && request->throttled_us == 0) request->throttled_us = store->now_us;
     if (run->is_throttled)
         scheduler_hold(&store->scheduler, &request->job, store->now_us + THROTTLE_US);

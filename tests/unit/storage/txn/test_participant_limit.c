@@ -81,3 +81,22 @@ Test(participant_limit, writes_above_the_share_drop_their_rows_and_still_time_ou
     world_run_for(world, 3000000);
     cr_assert_eq(status_of(world, put), STATUS_FULL);
 }
+
+static size_t congested(void *links, uint16_t node) {
+    (void)links;
+    (void)node;
+    return SIZE_MAX;
+}
+
+Test(participant_limit, a_point_read_stays_short_when_its_link_is_congested) {
+    cr_assert_eq(ask(world, PUT(.id = 1, .k = 7)), STATUS_OK);
+    struct message *read = world_read_message(world, 1, 1, 0);
+    store->options.unsent_bytes = congested;
+    cr_assert_eq(ask(world, read), WAITING);
+    world_run_for(world, 10000);
+    struct list_link *link = list_first(&primary_of(world, 1)->participants->requests.all);
+    cr_assert_eq(CONTAINER_OF(link, struct request, all_link)->job.work_class, WORK_SHORT);
+    store->options.unsent_bytes = NULL;
+    world_run_for(world, 10000);
+    cr_assert_eq(world_read_result(world, read), 7);
+}
