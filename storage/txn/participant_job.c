@@ -1,8 +1,8 @@
 /* participant_job.c: the requests that are long work, and therefore wait for quanta.
  *
  * A request is long if its header says so, or if it has yielded once. The pause of a read
- * for its link does not count, because other clients may have caused it (M2). A long request waits as it would for a
- * lock, so a rollback, an abort and a hand-over find it in the usual place.
+ * for its link does not count, because other clients may have caused it (M2). A long request waits
+ * as it would for a lock, so a rollback, an abort and a hand-over find it in the usual place.
  *
  *   (PARTICIPANT-JOB-1) While a short request waits for a lock or for the outcome of a
  *       transaction, the requests, the commit and the cleanup of that transaction go before other

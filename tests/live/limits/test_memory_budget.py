@@ -102,18 +102,15 @@ def test_index_entries_wait_for_flushes_unless_those_of_one_row_cannot_fit(conne
     assert session("SELECT COUNT(*) FROM f WHERE MATCH (b) AGAINST ('1234')") == 12
 
 
-def test_a_stored_row_above_the_limit_is_weighed_by_its_new_entries(connect):
-    session = connect()
-    session("CREATE TABLE f (id VARBINARY(3000) PRIMARY KEY, views INT, b TEXT, FULLTEXT (b))")
-    session(f"INSERT INTO f VALUES (REPEAT('x', 3000), 0, '{numbers(2200)}')")
-    with pytest.raises(pymysql.Error, match="1114"):
-        session(f"UPDATE f SET b = '{numbers(4400)}'")
-    session("ALTER TABLE f ADD FULLTEXT again (b)")
-    session("UPDATE f SET views = views + 1")
-    session("UPDATE f SET b = CONCAT(b, ' more')")
-    with pytest.raises(pymysql.Error, match="1114"):
-        session("UPDATE f SET b = REPLACE(b, ',', 'x')")
-    assert session("SELECT views FROM f") == 1
+def test_only_a_row_that_is_stored_above_the_limit_is_weighed_by_its_new_entries():
+    with Cluster("--memory", "512M") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.f (id VARBINARY(3000) PRIMARY KEY, n INT, b TEXT, FULLTEXT (b));"
+                      f"INSERT INTO d.f VALUES (REPEAT('x', 3000), 1, '{numbers(4400)}'), (REPEAT('y', 3000), 0, '{numbers(2200)}')")
+        cluster.tool("down")
+        cluster.tool("up", "--background", *SMALL_MEMORY)
+        cluster.mysql("UPDATE d.f SET n = n * 2; UPDATE d.f SET b = CONCAT(b, ' more')")
+        for change in ("b = REPLACE(b, ',', 'x') WHERE n = 2", f"b = '{numbers(4400)}' WHERE n = 0"):
+            assert "ERROR 1114" in cluster.mysql(f"UPDATE d.f SET {change}", check=False)
 
 
 def test_the_sessions_of_an_account_share_one_limit_for_their_locks(cluster, connect):

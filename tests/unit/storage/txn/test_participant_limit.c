@@ -19,7 +19,7 @@ Test(participant_limit, no_row_is_too_heavy_for_an_older_format_level) {
     store->budget.row_weight_max = 1000;
     cr_assert_eq(ask(world, PUT(.id = 1, .note_bytes = 1000)), STATUS_FULL);
     ((struct cluster_configuration *)store->configuration)->format_level = FORMAT_LEVEL_0_10 - 1;
-    cr_assert_eq(ask(world, PUT(.id = 1, .note_bytes = 1000)), STATUS_OK);
+    cr_assert_eq(ask(world, PUT(.id = 2, .note_bytes = 1000)), STATUS_OK);
 }
 
 Test(participant_limit, a_write_stops_waiting_for_lent_pages) {
@@ -41,7 +41,7 @@ Test(participant_limit, a_write_stops_waiting_for_lent_pages) {
     cr_assert_geq(world->now_us, start_us + 5000000);
 }
 
-enum { ANN = 7, HOLDER = 5, WAITER_COUNT = 900 };
+enum { ANN = 7, HOLDER = 5, WAITER_COUNT = 40 };
 
 static struct message *wide_put(uint64_t account, uint64_t txn, uint32_t request) {
     struct message *put = PUT(.txn = txn, .request = request, .note_bytes = WORLD_NOTE_MAX);
@@ -49,8 +49,9 @@ static struct message *wide_put(uint64_t account, uint64_t txn, uint32_t request
     return put;
 }
 
-/* The requests in the queue are larger than the store's memory. */
+/* The queue is larger than the memory that other accounts have left. */
 static void queue_for_one_row(uint64_t account) {
+    store->accounts.bytes += memory_limit_bytes(&store->memory) / 100 * 80 - 600 * KIB;
     cr_assert_eq(ask(world, wide_put(account, HOLDER, 1)), STATUS_OK);
     for (uint32_t i = 1; i <= WAITER_COUNT; i++)
         cr_assert_eq(ask(world, wide_put(account, HOLDER + i, 1)), WAITING);
