@@ -3,9 +3,9 @@
  * The small requests use small copies of the tables of sysbench and features. The large work uses
  * the table `large`, which has sysbench's columns, and two tables that are empty between phases.
  *
- *   (WORKLOAD-MIXED-1) No small request needs a row that large work changes, so it never waits
+ *   (WORKLOADS-MIXED-1) No small request needs a row that large work changes, so it never waits
  *       for a row lock of that work. Large work changes only the lower half of `large`.
- *   (WORKLOAD-MIXED-2) Only the column `k` of `large` ever changes, so any number of runs can
+ *   (WORKLOADS-MIXED-2) Only the column `k` of `large` ever changes, so any number of runs can
  *       use the same data, and know the right answers.
  */
 #include "bench/workloads/mixed.h"
@@ -236,7 +236,7 @@ static void mixed_load(struct client *client, uint32_t job) {
 static void mixed_cold_read(struct client *client, const struct bench_operation *operation) {
     const struct mixed *mixed = client->bench->state;
     (void)operation;
-    /* WORKLOAD-MIXED-1 */
+    /* WORKLOADS-MIXED-1 */
     const int id = client_uniform(client, (int)mixed->row_count / 2 + 1, (int)mixed->row_count);
     const struct reply row = bench_query_row(client, "SELECT c FROM large WHERE id = %d", id);
     client_expect(client, strcmp(reply_text(&row, 0, 0), large_c(client, (uint32_t)id)) == 0,

@@ -53,7 +53,7 @@ static void large_script(struct client *client) {
 
 /* ---- writes ---- */
 
-/* Runs a statement on the client's own range of the lower half (WORKLOAD-MIXED-1), and
+/* Runs a statement on the client's own range of the lower half (WORKLOADS-MIXED-1), and
  * returns the number of its rows. The ranges do not touch, because a server may lock the row after
  * a range. */
 static uint32_t range_change(struct client *client, const char *statement, uint32_t divisor) {
@@ -82,7 +82,7 @@ static void large_update(struct client *client) {
 static void large_delete(struct client *client) {
     bench_begin(client);
     range_change(client, "DELETE FROM large", CHANGE_DIVISOR);
-    bench_roll_back(client); /* WORKLOAD-MIXED-2 */
+    bench_roll_back(client); /* WORKLOADS-MIXED-2 */
 }
 
 static void large_value(struct client *client) {

@@ -39,8 +39,9 @@ OTHERS = {
     "the pointer has the type of a statement's function, but only judges a statement":
         "sql/routine/define.c:check_inner sql/statement/statement.c:statement_authorize",
     "the wrapper passes the call to the driver's files":
-        "sql/session/spill_quota.c:charged_open sql/session/spill_quota.c:charged_append "
+        "sql/session/spill_quota.c:charged_open sql/session/spill_quota.c:charged_write "
         "sql/session/spill_quota.c:charged_read sql/session/spill_quota.c:charged_close",
+    "the pointer has the name of an operator's function, but only closes a file": "base/spill_pages.c:spill_pages_clear",
     "it runs a SELECT, which is no UPDATE of a setup table": "sql/query/setup_update.c:setup_update_run",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "only a Redis client sends EXEC, and EXEC cannot itself be queued": "sql/redis/multi.c:redis_exec",
@@ -71,7 +72,7 @@ OTHERS = {
     "a sink passes the call to the next sink, and each statement adds at most two":
         "sql/query/charset_sink.c:sink_columns sql/query/charset_sink.c:sink_row sql/query/charset_sink.c:sink_error "
         "sql/query/charset_sink.c:sink_end sql/query/charset_sink.c:sink_ok sql/query/charset_sink.c:sink_infile_read "
-        "sql/query/charset_sink.c:sink_infile_open sql/routine/rows.c:keep_row",
+        "sql/query/charset_sink.c:sink_infile_open sql/query/cursor.c:keep_row",
     "SHOW projects a table of information_schema, which is no projection":
         "sql/catalog/info_schema.c:virtual_rows sql/statement/show.c:projection_rows sql/statement/show.c:projection_emit "
         "sql/statement/show.c:projection_wants_variable",
