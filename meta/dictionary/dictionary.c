@@ -461,11 +461,29 @@ static void drop_work(struct controller *controller) {
     run_work(controller, &ddl_state->drop_run);
 }
 
+/* Returns whether the current step of a job sends the shards a definition of this table. */
+static bool jobs_alter(const struct ddl_state *ddl_state, uint32_t table_id) {
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        const struct running_job *running = &ddl_state->jobs[slot];
+        for (uint32_t i = 0; running->job.kind != 0 && i < running->run.item_count; i++) {
+            const struct schema_item *item = &running->run.items[i];
+            if (item->table_id == table_id && item->change == SCHEMA_ALTER) return true;
+        }
+    }
+    return false;
+}
+
 static void drop_decide(struct controller *controller, struct decision *decision) {
     struct ddl_state *ddl_state = controller->ddl_state;
     if (ddl_state->drop_table_id == 0) return;
     bool is_over = run_is_done(&ddl_state->drop_run) || ddl_state->drop_run.failed != STATUS_OK;
-    if (is_over) decision_end_drop(decision, ddl_state->drop_table_id);
+    if (!is_over) return;
+    /* An unpublished definition may be provisional. It schedules its SCHEMA_RECLAIM only if this
+     * one is still due when it is published (PHYSICAL-TABLE-5). */
+    if (jobs_alter(ddl_state, ddl_state->drop_table_id))
+        ddl_state->drop_run.has_met_busy = true;
+    else
+        decision_end_drop(decision, ddl_state->drop_table_id);
 }
 
 /* ---- fencing dead SQL daemons (V5) ---- */
