@@ -105,24 +105,28 @@ static void mysql_sent(struct connection *connection, size_t size) {
     protocol_sent(connection->protocol, size);
 }
 
-static enum dialect_step mysql_next(struct connection *connection) {
-    protocol_next(connection->protocol, &connection->effect);
-    if (connection->effect.kind == PROTOCOL_NOTHING) return DIALECT_WAIT;
-    if (connection->effect.kind != PROTOCOL_CLOSE) return DIALECT_WORK;
-    credential_note_end(connection);
-    return DIALECT_CLOSE;
-}
-
 static void mysql_start_tls(struct connection *connection, struct slice received) {
     enum status status = connection_start_tls(connection, received);
     protocol_tls_started(connection->protocol);
     if (status != STATUS_OK) protocol_end(connection->protocol, ER_NONE, SLICE_EMPTY);
 }
 
+static enum dialect_step mysql_next(struct connection *connection) {
+    protocol_next(connection->protocol, &connection->effect);
+    /* A task may have to wait, and the bytes that arrive meanwhile would be taken as clear text. */
+    if (connection->effect.kind == PROTOCOL_START_TLS) {
+        mysql_start_tls(connection, connection->effect.tls_bytes);
+        protocol_next(connection->protocol, &connection->effect);
+    }
+    if (connection->effect.kind == PROTOCOL_NOTHING) return DIALECT_WAIT;
+    if (connection->effect.kind != PROTOCOL_CLOSE) return DIALECT_WORK;
+    credential_note_end(connection);
+    return DIALECT_CLOSE;
+}
+
 static void mysql_work(struct connection *connection, struct task *task) {
     const struct protocol_effect *effect = &connection->effect;
     switch (effect->kind) {
-    case PROTOCOL_START_TLS: mysql_start_tls(connection, effect->tls_bytes); return;
     case PROTOCOL_NEED_CREDENTIAL: credential_give(connection, &effect->login); return;
     case PROTOCOL_NEED_PUBLIC_KEY: credential_give_public_key(connection); return;
     case PROTOCOL_NEED_DECRYPTION: credential_decrypt(connection, effect->encrypted); return;
@@ -131,6 +135,7 @@ static void mysql_work(struct connection *connection, struct task *task) {
     case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
     /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
     case PROTOCOL_INFILE_DATA: return;
+    case PROTOCOL_START_TLS:
     case PROTOCOL_NOTHING:
     case PROTOCOL_CLOSE: break;
     }

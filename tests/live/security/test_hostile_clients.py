@@ -3,7 +3,9 @@ MySQL would or close the connection, and it must keep serving other clients."""
 import os
 import random
 import resource
+import signal
 import socket
+import ssl
 import subprocess
 import time
 
@@ -211,6 +213,29 @@ def test_thousands_of_unfinished_handshakes(cluster, port, address, pid, check):
     for sock in idle:
         sock.close()
     check("clients are served afterwards", selects_one(port))
+
+
+def test_tls_starts_while_the_daemon_is_overloaded(address, pid):
+    """Each closed connection needs a task, so a ClientHello arrives before a new task can run."""
+    output = ssl.MemoryBIO()
+    with pytest.raises(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), output, server_hostname="localhost").do_handshake()
+    hello = output.read()
+    idle, clients = ([connect(address) for _ in range(count)] for count in (IDLE_CONNECTIONS, 40))
+    for sock in clients:
+        sock.recv(65536)
+    os.kill(pid, signal.SIGSTOP)
+    for sock in idle:
+        sock.close()
+    for sock in clients:
+        sock.sendall(b"\x20\0\0\x01" + 0x000FAE85.to_bytes(4, "little") + bytes(4) + b"\xff" + bytes(23))  # SSLRequest
+    os.kill(pid, signal.SIGCONT)
+    for sock in clients:
+        time.sleep(0.01)
+        sock.sendall(hello)
+    for sock in clients:
+        with sock:
+            assert sock.recv(1) == hello[:1]  # The type of a handshake record.
 
 
 def test_thousands_of_idle_connections(port, address, pid, check):
