@@ -8,7 +8,8 @@
  *
  *   (COMPACTION-1) A file leaves level 0 only with all files of older runs that it overlaps.
  *   (COMPACTION-2) A compaction reads at most COMPACTION_BUFFERS_MAX buffers' worth, and fewer on a
- *       nearly full disk, unless single rows are larger. A file that overlaps more is split first.
+ *       nearly full disk, unless single rows or files are larger. A file that overlaps more is
+ *       split first.
  *   (COMPACTION-3) No compaction reads a file that is known to be damaged, until its holes are
  *       filled (hole.h). Newer files rest on top of it. If no level is left for them, the
  *       oldest run of level 0 becomes one.
@@ -42,7 +43,7 @@ static uint64_t compaction_bytes_max(const struct lsm *lsm) {
     uint64_t buffer_bytes = MAX(lsm->options.buffer_bytes, 2 * lsm->file_bytes);
     uint64_t room = lsm->compaction_retry.delay_us != 0 ? 0 : lsm->room.free_bytes / 2;
     return MIN(MAX(room, COMPACTION_BUFFERS_MIN * buffer_bytes),
-               COMPACTION_BUFFERS_MAX * buffer_bytes);
+               COMPACTION_BUFFERS_MAX * MAX(lsm->options.buffer_bytes, lsm->file_bytes));
 }
 
 /* Widens the range of some files until no file of the runs crosses its ends (COMPACTION-1). */

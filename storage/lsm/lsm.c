@@ -11,11 +11,15 @@
 #define FILES_PER_BUFFER     8
 #define FILE_BYTES_MAX       (64 * MIB)
 #define SMALL_FILES_PER_FILE 16
-#define TICK_US              5000000
-#define TICK_TIGHT_US        300000
-#define RETRY_US_MIN         100000
-#define RETRY_US_MAX         30000000
-#define STEP_FREED_BYTES     MIB
+/* The description of each file stays in memory, and each checkpoint lists it. Files therefore grow
+ * with the data, once it would need more of them than this allows. */
+#define FILE_COUNT_MIN        512u
+#define BUFFER_BYTES_PER_FILE (8 * KIB)
+#define TICK_US               5000000
+#define TICK_TIGHT_US         300000
+#define RETRY_US_MIN          100000
+#define RETRY_US_MAX          30000000
+#define STEP_FREED_BYTES      MIB
 /* During a backlog, bulk work may fill one in BULK_SHARE slices of the write buffers. */
 #define SLICES_PER_BUFFER 128
 #define BULK_SHARE        4
@@ -32,14 +36,26 @@ uint64_t lsm_tag(const struct lsm *lsm, enum lsm_tag tag) {
     return (uint64_t)lsm->options.tag_owner << 56 | (uint64_t)tag << BLOCK_CACHE_TAG_BITS;
 }
 
+static void file_sizes_update(struct lsm *lsm) {
+    const uint64_t buffer_bytes = lsm->options.buffer_bytes, block_bytes = lsm->options.block_bytes;
+    const uint64_t usual =
+        MAX(MIN(buffer_bytes / FILES_PER_BUFFER, (uint64_t)FILE_BYTES_MAX), 4 * block_bytes);
+    uint64_t total = 0;
+    LIST_EACH(link, &lsm->trees) {
+        const struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
+        for (uint32_t i = 0; i < tree->run_count; i++) total += tree->runs[i].plain_bytes;
+    }
+    const uint64_t count = MAX(buffer_bytes / BUFFER_BYTES_PER_FILE, (uint64_t)FILE_COUNT_MIN);
+    lsm->mean_file_bytes = MIN(total / count, (uint64_t)FILE_BYTES_MAX);
+    lsm->file_bytes = MAX(usual, lsm->mean_file_bytes);
+    lsm->small_file_bytes = MAX(usual / SMALL_FILES_PER_FILE, block_bytes);
+}
+
 struct lsm *lsm_open(struct arena *arena, const struct lsm_options *options) {
     CHECK(options->buffer_bytes > 0);
     struct lsm *lsm = arena_new(arena, struct lsm);
     lsm->options = *options;
     if (options->block_bytes == 0) lsm->options.block_bytes = BLOCK_BYTES;
-    lsm->file_bytes = MIN(options->buffer_bytes / FILES_PER_BUFFER, (uint64_t)FILE_BYTES_MAX);
-    lsm->file_bytes = MAX(lsm->file_bytes, 4 * (uint64_t)lsm->options.block_bytes);
-    lsm->small_file_bytes = MAX(lsm->file_bytes / SMALL_FILES_PER_FILE, lsm->options.block_bytes);
     lsm->room.free_bytes = UINT64_MAX;
     lsm->cache = block_cache_open(options->source, options->cache_bytes,
                                   lsm_tag(lsm, LSM_TAG_CACHE), options->scheduler);
@@ -49,6 +65,7 @@ struct lsm *lsm_open(struct arena *arena, const struct lsm_options *options) {
     list_open(&lsm->spent_chunks);
     list_open(&lsm->manifests);
     file_set_open(lsm);
+    file_sizes_update(lsm);
     return lsm;
 }
 
@@ -141,7 +158,8 @@ void lsm_retry_shorten(struct lsm *lsm, struct lsm_retry *retry) {
 
 struct lsm_disk_usage lsm_disk_usage(const struct lsm *lsm) {
     const struct lsm_files *files = &lsm->files;
-    uint64_t compaction_bytes = COMPACTION_BUFFERS_MIN * lsm->options.buffer_bytes;
+    const uint64_t compaction_bytes =
+        COMPACTION_BUFFERS_MIN * MAX(lsm->options.buffer_bytes, 2 * lsm->mean_file_bytes);
     return (struct lsm_disk_usage){.live_bytes = files->live_bytes,
                                    .pinned_bytes = files->used_bytes - files->live_bytes,
                                    .retired_bytes = files->retired_bytes,
@@ -185,6 +203,7 @@ void lsm_on_disk_done(struct lsm *lsm, const struct disk_done *done, struct effe
 
 static void tick(struct lsm *lsm) {
     lsm->tick_us = lsm->now_us + (lsm->room.is_tight ? TICK_TIGHT_US : TICK_US);
+    file_sizes_update(lsm);
     LIST_EACH(link, &lsm->trees) {
         struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
         flush_on_tick(tree);

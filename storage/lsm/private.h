@@ -172,6 +172,7 @@ struct lsm {
     uint64_t filling_bytes, frozen_bytes;
     uint32_t backlog_runs;                 /* The most runs that a tree has in level 0. */
     uint64_t file_bytes, small_file_bytes; /* Both are sizes before compression. */
+    uint64_t mean_file_bytes; /* At this size, the number of files would suit the memory. */
     struct list trees, frozen, spent_chunks;
     struct list manifests; /* Those that wait for no flush. */
     struct lsm_job *flush, *compaction;

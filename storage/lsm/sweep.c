@@ -144,15 +144,27 @@ static bool is_settled(const struct visit *visit) {
     return false;
 }
 
+/* Returns whether a file is small enough to be joined with those from `first` on. Files that only
+ * the growth of the data has made small keep to one key space, so that a DROP can remove them. */
+static bool is_small(const struct lsm *lsm, const struct sorted_file *first,
+                     const struct sorted_file *file) {
+    if (full_key_space(first->first_key) != full_key_space(file->last_key))
+        return MAX(first->plain_bytes, file->plain_bytes) < lsm->small_file_bytes;
+    return file->plain_bytes < MAX(lsm->small_file_bytes, lsm->mean_file_bytes / JOINED_MIN);
+}
+
 /* Returns the small files from the visited one on, or none if they are not worth joining. */
 static struct sorted_run small_neighbours(const struct visit *visit) {
     const struct lsm_tree *tree = visit->tree;
     const struct lsm_run *run = &tree->runs[visit->height];
     struct sorted_run files = {run->files + tree->sweep.index, 0};
-    while (files.count < MIN(run->count - tree->sweep.index, JOINED_MAX) &&
-           files.files[files.count]->plain_bytes < tree->lsm->small_file_bytes &&
-           !files.files[files.count]->is_damaged)
-        files.count++;
+    const uint32_t count_max = MIN(run->count - tree->sweep.index, JOINED_MAX);
+    for (uint64_t bytes = 0; files.count < count_max && bytes < tree->lsm->file_bytes;
+         files.count++) {
+        const struct sorted_file *file = files.files[files.count];
+        if (file->is_damaged || !is_small(tree->lsm, visit->file, file)) break;
+        bytes += file->plain_bytes;
+    }
     /* A file that overlaps too much would be split again (SWEEP-1). */
     for (; files.count >= JOINED_MIN; files.count /= 2)
         if (tree_floor(tree, visit->height, lsm_span_of(files)).files.count <= 2) return files;

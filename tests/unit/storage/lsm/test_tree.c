@@ -220,6 +220,15 @@ Test(tree, frequent_flushes_leave_no_pile_of_small_files) {
     tree_world_close(world);
 }
 
+Test(tree, files_grow_with_the_data) {
+    struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
+    load(world, 1000 * BUFFER_ROWS); /* Files of a fixed size would be 8,000. */
+    tree_world_run(world, 20 * SECOND_US);
+    cr_expect_lt(world->files.count, 1500);
+    cr_expect_lt(ratio("written", world->written_bytes, world->changed_bytes), 2);
+    tree_world_close(world);
+}
+
 /* ---- disk space ---- */
 
 Test(tree, a_drop_frees_its_files_even_on_a_full_disk) {
