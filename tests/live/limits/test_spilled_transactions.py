@@ -16,6 +16,7 @@ from memory_watchdog import PERCENT_MAX, peak_percent
 pytestmark = pytest.mark.alone  # A starved daemon would fail over, which aborts the transaction.
 KEY_BYTES = int(os.environ.get("TESSERA_KEY_BYTES", 1000))
 ROWS = int(os.environ.get("TESSERA_TABLE_MIB", 60)) * 1000 // KEY_BYTES * 1000
+PATIENCE_S = 600 + ROWS // 2000
 ER_DUP_ENTRY, ER_LOCK_NOWAIT = 1062, 3572
 
 
@@ -57,6 +58,14 @@ def storage_daemons_keep_their_budget(cluster):
 
 def test_an_update_of_one_row_without_an_index(cluster):
     assert Session(cluster)("UPDATE big SET v = -7 WHERE v = 7") == 1
+
+
+def test_intermediate_results(cluster):
+    ann = Session(cluster)
+    assert ann("CREATE TEMPORARY TABLE kept SELECT * FROM big") == ROWS
+    assert ann("SELECT COUNT(*) FROM (SELECT id, SUM(n) FROM kept GROUP BY id WITH ROLLUP) t") == (ROWS + 1,)
+    assert ann("SELECT COUNT(*) FROM big WHERE id NOT IN (SELECT id FROM kept WHERE v <> 3) OR v = 4") == (2,)
+    ann("DROP TEMPORARY TABLE kept")
 
 
 def test_spilled_writes_are_isolated_and_can_be_undone(cluster):
@@ -104,22 +113,36 @@ def totals_when_serving(cluster):
         with contextlib.suppress(pymysql.OperationalError):
             return Session(cluster).totals()
 
-    assert wait_until(totals, 600)
+    assert wait_until(totals, PATIENCE_S)
     return totals()
 
 
-@pytest.mark.parametrize("failure", ["failover", "crash"])
-def test_a_prepared_update_survives(cluster, failure):
-    ann = Session(cluster)
-    _, before = ann.totals()
-    for text in "XA START 'x'", "UPDATE big SET n = n + 1", "XA END 'x'", "XA PREPARE 'x'":
-        ann(text)
+def fail(cluster, failure):
     if failure == "failover":
         cluster.tool("kill", "store1")
     else:
         cluster.kill()
-    cluster.tool("up", "--background", timeout=600)
-    assert wait_until(lambda: cluster.tool("status").startswith("The cluster is healthy"), 600)
+    cluster.tool("up", "--background", timeout=PATIENCE_S)
+    assert wait_until(lambda: cluster.tool("status").startswith("The cluster is healthy"), PATIENCE_S)
+
+
+def test_an_open_update_leaves_no_trace_after_a_crash(cluster):
+    ann = Session(cluster)
+    before = ann.totals()
+    ann("BEGIN")
+    ann(f"UPDATE big SET n = n + 1 WHERE id < {key(min(ROWS, 200000))}")
+    fail(cluster, "crash")
+    assert totals_when_serving(cluster) == before
+
+
+def test_a_prepared_update_survives_a_failover_and_a_crash(cluster):
+    ann = Session(cluster)
+    _, before = ann.totals()
+    for text in "XA START 'x'", "UPDATE big SET n = n + 1", "XA END 'x'", "XA PREPARE 'x'":
+        ann(text)
+    fail(cluster, "failover")
+    assert totals_when_serving(cluster) == (ROWS, before)
+    fail(cluster, "crash")
     Session(cluster)("XA COMMIT 'x'")
     assert totals_when_serving(cluster) == (ROWS, before + ROWS)
 
@@ -127,5 +150,5 @@ def test_a_prepared_update_survives(cluster, failure):
 def test_a_delete_survives_a_crash_while_it_is_stamped(cluster):
     assert Session(cluster)("DELETE FROM big WHERE v >= 10") == ROWS - 10
     cluster.kill()
-    cluster.tool("up", "--background", timeout=600)
+    cluster.tool("up", "--background", timeout=PATIENCE_S)
     assert totals_when_serving(cluster)[0] == 10
