@@ -287,7 +287,8 @@ void checkpoint_begin(struct checkpoint *checkpoint, const struct checkpoint_sou
 static void slot_fit(struct checkpoint *checkpoint, struct block_slot *slot, size_t size) {
     struct chunk_source *source = checkpoint->options.source;
     CHECK(!slot->is_writing);
-    if (slot->capacity >= size && slot->capacity <= MAX(2 * size, MIB)) return;
+    if (slot->capacity >= size && slot->capacity <= MAX(2 * size, 2 * CHECKPOINT_BLOCK_BYTES))
+        return;
     if (slot->bytes != NULL) source->give(source, slot->bytes, slot->capacity);
     slot->bytes = source->take(source, size);
     slot->capacity = size;
@@ -488,6 +489,7 @@ static void on_done(struct checkpoint *checkpoint, const struct disk_done *done,
         uint32_t which = (uint32_t)done->tag;
         CHECK(which < CHECKPOINT_BLOCKS_MAX && checkpoint->slots[which].is_writing);
         checkpoint->slots[which].is_writing = false;
+        slot_fit(checkpoint, &checkpoint->slots[which], 1); /* This frees an oversized buffer. */
         /* The source's wait may have ended while no slot was free. */
         if (checkpoint->source_status == STATUS_NOT_CACHED) checkpoint->source_status = STATUS_OK;
         if (done->status != STATUS_OK) on_disk_full(checkpoint, out);

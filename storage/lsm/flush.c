@@ -36,6 +36,8 @@ static void chunk_add(struct lsm_tree *tree, size_t size) {
     capacity = MAX(capacity, CHUNK_BYTES_MIN);
     /* A wide row gets its own chunk, with some room for its index entries. */
     if (size > capacity / 4) capacity = size + size / 32;
+    /* Flushed chunks are freed gradually, and a heavy row must not come on top of them (M4). */
+    flush_free_chunks(lsm, capacity);
     struct buffer_chunk *chunk =
         lsm->options.source->take(lsm->options.source, sizeof *chunk + capacity);
     *chunk = (struct buffer_chunk){.capacity = capacity};

@@ -62,6 +62,13 @@ static bool overlap_is_excessive(struct merge *merge, struct slice key) {
     return merge->overlap_bytes >= task->overlap_bytes_max;
 }
 
+/* Each file keeps its first and its last key in memory, so long keys get larger files. */
+static uint64_t output_bytes_max(const struct merge_task *task, struct slice key) {
+    const uint64_t key_bytes_usual = 256, scaled_bytes_max = 8 * MIB;
+    const uint64_t scaled_bytes = task->file_bytes * (1 + key.size / key_bytes_usual);
+    return MAX(task->file_bytes, MIN(scaled_bytes, scaled_bytes_max));
+}
+
 /* Begins a new output if one is due before this key. */
 static enum status output_choose(struct merge *merge, struct slice key) {
     const struct merge_task *task = merge->task;
@@ -69,7 +76,7 @@ static enum status output_choose(struct merge *merge, struct slice key) {
     const bool overlaps_much = overlap_is_excessive(merge, key);
     if (merge->output != NULL) {
         const bool is_due = overlaps_much || large_space != merge->output_large_space ||
-                            merge->output->plain_bytes >= task->file_bytes;
+                            merge->output->plain_bytes >= output_bytes_max(task, key);
         if (!is_due || merge->output_count == task->number_count) return STATUS_OK;
         const enum status status = file_writer_finish(merge->writer, merge->descriptions);
         if (status != STATUS_OK) return status;
