@@ -12,6 +12,10 @@
  *       page faults.
  *   (IO-MEMORY-4) A large chunk, which holds one long value, uses huge pages. With small pages its
  *       page faults would take about twenty times as long, and would block the event loop.
+ *   (IO-MEMORY-5) While the process is at its budget (M1), a freed chunk of some size returns its
+ *       pages at once. The next chunks often land in other holes of the heap, so one turn could
+ *       otherwise touch many times the memory that it uses. malloc_trim also leaves out the end of
+ *       each other thread's heap.
  */
 #include "io/memory.h"
 
@@ -19,6 +23,7 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -31,7 +36,10 @@
 
 enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
-#define LARGE_BYTES (4 * MIB)
+#define LARGE_BYTES         (4 * MIB)
+#define DISCARDED_BYTES_MIN (256 * KIB)
+
+static atomic_bool is_at_budget; /* IO-MEMORY-5 */
 
 /* Returns whether a chunk is mapped on huge pages (IO-MEMORY-4). Under AddressSanitizer none is,
  * because it checks only memory from malloc. */
@@ -81,6 +89,7 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
         return;
     }
     if (size != ARENA_CHUNK_BYTES || heap->free_count == CHUNKS_KEPT_MAX || sanitize_address) {
+        if (size >= DISCARDED_BYTES_MIN && is_at_budget) memory_discard(chunk, size);
         free(chunk); /* AddressSanitizer needs every chunk freed, to detect a use after free. */
         heap_trim(heap);
         return;
@@ -223,14 +232,25 @@ enum {
     GROWTH_PART = 64,
     REPEAT_US_MIN = 50000,
     REPEAT_FACTOR = 50,
+    RELIEF_PART = 8, /* IO-MEMORY-5 holds until this part of the budget is free again. */
 };
+
+/* Most of the resident memory under these tools is their own. */
+static bool is_instrumented(void) {
+    const char *preloaded = getenv("LD_PRELOAD");
+    const bool has_valgrind = preloaded != NULL && strstr(preloaded, "vgpreload") != NULL;
+    return sanitize_address || sanitize_thread || has_valgrind;
+}
 
 bool resident_watch_poll(struct resident_watch *watch, uint64_t now_us) {
     const uint64_t budget = watch->budget_bytes;
-    /* Most of the memory under a sanitizer is its own. */
-    if (now_us < watch->measure_us || budget == 0 || sanitize_address || sanitize_thread)
+    if (now_us < watch->measure_us || budget == 0) return false;
+    if (watch->measure_us == 0 && is_instrumented()) {
+        watch->measure_us = UINT64_MAX;
         return false;
+    }
     const uint64_t bytes = memory_resident_bytes();
+    is_at_budget = bytes > budget - (is_at_budget ? budget / RELIEF_PART : 0);
     watch->measure_us =
         now_us + MEASURE_US_MIN + (budget - MIN(budget, bytes)) / GROWTH_BYTES_PER_US;
     const bool has_grown = bytes > MAX(budget, watch->bytes + budget / GROWTH_PART);

@@ -18,6 +18,9 @@
 /* The code and the caches would take too much of a smaller budget from the connections (M1). */
 #define RESIDENT_BYTES_MIN (256 * MIB)
 
+/* Connections get less memory this early, because running statements keep what they have. */
+#define HEADROOM_BYTES (16 * MIB)
+
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
     "       tessera-sqld --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
@@ -46,6 +49,10 @@ struct sqld {
     struct daemon daemon;
     struct shared_listener *shared_listener; /* NULL if this daemon shares no port with others. */
     struct front *front;
+    /* An embedded server's store, and the watch by which its row cache shrinks (M1). */
+    struct store *store;
+    struct resident_watch resident;
+    bool has_stream;
     char tls_path[4096], socket_path[4096], socket_address[SOCKET_ADDRESS_BYTES_MAX];
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
     /* The addresses that this daemon shares with no other. All but the first may be empty. */
@@ -283,11 +290,15 @@ static void sqld_open_stream(struct sqld *sqld) {
     struct driven *driven;
     daemon_path(&sqld->daemon, "stream", directory);
     machines_open_stream(&sqld->daemon, directory, "stream1", NODE_STREAM_FIRST, &driven);
-    sqld->daemon.on_turn = NULL;
+    sqld->has_stream = true;
 }
 
-static void sqld_await_binlog(void *context) {
+static void sqld_on_embedded_turn(void *context) {
     struct sqld *sqld = context;
+    struct resident_watch *watch = &sqld->resident;
+    if (resident_watch_poll(watch, clock_monotonic_us()))
+        watch->is_pressed = store_set_resident(sqld->store, watch->bytes, watch->budget_bytes);
+    if (sqld->has_stream) return;
     const struct cluster_configuration *configuration = driver_configuration(sqld->daemon.driver);
     if (configuration != NULL && binlog_is_on(&configuration->binlog)) sqld_open_stream(sqld);
 }
@@ -307,8 +318,9 @@ static void sqld_open_machines(struct sqld *sqld) {
     struct driven *driven;
     machines_open_meta(&sqld->daemon, sqld->options.data, &meta, &driven);
     daemon_path(&sqld->daemon, "store", directory);
-    machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST, &driven);
-    sqld->daemon.on_turn = sqld_await_binlog;
+    sqld->store =
+        machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST, &driven);
+    sqld->daemon.on_turn = sqld_on_embedded_turn;
     /* The node also has to run if the binlog was turned off before it could delete its files. */
     daemon_path(&sqld->daemon, "stream", directory);
     if (file_exists(directory)) sqld_open_stream(sqld);
@@ -350,10 +362,11 @@ static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOC
     const uint64_t memory_bytes =
         sqld->statement_bytes != 0 ? sqld->statement_bytes
                                    : MIN(topology_memory_bytes() / 4, LAYOUT_STATEMENT_BYTES_MAX);
+    sqld->resident.budget_bytes = MAX(memory_bytes, RESIDENT_BYTES_MIN) - HEADROOM_BYTES +
+                                  (sqld->is_embedded ? sqld->options.memory_bytes : 0);
     sqld->front = front_open(&(struct front_options){
         .memory_bytes = memory_bytes,
-        .resident_bytes_max = MAX(memory_bytes, RESIDENT_BYTES_MIN) +
-                              (sqld->is_embedded ? sqld->options.memory_bytes : 0),
+        .resident_bytes_max = sqld->resident.budget_bytes,
         .loop = sqld->daemon.loop,
         .driver = sqld->daemon.driver,
         .driven = driven,
