@@ -156,6 +156,7 @@ static enum status row_install(struct loader *loader, const struct fragment_key 
     const uint32_t page_count = (uint32_t)(bytes / MEMORY_PAGE_BYTES);
     if (!memory_has_pages(fragment_memory(fragment), page_count, loader->need)) return STATUS_FULL;
     const uint64_t entries_before = secondary_entry_count(fragment);
+    const uint64_t used_before = fragment_memory(fragment)->used_bytes;
     const size_t inline_bytes = count > 0 ? oldest.size : intents->versions[0].value.size;
     uint32_t row;
     enum status status = row_make(fragment, key, inline_bytes, MEMORY_APPLY, &row);
@@ -173,6 +174,9 @@ static enum status row_install(struct loader *loader, const struct fragment_key 
     fragment->cold_count -= (uint64_t)live;
     fragment_count_row(fragment, row, row_live(fragment, row) - live);
     loader->loaded_count++;
+    if (loader->need == MEMORY_APPLY)
+        fragment->owner->forced_bytes +=
+            MAX(fragment_memory(fragment)->used_bytes, used_before) - used_before;
     /* A row may have thousands of entries in an inverted index. */
     const uint64_t entry_count = secondary_entry_count(fragment) - entries_before;
     loader->work += entry_count + oldest.size / BYTES_PER_WORK_ROW;

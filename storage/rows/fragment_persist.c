@@ -26,6 +26,7 @@
 #include "storage/lsm/estimate.h"
 #include "storage/lsm/manifest.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/memory_compact.h"
 
 /* ---- key spaces ---- */
 
@@ -337,6 +338,18 @@ enum status fragments_await_flush(struct fragments *fragments, uint64_t *generat
     if (*generation_io == 0) *generation_io = lsm_want_flush(fragments->tree);
     if (lsm_flushed(fragments->tree).generation >= *generation_io) return STATUS_OK;
     return fragments_await_tree(fragments);
+}
+
+enum status fragments_await_eviction(struct fragments *fragments) {
+    const struct memory *memory = fragments->writers.memory;
+    if (fragments->forced_bytes <= 2 * memory_margin_bytes(memory)) return STATUS_OK;
+    const bool is_overdrawn = memory_attainable_pages(memory) <
+                              memory->kept_page_count[MEMORY_SHRINK] + memory->lent_page_count;
+    if (is_overdrawn && !lsm_disk_usage(lsm_of_tree(fragments->tree)).is_flush_failing &&
+        fragments_await_flush(fragments, &fragments->forced_generation) != STATUS_OK)
+        return STATUS_NOT_CACHED;
+    fragments->forced_bytes = fragments->forced_generation = 0;
+    return STATUS_OK;
 }
 
 /* ---- checkpoints ---- */

@@ -54,6 +54,9 @@ MUST_USE enum status fragments_await_room(struct fragments *fragments, enum lsm_
 /* Returns OK once the files have all that was appended before the first call, and otherwise waits.
  * *generation_io must be 0 for the first call. */
 MUST_USE enum status fragments_await_flush(struct fragments *fragments, uint64_t *generation_io);
+/* Paces decided changes, whose loads no limit refuses. While the row cache is overdrawn, it waits
+ * for one flush after each few rows that they have loaded, so that those can leave again (M1). */
+MUST_USE enum status fragments_await_eviction(struct fragments *fragments);
 
 /* ---- checkpoints ---- */
 

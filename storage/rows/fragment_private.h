@@ -213,8 +213,9 @@ struct fragments {
     struct lsm_tree *tree;
     struct fragment_reindex *reindex; /* borrowed; NULL unless one is running */
     bool may_need_reindex;
-    struct list watchers;          /* struct fragment_watcher */
-    uint64_t unlogged_bytes;       /* see fragments_take_unlogged_bytes */
+    struct list watchers;                     /* struct fragment_watcher */
+    uint64_t unlogged_bytes;                  /* see fragments_take_unlogged_bytes */
+    uint64_t forced_bytes, forced_generation; /* see fragments_await_eviction */
     uint64_t appended_entry_count; /* of secondary indexes; it measures the work of passes */
     struct map pin_counts;         /* by the name of a key (struct fragment_pins) */
     bool awaits_tree;

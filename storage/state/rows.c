@@ -147,6 +147,7 @@ static enum status apply_charged(struct shard *shard, struct fragment *fragment,
                                  const struct fragment_image *image, uint32_t *rows_io) {
     if (*rows_io == 0) return STATUS_END;
     if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
+    if (fragments_await_eviction(shard->fragments) != STATUS_OK) return STATUS_NOT_CACHED;
     const uint64_t before = image->is_delete ? fragments_search_work(shard->fragments) : 0;
     const enum status status = shard_apply_image(shard, fragment, image);
     const uint64_t after = image->is_delete ? fragments_search_work(shard->fragments) : 0;

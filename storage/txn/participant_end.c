@@ -20,6 +20,7 @@
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
 #include "storage/lsm/cursor.h"
+#include "storage/lsm/hole.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
@@ -29,7 +30,6 @@
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
-#include "storage/lsm/hole.h"
 
 #define CLEANUP_RETRY_US 1000000 /* PARTICIPANT-END-4 */
 #define REFUSALS_AT_ONCE 64
@@ -181,7 +181,8 @@ bool slot_may_stamp(struct shard *shard, uint32_t slot) {
     if (writer->write_count > shard->store->options.step_rows)
         limit = checkpoint_is_late(shard->store->checkpoint) ? LSM_PRESSED : LSM_SHARED;
     if (fragments_await_room(shard->fragments, limit) != STATUS_OK) return false;
-    return writer->spilled_count == 0 || slot_stamp_next(shard, slot);
+    if (writer->spilled_count == 0) return true;
+    return fragments_await_eviction(shard->fragments) == STATUS_OK && slot_stamp_next(shard, slot);
 }
 
 bool participant_has_stamped(const struct shard *shard, uint64_t position) {
