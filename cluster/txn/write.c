@@ -48,7 +48,7 @@
  *       WRITE-2 and WRITE-7 make the result independent of this division.
  *   (WRITE-17) A shard may ask for a group again (M3). The next group for the same table and shard
  *       must not overtake it, and so waits for its reply. A small group with such a successor does
- *       not allow the repetition instead.
+ *       not allow the repetition instead, unless a row turns out to need it (M4).
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -112,7 +112,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
     if (group->resend == RESEND_NEVER && cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10 &&
-        (!group->is_followed || group->ops.size >= SMALL_WINDOW_BYTES))
+        (!group->is_followed || batch->may_resend_all || group->ops.size >= SMALL_WINDOW_BYTES))
         group->resend = RESEND_ALLOWED;
     write_request_fill(batch, group, entry,
                        rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard));
@@ -449,8 +449,9 @@ static void batch_accept(const struct write_batch *batch, uint64_t sent_us) {
 /* Ends a batch whose requests could not all be sent and awaited, usually because of a KILL. */
 static enum status batch_interrupt(struct write_batch *batch, enum status status) {
     batch_forget(batch);
-    /* A long row must not remain without its separately stored values. */
-    if (batch->long_count > 0) txn_undo_from(batch->txn, batch->statement);
+    /* A long row must not remain without its separately stored values. A shard may
+     * have deleted some of an old row's (M4). */
+    if (!batch->is_commit) txn_undo_from(batch->txn, batch->statement);
     if (status != STATUS_CANCELLED || !batch->is_commit) return status;
     struct change_result rows;
     status = txn_cancel_autocommit(batch->txn, batch->groups[0]->shard, &rows);
@@ -505,6 +506,12 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (may_be_committed) return batch_resolve(batch, group);
     if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
         return batch_meet_lock(batch, group);
+    if (group->status == STATUS_FULL && group->is_followed && !batch->may_resend_all &&
+        group->rpc.answer.header.kind == MESSAGE_WRITTEN &&
+        (group->rpc.answer.written.error_detail & ROW_LIMIT_DETAIL)) {
+        batch->may_resend_all = true;
+        return batch_take_back(batch);
+    }
     /* txn_on_refusal records which shard is full, for the error message. */
     if (!refusal_is_beyond_statement(group->status) && group->status != STATUS_FULL)
         return batch_meet_refusal(batch, group);

@@ -90,6 +90,7 @@ struct write_batch {
     bool omits_entries;    /* Uncommitted unique indexes get no new entries (WRITE-9). */
     bool restates;         /* WRITE-14 */
     bool has_small_groups; /* WRITE-16 */
+    bool may_resend_all;   /* Even small groups allow their repetition (WRITE-17). */
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
     bool has_tried_commit; /* write_commit_send has failed, and is not tried again. */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */

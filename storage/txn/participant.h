@@ -186,6 +186,11 @@ struct shard_txn {
     struct table_intention intentions_inline[4];
     struct store_account *account; /* NULL until this replica runs one of its requests (M5) */
     uint64_t charged_bytes;
+    /* How far the repetitions of one WRITE have deleted old parts (PARTICIPANT-PARTS-4). */
+    struct drain_cursor {
+        uint64_t write_hash;
+        uint32_t op, part;
+    } drain;
     uint64_t opened_us;
     struct request *suspended; /* its request that waits or is ready to run (PARTICIPANT-2) */
     struct list queued;        /* its later requests, which wait for `suspended` (PARTICIPANT-2) */

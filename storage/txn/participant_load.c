@@ -154,8 +154,12 @@ enum status run_load_parts(struct run *run, const struct shard_table *table,
     if (bytes == 0) return STATUS_OK;
     if (bytes <= memory_margin_bytes(memory))
         return fragment_load_parts(table->fragment, key, MEMORY_SHRINK);
-    const uint64_t bytes_max =
+    uint64_t bytes_max =
         memory_limit_bytes(memory) - MEMORY_LEVEL_FULL * memory_margin_bytes(memory);
+    /* The rest of the cache may be lent (M1), and the SQL daemon can send a WRITE that drains. */
+    if (run->message->header.kind == MESSAGE_CHANGE &&
+        parts_are_many(run, table, fragment_newest_row(table->fragment, key)))
+        bytes_max = memory_limit_bytes(memory) / 3;
     if (bytes > bytes_max) {
         run->limit_detail = ROW_LIMIT_DETAIL | (uint32_t)(bytes_max / MIB);
         return STATUS_FULL;
@@ -184,7 +188,9 @@ enum status run_load_ops(struct run *run, const struct shard_table *table, uint3
         enum status status = fragment_load(table->fragment, &key, MEMORY_SHRINK);
         if (status == STATUS_OK && row_is_part(op.row))
             status = parts_load_stub(run, table, op.key);
-        if (status == STATUS_OK && op.kind != WRITE_INSERT)
+        if (status == STATUS_OK && parts_need_drain(run, table, &op))
+            run->needs_drain = true;
+        else if (status == STATUS_OK && op.kind != WRITE_INSERT)
             status = run_load_parts(run, table, &key);
         /* The request waits or fails at a duplicate (PARTICIPANT-KEY-2). Its later keys may have
          * rows too, whose size is unrelated to that of the request. */
@@ -214,6 +220,8 @@ void run_pin_rows(const struct run *run, struct request *request) {
     for (struct pack_op op; unpack_op(&ops, &op);) {
         if (row_is_part(op.row))
             fragment_pin_stub(table->fragment, stub_row_key(op.key), &request->pins);
+        else if (parts_need_drain(run, table, &op))
+            fragment_pin_stub(table->fragment, op.key, &request->pins);
         else
             fragment_pin(table->fragment, op.key, &request->pins);
     }

@@ -16,6 +16,15 @@ MUST_USE enum status parts_admit(const struct run *run, const struct shard_table
  * parts. After FULL, the caller must undo the request. */
 MUST_USE enum status parts_follow(struct run *run, struct shard_table *table,
                                   const struct fragment_write *write, struct slice replaced);
+/* Returns whether the row has too many parts for one request (PARTICIPANT-PARTS-4). */
+bool parts_are_many(const struct run *run, const struct shard_table *table, struct slice row);
+/* Returns whether an operation of the running WRITE leaves its old parts to parts_drain. */
+bool parts_need_drain(const struct run *run, const struct shard_table *table,
+                      const struct pack_op *op);
+/* Deletes some of those parts, for a WRITE that has all its locks. Returns OK if none was left, and
+ * END if the request must be sent again. It otherwise returns as fragment_load, and has written
+ * nothing. */
+MUST_USE enum status parts_drain(struct run *run, struct shard_table *table);
 /* Adjusts the view for a read of the separately stored parts of a long row. If the transaction has
  * written that row itself, it must see the newest parts and not those of its snapshot
  * (PARTICIPANT-PARTS-3). It returns as fragment_load. */

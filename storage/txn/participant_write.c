@@ -484,7 +484,8 @@ static bool write_awaits_loan(const struct run *run) {
     const struct memory *memory = &run->shard->store->memory;
     const uint64_t since_us = run->request == NULL ? 0 : run->request->throttled_us;
     if (since_us != 0 && run->shard->store->now_us >= since_us + LOAN_WAIT_US) return false;
-    return memory->lent_page_count > 0 && run->message->write.ops.size > MEMORY_PAGE_BYTES &&
+    return memory->lent_page_count > 0 &&
+           (run->message->write.ops.size > MEMORY_PAGE_BYTES || run->needs_drain) &&
            (memory->eviction.futile_turn == 0 ||
             memory->eviction.futile_turn + 1 != memory->eviction.turn) &&
            memory_attainable_pages(memory) <
@@ -532,6 +533,12 @@ struct run_end participant_write(struct run *run) {
     if (!write_lock_ops(run, table, &status, &at))
         return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     if (status != STATUS_OK) return write_failed(run, status, at);
+    if (run->needs_drain && at == write->op_count) {
+        if (write_awaits_loan(run)) return run_throttled(run);
+        status = parts_drain(run, table);
+        if (status == STATUS_END) return write_failed(run, STATUS_BUSY, RESEND_DETAIL);
+        if (status != STATUS_OK) return write_failed(run, status, run->txn->drain.op);
+    }
     const uint32_t locked_count = at;
     struct written written;
     status = write_apply_ops(run, table, &written, &at);
@@ -611,6 +618,10 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     const struct program *program = scan->program;
     if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
         return change_refuse(scan);
+    if (scan->run->message->change.change_kind == CHANGE_DELETE &&
+        fragment_has_cold_rows(scan->table->fragment) &&
+        parts_are_many(scan->run, scan->table, stub))
+        return change_refuse(scan); /* Only a WRITE can drain them. */
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
     if (is_spent) return SCAN_STOP_FULL;
     const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
@@ -620,6 +631,10 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     position_scan_pin_loaded(scan, key->bytes, resident_count);
+    if (scan->run->limit_detail != 0) {
+        scan->run->limit_detail = 0;
+        return change_refuse(scan);
+    }
     if (status != STATUS_OK) {
         scan->run->stub_key = key->bytes;
         return position_scan_miss(scan, status);
