@@ -198,6 +198,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "ALTER TABLE that replaces all columns of a table");
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
+                               .fault = transaction_fault(session),
                                .floor = session->transaction->floor,
                                .next_number = MAX(copy->definition->auto_increment, (uint64_t)1),
                                .keeps_zero = alter_keeps_zero(alter),
@@ -234,6 +235,7 @@ enum status ddl_copy_same_columns(struct session *session, const struct table *f
                                        "copying a table that has only generated columns");
     if (partition.size > 0) select_partition(statement, partition, session->frame->arena);
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
+                               .fault = transaction_fault(session),
                                .floor = session->transaction->floor,
                                .keeps_zero = 1,
                                .shown_table = shown};

@@ -36,6 +36,7 @@ static enum status piece_try(struct dml_batch *batch, struct exec_copy *copy) {
                                   .kind = TXN_EXPLICIT,
                                   .awaits_sync = true,
                                   .lock_wait_ms = copy->lock_wait_ms,
+                                  .fault_out = copy->fault,
                                   .session_floor = copy->floor};
     copy->txn = txn_open(context->cluster, context->waiter, &options);
     enum status status = piece_write(batch, copy);

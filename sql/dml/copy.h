@@ -10,6 +10,7 @@
 struct exec_copy {
     struct txn *txn; /* The transaction of the batch being written, or NULL. */
     uint32_t lock_wait_ms;
+    struct cluster_fault *fault; /* Receives the reason for a refusal, for the error message. */
     /* A lower bound for the commit timestamp of the next batch. It starts as the session's bound,
      * and each commit raises it. */
     uint64_t floor;

@@ -476,6 +476,10 @@ void transaction_explain_failure(struct session *session) {
     diagnostics->cause = cause;
 }
 
+struct cluster_fault *transaction_fault(struct session *session) {
+    return &transaction_of(session)->fault;
+}
+
 bool transaction_has_met_outage(const struct session *session) {
     return cluster_fault_has_lasted(session_cluster(session), &session->transaction->fault);
 }

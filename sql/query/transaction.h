@@ -179,6 +179,8 @@ MUST_USE enum status transaction_span_end(struct session *session,
 /* Rewords the statement's error if a fault of the cluster has caused it, so that it names the node
  * or shard. The error's number stays, because clients retry after ER_LOCK_DEADLOCK (1213). */
 void transaction_explain_failure(struct session *session);
+/* Returns where a statement's further transactions record their fault for that function. */
+struct cluster_fault *transaction_fault(struct session *session);
 
 /* Returns whether the open transaction, or else the next one, is SERIALIZABLE. */
 bool transaction_is_serializable(const struct session *session);
