@@ -60,6 +60,12 @@ bool meter_has_room(struct chunk_source *source, size_t size) {
     return meter == NULL || meter->owner == NULL || meter->owner->has_room(meter->owner, size);
 }
 
+void meter_await_room(struct chunk_source *source, struct waiter *waiter, size_t size) {
+    const struct meter *meter = size < METER_LONG_BYTES ? NULL : meter_of(source);
+    if (meter != NULL && meter->owner != NULL && meter->owner->await_room != NULL)
+        meter->owner->await_room(meter->owner, waiter, size);
+}
+
 void meter_charge(struct chunk_source *source, size_t size) {
     struct meter *meter = meter_of(source);
     if (meter != NULL) meter_add(meter, size);

@@ -17,6 +17,10 @@
 #include "base/arena.h"
 
 #define METER_STEP_BYTES ((size_t)32768)
+/* A value of this size waits in meter_await_room. */
+#define METER_LONG_BYTES ((size_t)256 << 10)
+
+struct waiter;
 
 enum meter_change { METER_GREW, METER_SHRANK };
 
@@ -25,6 +29,8 @@ struct meter_owner {
     void (*on_change)(struct meter_owner *owner, enum meter_change change);
     /* Returns whether `size` more bytes stay within the limits. */
     bool (*has_room)(struct meter_owner *owner, size_t size);
+    /* Carries out meter_await_room. It may be NULL. */
+    void (*await_room)(struct meter_owner *owner, struct waiter *waiter, size_t size);
 };
 
 struct meter {
@@ -38,6 +44,8 @@ struct meter {
     /* The limit is exceeded, so any arena that takes another chunk is marked as over its budget.
      * This implies source.is_short. */
     bool is_exhausted;
+    /* Memory is so short that caches keep only their minimum. */
+    bool is_scarce;
 };
 
 /* A meter holds nothing of its own, so it needs no closing. */
@@ -50,6 +58,9 @@ struct meter *meter_of(struct chunk_source *source);
 
 bool meter_is_exhausted(struct chunk_source *source);
 bool meter_has_room(struct chunk_source *source, size_t size);
+/* Announces a value of `size` bytes, and may suspend the fiber until other work has left room for
+ * its copies (M7). It promises no room. The waiter may be NULL. */
+void meter_await_room(struct chunk_source *source, struct waiter *waiter, size_t size);
 /* Counts memory that was allocated elsewhere, for instance by a library. */
 void meter_charge(struct chunk_source *source, size_t size);
 void meter_refund(struct chunk_source *source, size_t size);

@@ -5,6 +5,7 @@
  */
 #include "base/spill_pages.h"
 
+#include "base/meter.h"
 #include "base/wait.h"
 #include "base/work_budget.h"
 
@@ -206,7 +207,9 @@ static enum status evict(struct spill_pages *pages, uint64_t bytes_max) {
 static uint64_t cache_limit(const struct spill_options *options) {
     if (options->files == NULL) return UINT64_MAX;
     const uint64_t limit = MAX(options->cache_bytes, CACHE_BYTES_MIN);
-    return options->source->is_short ? MIN(limit, SHORT_CACHE_BYTES) : limit;
+    if (!options->source->is_short) return limit;
+    const struct meter *meter = meter_of(options->source);
+    return meter != NULL && meter->is_scarce ? CACHE_BYTES_MIN : MIN(limit, SHORT_CACHE_BYTES);
 }
 
 enum status spill_pages_trim(struct spill_pages *pages) {

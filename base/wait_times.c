@@ -16,7 +16,7 @@ static const struct {
     [WAIT_BACKUP] = {"backup_confirmation", "Waiting for backup replica confirmation"},
     [WAIT_FAILOVER] = {"failover", "Waiting for failover"},
     [WAIT_BUCKET_MOVE] = {"bucket_move", "Waiting for bucket move"},
-    [WAIT_MEMORY] = {"memory", "Waiting for storage memory"},
+    [WAIT_MEMORY] = {"memory", "Waiting for memory"},
     [WAIT_DISK_READ] = {"disk_read", "Waiting for disk read"},
     [WAIT_AUTO_INCREMENT] = {"auto_increment", "Waiting for auto-increment values"},
     [WAIT_SCHEMA_CHANGE] = {"schema_change", "Waiting for schema change"},

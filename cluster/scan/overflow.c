@@ -17,6 +17,7 @@
  */
 #include "cluster/scan/overflow.h"
 
+#include "base/meter.h"
 #include "base/work_budget.h"
 #include "cluster/cluster_private.h"
 #include "row/format/stub.h"
@@ -127,6 +128,7 @@ static enum status overflow_check_room(const struct overflow *overflow) {
     size_t size =
         stub_whole_bytes(&overflow->stub, scan->spec.table->layout, scan->own_program.program);
     if (size > ROW_BYTES_MAX + overflow->stub.row.size) return STATUS_CORRUPT;
+    meter_await_room(scan->arena->source, overflow->txn->waiter, size);
     if (size <= overflow->txn->cluster->options.row_bytes_max) return STATUS_OK;
     return arena_has_room(scan->arena, 2 * size) ? STATUS_OK : STATUS_FULL;
 }

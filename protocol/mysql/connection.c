@@ -149,6 +149,14 @@ bool protocol_wants_bytes(const struct protocol *protocol) {
     UNREACHABLE();
 }
 
+size_t protocol_announced_size(const struct protocol *protocol) {
+    const struct input *input = &protocol->input.bytes;
+    if (protocol->machine.state != READY || input_size(input) < PACKET_HEADER_BYTES) return 0;
+    const size_t size =
+        protocol->input.joined > 0 ? PACKET_PIECE_BYTES_MAX : load_le24(input->data + input->start);
+    return size < PACKET_PIECE_BYTES_MAX ? size : 3 * size;
+}
+
 static void connection_drop_packet(struct protocol *protocol) {
     if (packet_drop(&protocol->input, &protocol->sequence) != STATUS_OK) return;
     machine_move(&protocol->machine, EXECUTING);

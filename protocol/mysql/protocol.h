@@ -178,6 +178,9 @@ void protocol_receive(struct protocol *protocol, struct slice bytes);
 /* Returns whether the driver should read from the socket. It returns false when enough input is
  * already waiting for the running command to end. */
 bool protocol_wants_bytes(const struct protocol *protocol);
+/* Returns the size of the command that has begun to arrive, or 0. If the command has several
+ * pieces, its size is unknown, and the result is a guess. */
+size_t protocol_announced_size(const struct protocol *protocol);
 
 /* ---- Effects ---- */
 

@@ -59,6 +59,7 @@ struct connection {
             /* Maps the id of a prepared statement to its struct statement (command.c). */
             struct map statements;
             uint16_t collation_id;
+            uint8_t long_packet; /* enum long_packet (mysql.c) */
             bool may_be_relayed; /* The next bytes are the first on a Unix socket (MYSQL-1). */
             char *proving_user;  /* The user of a login whose outcome is open, or NULL. */
         };

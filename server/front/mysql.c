@@ -8,6 +8,7 @@
  *       The console logs browsers in like this. Only the daemon's own user and root may send the
  *       header, because they can read all data anyway. From any other client, and at a daemon that
  *       does not know the header, it is a malformed packet that ends the connection.
+ *   (MYSQL-2) A long command stays in the socket while its session waits for memory (M7).
  */
 #include <stdio.h>
 
@@ -18,6 +19,8 @@
 
 #define PROXY_PREFIX SLICE_LITERAL("PROXY ")
 enum { PROXY_HEADER_BYTES_MAX = 107 };
+
+enum long_packet { LONG_PACKET_NONE, LONG_PACKET_WAITING, LONG_PACKET_ADMITTED }; /* MYSQL-2 */
 
 /* While no account has a password, clients from other hosts are refused (FRONT-2). */
 static bool mysql_refuse(struct front *front, int fd, const struct socket_peer *peer) {
@@ -90,7 +93,8 @@ static void mysql_receive(struct connection *connection, struct slice bytes) {
 }
 
 static bool mysql_wants_bytes(const struct connection *connection) {
-    return protocol_wants_bytes(connection->protocol);
+    return connection->long_packet != LONG_PACKET_WAITING &&
+           protocol_wants_bytes(connection->protocol);
 }
 
 static struct slice mysql_unsent(struct connection *connection) {
@@ -118,7 +122,14 @@ static enum dialect_step mysql_next(struct connection *connection) {
         mysql_start_tls(connection, connection->effect.tls_bytes);
         protocol_next(connection->protocol, &connection->effect);
     }
-    if (connection->effect.kind == PROTOCOL_NOTHING) return DIALECT_WAIT;
+    if (connection->effect.kind == PROTOCOL_NOTHING) {
+        if (connection->long_packet != LONG_PACKET_NONE ||
+            protocol_announced_size(connection->protocol) < METER_LONG_BYTES)
+            return DIALECT_WAIT;
+        connection->long_packet = LONG_PACKET_WAITING;
+        return DIALECT_WORK;
+    }
+    connection->long_packet = LONG_PACKET_NONE;
     if (connection->effect.kind != PROTOCOL_CLOSE) return DIALECT_WORK;
     credential_note_end(connection);
     return DIALECT_CLOSE;
@@ -135,8 +146,12 @@ static void mysql_work(struct connection *connection, struct task *task) {
     case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
     /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
     case PROTOCOL_INFILE_DATA: return;
-    case PROTOCOL_START_TLS:
     case PROTOCOL_NOTHING:
+        meter_await_room(&connection->meter.source, &connection->waiter,
+                         protocol_announced_size(connection->protocol));
+        connection->long_packet = LONG_PACKET_ADMITTED;
+        return;
+    case PROTOCOL_START_TLS:
     case PROTOCOL_CLOSE: break;
     }
     UNREACHABLE();

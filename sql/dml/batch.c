@@ -12,6 +12,7 @@
  * later sent in ordinary pieces.
  */
 #include "base/grow.h"
+#include "base/meter.h"
 #include "base/yielding_copy.h"
 #include "binlog/format/journal.h"
 #include "binlog/format/rows.h"
@@ -84,6 +85,7 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
     struct buffer bytes = buffer_of(arena);
     size_t size = row_size_max(layout, values);
     if (size > ROW_BYTES_MAX) return STATUS_TOO_LARGE;
+    if (dml_row_is_long(size)) meter_await_room(arena->source, execution->context->waiter, size);
     if (dml_row_is_long(size) && !arena_has_room(arena, size)) return STATUS_FULL;
     buffer_reserve(&bytes, size);
     return row_encode_yielding(layout, values, execution->context->waiter, &bytes, row_out);

@@ -6,6 +6,7 @@
  */
 #include "sql/expr/function_read.h"
 
+#include "base/meter.h"
 #include "base/yielding_copy.h"
 
 static enum status arg_convert(const struct expr *source, struct eval_context *context, char shape,
@@ -69,6 +70,7 @@ enum status function_report_bad_string(const struct expr *expr, struct eval_cont
 
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes) {
     uint64_t bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
+    if (bytes <= bytes_max) meter_await_room(context->arena->source, context->waiter, bytes);
     if (bytes <= bytes_max && arena_has_room(context->arena, bytes)) return true;
     /* An error stays in the diagnostics, where exec_has_deferred_error finds it. */
     if (bytes <= bytes_max) {

@@ -159,6 +159,9 @@ static void temporary_on_change(struct meter_owner *owner, enum meter_change cha
     session->memory.temporary_meter.source.is_short =
         session->memory.meter->source.is_short ||
         quota_check(&session->quota, QUOTA_TEMPORARY_BYTES, used_bytes) != QUOTA_FITS;
+    /* An idle session cannot shrink its caches, so the last part must suffice for many. */
+    session->memory.temporary_meter.is_scarce =
+        quota_check(&session->quota, QUOTA_TEMPORARY_BYTES, used_bytes / 3 * 2) != QUOTA_FITS;
 }
 
 void memory_open_meters(struct session *session, struct meter *meter) {
@@ -171,8 +174,8 @@ void memory_open_meters(struct session *session, struct meter *meter) {
 
 void memory_begin_limits(struct session *session) {
     struct session_memory *memory = &session->memory;
-    memory->owner = (struct meter_owner){on_change, has_room};
-    memory->temporary_owner = (struct meter_owner){temporary_on_change, temporary_has_room};
+    memory->owner = (struct meter_owner){on_change, has_room, NULL};
+    memory->temporary_owner = (struct meter_owner){temporary_on_change, temporary_has_room, NULL};
     memory->meter->owner = &memory->owner;
     memory->temporary_meter.owner = &memory->temporary_owner;
     set_charge(&session->quota, QUOTA_MEMORY_BYTES, memory->meter->reported_bytes);

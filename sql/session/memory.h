@@ -37,7 +37,19 @@ struct memory_refusal {
     uint64_t wanted_bytes;
 };
 
+enum grant_state { GRANT_NONE, GRANT_WAITING, GRANT_RESERVED, GRANT_LAPSED };
+
+/* The state of sql/statement/memory_grant.c. */
+struct memory_grant {
+    enum grant_state state;
+    struct list_link link;
+    uint64_t value_bytes; /* The longest value that the statement has announced. */
+    uint64_t reserved_bytes;
+    uint64_t until_us; /* The end of the wait, and then of the reservation. */
+};
+
 struct session_memory {
+    struct memory_grant grant;
     struct meter *meter; /* The connection's meter, or own_meter if there is no connection. */
     struct meter own_meter, temporary_meter;
     struct meter_owner owner, temporary_owner;

@@ -117,6 +117,7 @@ void quota_set_total(struct sql_server *server, enum quota_resource resource, ui
 
 void quotas_open(struct sql_server *server) {
     struct quotas *quotas = &server->quotas;
+    list_open(&quotas->grant_queue);
     slice_map_open(&quotas->accounts, server->source, server->options.seed);
     for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT; resource++)
         quota_set_total(server, resource, QUOTA_UNLIMITED);

@@ -16,6 +16,7 @@
 #ifndef SQL_SESSION_QUOTA_H
 #define SQL_SESSION_QUOTA_H
 
+#include "base/list.h"
 #include "base/slice_map.h"
 #include "sql/session/frame.h"
 #include "sql/session/variable.h"
@@ -51,6 +52,13 @@ struct quota_limits {
     uint64_t total;
 };
 
+/* The sum of some sessions' memory grants (M7). */
+struct quota_grants {
+    uint64_t reserved_bytes;
+    uint64_t active_us; /* When one of the holders was last seen to run. */
+    uint32_t holder_count;
+};
+
 /* The resources that one account uses on this SQL daemon. The entry exists while a session or a
  * running event (struct quota_holder) refers to it. */
 struct quota_account {
@@ -64,6 +72,7 @@ struct quota_account {
      * cluster's prepared branches again. */
     uint32_t branch_credit;
     uint64_t branches_begun, branches_ended;
+    struct quota_grants grants;
 };
 
 struct quotas {
@@ -73,6 +82,9 @@ struct quotas {
     uint64_t
         unmetered_bytes; /* The memory that connections leave to the rest of the process (M1). */
     struct slice_map accounts; /* Maps an account's key to its struct quota_account. */
+    struct quota_grants grants;
+    struct list grant_queue; /* The sessions that hold or await a grant, oldest first. */
+    uint64_t grant_poll_us;  /* When a waiting session next examines that queue. */
 };
 
 /* A session, or a run of an event, as a user of resources. */

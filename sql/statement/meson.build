@@ -46,6 +46,7 @@ sources = files(
     'logged_obstacle.c',
     'logged_change.c',
     'logged_text.c',
+    'memory_grant.c',
     'pipeline.c',
     'prepared.c',
     'purge_pace.c',

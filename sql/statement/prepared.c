@@ -25,6 +25,7 @@
 #include "sql/query/read_group.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/user_variable.h"
+#include "sql/statement/memory_grant.h"
 #include "sql/statement/statement.h"
 
 struct prepared_statement {
@@ -319,6 +320,7 @@ enum status session_prepare(struct session *session, struct slice text, struct r
         answer_send(session, status);
     }
     statement_end_keeping(session);
+    memory_grant_release(session);
     return status;
 }
 
@@ -551,6 +553,10 @@ void session_fetch(struct session *session, struct prepared_statement *prepared,
     }
     answer_send(session, status);
     statement_end(session);
+    if (!result_cursor_is_open(cursor) || result_cursor_has_row(cursor)) return;
+    /* Clients keep their prepared statements, so an empty cursor replaces the rows and the file. */
+    result_cursor_close(cursor);
+    result_cursor_open(cursor, session);
 }
 
 void session_statement_reset(struct session *session, struct prepared_statement *prepared) {

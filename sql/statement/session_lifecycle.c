@@ -27,6 +27,7 @@
 #include "sql/session/named_lock.h"
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
+#include "sql/statement/memory_grant.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
@@ -143,6 +144,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->must_change_password = options->must_change_password;
     use_first(session, options->database);
     memory_begin_limits(session);
+    memory_grant_open(session);
     connection_counts_enter(session);
     list_push_last(&server->sessions, &session->link);
     void *before = map_put(&server->sessions_by_id, session->id, session);
@@ -161,6 +163,7 @@ static void release_tables(struct session *session) {
 
 void session_close(struct session *session) {
     struct sql_server *server = session->server;
+    memory_grant_release(session);
     memory_end_limits(session);
     named_lock_release_all(session);
     state_close(session);

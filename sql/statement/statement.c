@@ -36,6 +36,7 @@
 #include "sql/statement/authorize.h"
 #include "sql/statement/backup.h"
 #include "sql/statement/logged.h"
+#include "sql/statement/memory_grant.h"
 #include "sql/statement/replica/replica.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
@@ -363,6 +364,7 @@ void statement_end(struct session *session) {
     statement_end_keeping(session);
     if (session->has_retired_variables) user_variables_free_retired(session);
     arena_reset(session->frame->arena);
+    memory_grant_release(session);
 }
 
 /* ---- one statement ---- */

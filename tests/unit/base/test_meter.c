@@ -23,7 +23,7 @@ static void on_change(struct meter_owner *owner, enum meter_change change) {
 }
 
 static void limited_open(struct limited *limited, struct chunk_source *parent) {
-    *limited = (struct limited){.owner = {on_change, has_room}};
+    *limited = (struct limited){.owner = {on_change, has_room, NULL}};
     meter_open(&limited->meter, parent);
     limited->meter.owner = &limited->owner;
 }
