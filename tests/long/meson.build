@@ -48,6 +48,7 @@ foreach script : [
     'limits/large_statements.py',
     'limits/large_transactions.sh',
     'limits/larger_than_memory.py',
+    'limits/memory_budget_fuzzer.sh',
     'limits/memory_growth.py',
     'limits/mixed_work.sh',
     'monitoring/console_in_browser.py',

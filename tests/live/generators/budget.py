@@ -28,6 +28,7 @@ SCHEMA = (
 STATEMENTS = """
 REPLACE INTO {t} VALUES ({k}, 0, {v}, '')
 REPLACE INTO {t} VALUES ({k}, 0, {v}, {v}), ({k}, 1, {v}, '')
+REPLACE INTO {t} VALUES ({k}, 0, '{literal}', '')
 INSERT INTO {t} VALUES ({k}, 0, {v}, '') ON DUPLICATE KEY UPDATE c = VALUES(b)
 REPLACE INTO t SELECT id, a, c, b FROM u WHERE id >= {k} LIMIT 5
 UPDATE {t} SET b = {v} WHERE id = {k}
@@ -56,7 +57,7 @@ class Budget:
     name = "budget"
 
     def __init__(self, options, known):
-        self.seed = options.seed
+        self.seed, self.percents = options.seed, {}
 
     def begin(self, runner):
         pass
@@ -76,6 +77,7 @@ class Budget:
                 "k": lambda: str(own.randrange(key_count)),
                 "v": lambda: f"REPEAT(RANDOM_BYTES(1000), {own.randint(size // 2, size)})",
                 "constant": lambda: f"REPEAT('{'x' * 1000}', {own.randint(size // 2, size)})",
+                "literal": lambda: "x" * 1000 * min(own.randint(size // 2, size), 300000 // session_count),
                 "n": lambda: ", ".join(map(str, range(first, first + own.choice((300, 3000, 130000 // session_count))))),
                 "long_key": lambda: f"RPAD({own.randrange(key_count)}, {own.choice((8, 100, 3000))}, 'x')",
             }
@@ -92,6 +94,9 @@ class Budget:
         with Watchdog(runner.watched.cluster.port, runner.watched.nodes) as watchdog:
             with concurrent.futures.ThreadPoolExecutor(session_count) as pool:
                 lost = [each for each in pool.map(run_session, range(session_count)) if each]
+        if watchdog.percents != self.percents:
+            self.percents = watchdog.percents
+            print(f"the peaks after case {number}, in percent of each budget: {self.percents}", flush=True)
         faults = watchdog.faults + lost[:1]
         if faults:
             detail = [*faults, f"{session_count} sessions, {key_count} keys, values of up to {size} kB", *forms]

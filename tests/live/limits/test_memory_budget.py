@@ -55,12 +55,45 @@ def test_writers_and_readers_of_large_values_wait_for_memory(connect, session_co
     in_parallel([connect() for _ in range(session_count)], work)
 
 
-def test_changes_of_long_rows_that_do_not_fit_together_take_turns(connect):
-    sessions = [connect() for _ in range(2)]
-    sessions[0]("CREATE TABLE long_rows (a INT, id INT, b LONGBLOB, PRIMARY KEY (a, id)) SHARD_KEY = (a)")
-    in_parallel(sessions, lambda session, number: session(f"INSERT INTO long_rows VALUES (0, {number}, REPEAT(RANDOM_BYTES(1000), 30000))"))
-    in_parallel(sessions, lambda session, number: session(f"DELETE FROM long_rows WHERE a = 0 AND id = {number}"))
-    assert sessions[0]("SELECT COUNT(*) FROM long_rows") == 0
+def test_statements_whose_values_do_not_fit_together_take_turns(connect):
+    def work(session, number):
+        size = 19000000 * (1 + number % 2)
+        value = f"'{str(number) * size}'" if number < 4 else f"REPEAT('{str(number) * 1000}', {size // 1000})"
+        session(f"INSERT INTO t VALUES ({number}, {value})")
+        assert session(f"SELECT CRC32(b) FROM t WHERE id = {number}") == zlib.crc32(str(number).encode() * size)
+        session(f"DELETE FROM t WHERE id = {number}")
+
+    in_parallel([connect() for _ in range(6)], work)
+
+
+def test_the_holder_of_a_lock_passes_the_memory_grants_of_its_waiters(cluster, connect):
+    def work(session, number):
+        if number == 0:
+            assert wait_until(lambda: root("SELECT COUNT(*) FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT'"))
+        session("REPLACE INTO t VALUES (0, REPEAT(RANDOM_BYTES(1000), 25000))")
+        session("COMMIT")
+
+    root, holder, waiter = connect("root"), connect(), connect()
+    waiter("SET innodb_lock_wait_timeout = 9")  # Its reservation lasts longer.
+    holder("BEGIN")
+    holder("INSERT INTO t VALUES (0, '')")
+    in_parallel([holder, waiter], work)
+
+
+def test_a_row_that_is_larger_than_the_cache_can_be_changed(connect):
+    session = connect()
+    session("CREATE TABLE l (id INT PRIMARY KEY, a INT, u INT UNIQUE, b LONGBLOB)")
+    session("INSERT INTO l VALUES (1, 0, 1, REPEAT(RANDOM_BYTES(1000), 55000)), (2, 0, 2, '')")
+    checksum = session("SELECT CRC32(b) FROM l WHERE id = 1")
+    session("BEGIN")
+    with pytest.raises(pymysql.Error, match="1062"):
+        session("UPDATE l SET b = '', u = 2 WHERE id = 1")
+    session("UPDATE l SET a = a + 1")
+    session("COMMIT")
+    assert session("SELECT CRC32(b) FROM l WHERE id = 1 AND a = 1") == checksum
+    session("DELETE FROM l WHERE id = 1")
+    assert wait_until(lambda: session("ANALYZE TABLE l") and
+                      session("SELECT data_length FROM information_schema.TABLES WHERE table_name = 'l'") < 100000)
 
 
 def test_a_value_without_memory_fails_its_statement_instead_of_becoming_null(cluster, connect):
@@ -100,6 +133,9 @@ def test_index_entries_wait_for_flushes_unless_those_of_one_row_cannot_fit(conne
         session(f"INSERT INTO f VALUES (REPEAT('x', 3000), '{numbers(65000)}')")
     session("INSERT INTO f VALUES " + ", ".join(f"(RPAD({i}, 3000, 'x'), '{numbers(3000)}')" for i in range(12)))
     assert session("SELECT COUNT(*) FROM f WHERE MATCH (b) AGAINST ('1234')") == 12
+    session(f"CREATE TABLE g (id VARBINARY(3000) PRIMARY KEY, b LONGTEXT) SELECT REPEAT('x', 3000) AS id, '{numbers(65000)}' AS b")
+    with pytest.raises(pymysql.Error, match="1114.*row is too large for the memory of store"):
+        session("ALTER TABLE g ADD FULLTEXT (b)")
 
 
 def test_only_a_row_that_is_stored_above_the_limit_is_weighed_by_its_new_entries():
