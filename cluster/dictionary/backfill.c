@@ -75,6 +75,7 @@ static enum status step_try(struct backfill *backfill, backfill_work *work, void
         const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                             .awaits_sync = true,
                                             .lock_wait_ms = LOCK_WAIT_MS,
+                                            .fault_out = backfill->fault,
                                             .session_floor = backfill->floor};
         backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);
         txn_set_expired(backfill->txn, EXPIRED_SHOWN);

@@ -50,7 +50,8 @@ struct backfill {
     bool is_committed;
 
     uint64_t floor; /* The session floor of the next transaction (T4). `begin_step` may raise it. */
-    uint32_t chunk_rows;        /* The size of the next chunk (BACKFILL-3). */
+    struct cluster_fault *fault; /* If not NULL, it receives the reason for a refusal. */
+    uint32_t chunk_rows;         /* The size of the next chunk (BACKFILL-3). */
     uint32_t fresh_chunk_count; /* The latest chunks that have found no derived row (BACKFILL-4). */
 };
 

@@ -20,6 +20,7 @@ static enum status step_begin(struct backfill *backfill) {
     backfill->target = schema_table_by_id(session->schema, rebuild->shadow_id);
     backfill->arena = frame_add_arena(session);
     backfill->floor = session->transaction->floor;
+    backfill->fault = transaction_fault(session);
     diagnostics_open(&rebuild->diagnostics, backfill->arena,
                      session->frame->diagnostics->count_max);
     if (backfill->source == NULL || backfill->target == NULL) return STATUS_NOT_FOUND;

@@ -134,8 +134,9 @@ def test_index_entries_wait_for_flushes_unless_those_of_one_row_cannot_fit(conne
     session("INSERT INTO f VALUES " + ", ".join(f"(RPAD({i}, 3000, 'x'), '{numbers(3000)}')" for i in range(12)))
     assert session("SELECT COUNT(*) FROM f WHERE MATCH (b) AGAINST ('1234')") == 12
     session(f"CREATE TABLE g (id VARBINARY(3000) PRIMARY KEY, b LONGTEXT) SELECT REPEAT('x', 3000) AS id, '{numbers(65000)}' AS b")
-    with pytest.raises(pymysql.Error, match="1114.*row is too large for the memory of store"):
-        session("ALTER TABLE g ADD FULLTEXT (b)")
+    for algorithm in ("DEFAULT", "COPY"):
+        with pytest.raises(pymysql.Error, match="1114.*row is too large for the memory of store"):
+            session(f"ALTER TABLE g ADD FULLTEXT (b), ALGORITHM = {algorithm}")
 
 
 def test_only_a_row_that_is_stored_above_the_limit_is_weighed_by_its_new_entries():
