@@ -28,6 +28,7 @@ row_sources = files(
     'format/row.c',
     'format/row_layout.c',
     'format/shard_key.c',
+    'format/local_stub.c',
     'format/stub.c',
     'table/backup_item.c',
     'table/dictionary_table.c',

@@ -64,6 +64,7 @@ sim_sources = files(
     'workload/expiry_client.c',
     'workload/join_client.c',
     'workload/savepoint_client.c',
+    'workload/value_client.c',
     'workload/key_client.c',
     'workload/lock_client.c',
     'workload/lookup_client.c',

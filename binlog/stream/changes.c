@@ -13,7 +13,8 @@
 #include "wire/annotation.h"
 #include "wire/pack.h"
 
-#define STEP_OPS_MAX (4 * STEP_ROWS_MAX)
+#define STEP_OPS_MAX        (4 * STEP_ROWS_MAX)
+#define STEP_EXPANDED_BYTES (256 * KIB)
 
 /* An image that is a stub. Its parts may come before or after it. */
 struct long_row {
@@ -207,10 +208,14 @@ enum status changes_step(struct changes *changes) {
         changes_add(changes, keyless_pop(changes));
         if (++count == STEP_OPS_MAX) return STATUS_BUSY;
     }
-    const struct long_row *row = changes->long_rows;
-    if (row == NULL) return STATUS_OK;
-    changes->long_rows = row->next;
-    return long_row_expand(changes, row) == STATUS_OK ? STATUS_BUSY : STATUS_CORRUPT;
+    for (size_t bytes = 0; changes->long_rows != NULL;) {
+        const struct long_row *row = changes->long_rows;
+        changes->long_rows = row->next;
+        if (long_row_expand(changes, row) != STATUS_OK) return STATUS_CORRUPT;
+        bytes += row->image->size;
+        if (bytes >= STEP_EXPANDED_BYTES) return STATUS_BUSY;
+    }
+    return STATUS_OK;
 }
 
 /* ---- the annotation ---- */

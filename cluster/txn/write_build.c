@@ -13,15 +13,10 @@
 /* An upper bound for the encoded kind and the two sizes of an operation. */
 #define OP_HEAD_BYTES 16
 
-/* A longer row is split although it fits into a log record (WRITE-6). The limit is no lower because
- * a dirty read cannot see a row that is split (VERSION-6). */
-#define WHOLE_ROW_BYTES_MAX (2 * MIB)
-/* Such a row is split only if it is this many times as long as its stub. */
+/* A row that fits into a log record is split only if it is this many times as long as its stub. */
 #define ROW_BYTES_PER_STUB_BYTE 2
-/* A part of this size takes about one quantum at each hop, and fills whole memory pages. A shard
- * deletes all parts of a row in one step, so the longest rows have larger ones. */
-#define SMALL_PART_BYTES ((uint32_t)(128 * KIB - 64))
-#define SMALL_PARTS_MAX  2048
+/* A shard deletes all parts of a row in one step, so the longest rows have larger ones. */
+#define SMALL_PARTS_MAX 2048
 
 /* The stored tables that the writes to an unpartitioned table, or to one partition, can go to. They
  * are the base table and an internal table for each unique index. */
@@ -64,12 +59,13 @@ static void group_put(struct write_group *group, const struct pack_op *op, uint3
 }
 
 bool write_may_split(const struct cluster *cluster, struct slice row) {
-    return row.size > MIN(WHOLE_ROW_BYTES_MAX, cluster->options.row_bytes_max);
+    return row.size > MIN(LOCAL_ROW_BYTES_MAX, cluster->options.row_bytes_max);
 }
 
 static uint32_t part_bytes_of(const struct cluster *cluster, struct slice row) {
     const uint32_t bytes = cluster->options.part_bytes;
-    return row.size / SMALL_PARTS_MAX > SMALL_PART_BYTES ? bytes : MIN(bytes, SMALL_PART_BYTES);
+    return row.size / SMALL_PARTS_MAX > STUB_SMALL_PART_BYTES ? bytes
+                                                              : MIN(bytes, STUB_SMALL_PART_BYTES);
 }
 
 static bool op_stays_whole(const struct cluster *cluster, const struct batch_op *op,

@@ -4,6 +4,7 @@
  */
 #include "base/planted.h"
 #include "meta/job/job.h"
+#include "row/format/local_stub.h"
 #include "row/text/collation.h"
 
 /* Rows store ENUM and SET values by position, so new members may only be appended. */
@@ -68,6 +69,9 @@ static bool columns_are_kept(const struct table_definition *now,
                 ? column_is_kept(now, (uint32_t)sources[i], &column->type)
                 : column_type_is_nullable(&column->type) || !value_is_null(&column->absent_value);
         if (!is_readable) return false;
+        if (sources[i] >= 0 && column_type_bytes_max(&column->type) > LOCAL_INLINE_BYTES_MAX &&
+            local_stub_kept_chars(target, i) > local_stub_kept_chars(now, (uint32_t)sources[i]))
+            return false; /* STUB-1 */
     }
     for (uint32_t i = 0; i < now->column_count; i++)
         if (table_same_column(now, i, target) < 0 && table_column_is_keyed(now, i)) return false;

@@ -26,9 +26,8 @@
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 
-#define ROW_NARROW_BYTES_MAX 65535u
-#define PROJECT_STACK_COUNT  64
-#define YEAR_BASE            1900
+#define PROJECT_STACK_COUNT 64
+#define YEAR_BASE           1900
 
 /* --- stored integers --- */
 

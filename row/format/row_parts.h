@@ -11,6 +11,8 @@
 
 #define ROW_WIDE       0x8000u
 #define ROW_COUNT_MASK (ROW_PART - 1)
+/* The longest variable part whose end offsets have 16 bits. */
+#define ROW_NARROW_BYTES_MAX 65535u
 
 struct row_parts {
     uint32_t count;

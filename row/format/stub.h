@@ -1,4 +1,4 @@
-/* stub.h: overflow storage for rows of many megabytes.
+/* stub.h: overflow storage for rows with long values.
  *
  * Such a row is stored as a stub and a set of parts. The stub is the row with each long value
  * truncated ("cut"). The parts hold the complete bytes of those values, in chunks of up to 1 MiB.
@@ -8,9 +8,16 @@
  *   part      | ROW_PART: u16 | bytes of the value |
  *   part key  | the row's primary key | tag: u64 | slot: u16 | part number: u16 |
  *
+ * A SQL daemon makes the stub of a row of many megabytes. A shard makes that of a shorter row, which
+ * is a local stub (local_stub.h). Its cut count has the flag STUB_LOCAL, each cut has a tag of its
+ * own, and the parts omit the bytes that the stub has kept.
+ *
+ *   local cut | slot: u16 | size: u32 | variable: u16 | offset: u16 | tag: u64 |
+ *
  *   (STUB-1) A stub can be read as a row and has the same index keys as the complete row. A
  *       truncated value is still as long as the longest index prefix, and key lists (key_list.h)
  *       are never truncated. So no index needs to know about stubs, even if it is created later.
+ *       A local stub keeps less, so a new index with a long prefix rebuilds the table.
  *   (STUB-2) A part's key never equals a row's key, because no row key is a prefix of another
  *       (key.h).
  *   (STUB-3) Parts are immutable. New values get a new tag, so a part that is found by its key
@@ -39,19 +46,49 @@
 /* The largest size of a part of a long value. It is a little below 1 MiB, so that the part
  * and its headers together fill whole memory pages. */
 #define STUB_PART_BYTES ((uint32_t)(MIB - 64))
+/* A part of this size takes about one quantum at each hop, and fills whole memory pages too. */
+#define STUB_SMALL_PART_BYTES ((uint32_t)(128 * KIB - 64))
+/* The fixed fields at the end of a stub: the tag, the part size and the cut count. */
+#define STUB_TAIL_BYTES         14
+#define STUB_LOCAL              0x8000u
+#define LOCAL_CUTS_MAX          64
+#define LOCAL_CUT_BYTES         18
+#define LOCAL_TRAILER_BYTES_MAX (LOCAL_CUTS_MAX * LOCAL_CUT_BYTES + STUB_TAIL_BYTES)
+/* A shard splits and joins a row in one step, so it leaves a longer one to the SQL daemon. */
+#define LOCAL_ROW_BYTES_MAX (2 * MIB)
 
 static inline bool row_has_mark(struct slice row, uint32_t mark) {
     return row.size >= ROW_HEADER_BYTES && (load_le16(row.data) & mark) != 0;
 }
 static inline bool row_is_stub(struct slice row) { return row_has_mark(row, ROW_STUB); }
 static inline bool row_is_part(struct slice row) { return row_has_mark(row, ROW_PART); }
+static inline bool row_is_local_stub(struct slice row) {
+    return row_is_stub(row) && (load_le16(row.data + row.size - 2) & STUB_LOCAL) != 0;
+}
+/* Returns whether the row is a stub whose parts a SQL daemon fetches with later requests. */
+static inline bool row_needs_fetch(struct slice row) {
+    return row_is_stub(row) && !row_is_local_stub(row);
+}
 
 struct stub {
     struct slice row; /* the row with its long values truncated, without the stub's trailer */
     struct slice cuts;
-    uint64_t tag;
+    uint64_t tag; /* It is 0 in a local stub. */
     uint32_t part_bytes;
+    uint16_t cut_count;
+    bool is_local;
 };
+
+struct stub_cut {
+    uint64_t tag;
+    uint32_t size; /* the size of the complete value */
+    uint16_t slot;
+    /* These two are 0 unless the stub is local. The first is the value's place among the row's
+     * variable-width values, which the layout no longer tells after DROP COLUMN. */
+    uint16_t variable;
+    uint16_t offset; /* the byte of the value at which its first part begins */
+};
+struct stub_cut stub_cut_at(const struct stub *stub, uint32_t place);
 
 /* --- creating stubs --- */
 
@@ -66,6 +103,12 @@ struct stub_options {
 /* Builds the stub of a row, which is the row with its long values truncated, in `arena`. Returns
  * the row itself if it has no value that can be truncated. */
 struct slice stub_of_row(const struct stub_options *options, struct slice row, struct arena *arena);
+/* Returns whether a column lists the row's keys for an inverted index, and so is never cut. */
+bool stub_is_key_list(const struct table_definition *table, uint32_t column);
+/* Turns the row in the last row_size bytes of `out` into a stub with these cuts, unless there are
+ * none, and returns it. `form` gives the fields of the tail. */
+struct slice stub_append_trailer(const struct stub *form, const struct stub_cut *cuts,
+                                 uint32_t count, size_t row_size, struct buffer *out);
 /* Appends a complete row marked as a stub (the truncated form of a long row) although no value is
  * truncated, or copies an existing stub. A shard returns a row in this form to make the SQL daemon
  * evaluate the pushed-down filter or projection on it instead. The form is never stored. */
@@ -114,6 +157,7 @@ struct stub_part {
     uint32_t cut;          /* the 1-based index of the truncated value; 0 before the first part */
     uint16_t slot, number; /* the slot of the value's column (row.h), and the part's number */
     uint32_t offset, size; /* the part's byte range within the value */
+    uint32_t value_size;
 };
 /* Advances *part_io to the next part (stored chunk) of the long values that are truncated in the
  * stub. Start with a zeroed struct. Returns false after the last part. */

@@ -193,6 +193,18 @@ enum status pushed_join_start(const struct pushed_joins *joins, struct program_r
     return STATUS_OK;
 }
 
+bool pushed_join_uses_value(const struct pushed_join_run *run, uint32_t column) {
+    for (const struct join_loop *loop = run->loops; loop < run->loops + run->loop_count; loop++) {
+        for (uint32_t i = 0; i < loop->join->key_count; i++)
+            if (loop->join->keys[i] == operand_column(column)) return true;
+        if (program_uses_value(loop->condition->program, SECTION_FILTER, column) ||
+            (loop->filter != NULL &&
+             program_uses_value(loop->filter->program, SECTION_FILTER, column)))
+            return true;
+    }
+    return false;
+}
+
 /* ---- the first pass ---- */
 
 static enum status filter_accepts(struct pushed_join_run *run, struct program_run *filter,

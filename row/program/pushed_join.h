@@ -99,6 +99,8 @@ struct pushed_join_run;
 MUST_USE enum status pushed_join_start(const struct pushed_joins *joins, struct program_run *run,
                                        struct pushed_join_reader *reader, struct arena *arena,
                                        struct pushed_join_run **out);
+/* Returns whether the joins may use the value of a column of the outer row. */
+bool pushed_join_uses_value(const struct pushed_join_run *run, uint32_t column);
 /* Works like program_collect for all joined rows of an outer row that has passed the filter.
  * Returns BUSY if the SQL daemon must join the row (PUSHED-JOIN-3), or the status of the reader.
  * Nothing has been collected in these cases. After any other failure, the run is unusable. */

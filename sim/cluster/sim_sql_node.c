@@ -23,6 +23,7 @@
 #include "sim/workload/replicated_client.h"
 #include "sim/workload/savepoint_client.h"
 #include "sim/workload/upgrade_client.h"
+#include "sim/workload/value_client.h"
 
 #define SQL_CLIENTS_MAX   128 /* Enough for all workloads at once. */
 #define OVERDUE_STEPS_MAX 1000
@@ -54,6 +55,7 @@ struct sql_node_machine {
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client join_clients[JOIN_CLIENT_COUNT];
     struct sql_client savepoint_clients[SAVEPOINT_CLIENT_COUNT];
+    struct sql_client value_clients[VALUE_CLIENT_COUNT];
     struct quota_client quota_clients[QUOTA_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
@@ -185,6 +187,9 @@ static void sql_node_open_plain_workloads(struct sql_node_machine *sql_node,
     if (has[FEATURE_SAVEPOINTS])
         sql_node_open_plain_clients(sql_node, common, sql_node->savepoint_clients,
                                     SAVEPOINT_CLIENT_COUNT, savepoint_client_open);
+    if (has[FEATURE_VALUES])
+        sql_node_open_plain_clients(sql_node, common, sql_node->value_clients, VALUE_CLIENT_COUNT,
+                                    value_client_open);
     if (has[FEATURE_REPLICATED])
         sql_node_open_plain_clients(sql_node, common, sql_node->replicated_clients,
                                     REPLICATED_CLIENT_COUNT, replicated_client_open);

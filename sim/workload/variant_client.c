@@ -38,6 +38,7 @@ static const struct varied_table {
     {FEATURE_REPLICATED, "replicated.rates", "n", {"PRIMARY KEY", "COMMENT"}},
     {FEATURE_EXPIRY, "expiry.leases", "code", {"COMMENT"}},
     {FEATURE_KEYS, "batches.evens", "version", {"PRIMARY KEY"}},
+    {FEATURE_VALUES, "wiki.pages", "views", {NULL}},
     {FEATURE_BACKUPS, "kept.accounts", "balance", {NULL}},
     {FEATURE_BUCKET_CLIENTS, "moves.strip", "amount", {"PRIMARY KEY"}},
 };

@@ -2,7 +2,7 @@
  *
  * Reads are numbered, and a ticket is the number of the latest one. It is served when no read up to
  * that number is unfinished. The reads that short work needs are also numbered among themselves, so
- * that its tickets ignore all others. Requests for adjacent blocks share a read.
+ * that its tickets ignore all others. Requests for nearby blocks share a read.
  *
  *   (BLOCK-CACHE-1) A block is pinned if it was used in or after the step that requested the oldest
  *       unfinished read. That includes the blocks of all unserved tickets (LSM-CURSOR-2), and no
@@ -25,6 +25,10 @@
 #define READ_BYTES_MAX    (256 * KIB)
 #define RUNNING_COUNT_MAX 64 /* For each class. */
 #define BYTES_PER_BUCKET  (8 * KIB)
+/* Stubs and their parts alternate in a file, and a task for each would cost more than its bytes. A
+ * read therefore takes the bytes of a short gap along, and a scan's read jumps over a longer one. */
+#define READ_GAP_BYTES KIB
+#define SCAN_GAP_BYTES (64 * KIB)
 /* A contended store starts no long read beyond this, because the disk knows no classes. */
 #define CONTENDED_RUNNING_BYTES (256 * KIB)
 /* Eviction leaves an eighth of the budget, or this much, for the requests of the next step. */
@@ -51,7 +55,7 @@ struct cached_block {
     enum status status; /* It is NOT_CACHED until the read is done, and then OK or DAMAGED. */
 };
 
-/* Reads adjacent blocks of one file. Its result has one byte for each, which is 1 if it is
+/* Reads nearby blocks of one file. Its result has one byte for each, which is 1 if it is
  * intact. */
 struct block_read {
     struct disk_task task;
@@ -155,14 +159,23 @@ static uint64_t tag_of(const struct block_cache *cache, const struct block_read 
     return cache->tag_base + read->number % ((uint64_t)1 << BLOCK_CACHE_TAG_BITS);
 }
 
+/* Returns the end of the bytes that are read together with a block. */
+static uint64_t stretch_end(const struct cached_block *block) {
+    while (block->next_in_read != NULL &&
+           block->next_in_read->reference.offset - end_of(block) <= READ_GAP_BYTES)
+        block = block->next_in_read;
+    return end_of(block);
+}
+
 static enum status read_run(struct disk_task *task, struct task_disk *disk, struct buffer *result) {
     const struct block_read *read = CONTAINER_OF(task, struct block_read, task);
     struct file_window window = {.disk = disk, .number = read->first->number};
     enum status status = STATUS_OK;
+    uint64_t end = 0;
     for (struct cached_block *block = read->first; block != NULL && status != STATUS_CANCELLED;
          block = block->next_in_read) {
-        status =
-            file_window_load(&window, &block->reference, end_of(read->last), contents_of(block));
+        if (end_of(block) > end) end = stretch_end(block);
+        status = file_window_load(&window, &block->reference, end, contents_of(block));
         buffer_append_byte(result, status == STATUS_OK);
     }
     file_window_clear(&window);
@@ -173,13 +186,15 @@ static enum status read_run(struct disk_task *task, struct task_disk *disk, stru
 static bool read_extend(struct block_read *read, struct cached_block *block) {
     if (read == NULL || read->first->number != block->number) return false;
     const uint64_t offset = read->first->reference.offset, end = end_of(read->last);
-    if (end - offset + block->reference.stored_size > READ_BYTES_MAX) return false;
-    if (block->reference.offset == end) {
+    const uint64_t begin = block->reference.offset;
+    const uint64_t gap_max = block->list == BLOCK_FOR_SCAN ? SCAN_GAP_BYTES : READ_GAP_BYTES;
+    if (MAX(end, end_of(block)) - MIN(offset, begin) > READ_BYTES_MAX) return false;
+    if (begin >= end && begin - end <= gap_max) {
         read->last->next_in_read = block;
         read->last = block;
         return true;
     }
-    if (end_of(block) != offset) return false;
+    if (end_of(block) > offset || offset - end_of(block) > gap_max) return false;
     block->next_in_read = read->first;
     read->first = block;
     return true;

@@ -46,6 +46,7 @@ struct lsm_cursor {
     uint64_t prefix_hash;
     bool is_backward, is_long;
     enum lsm_passing passing;
+    struct lsm_heads heads;
     /* The runs that have not ended. The first stale_count of them have yet to advance, and the
      * others are in the order of their entries. */
     struct run_cursor **runs;
@@ -111,17 +112,29 @@ static enum status filter_check(const struct lsm_cursor *cursor, struct sorted_f
     return sorted_block_key_has_prefix(root, section, cursor->prefix) ? STATUS_OK : STATUS_END;
 }
 
+/* Returns whether the index page has all that the cursor needs of a data block (SORTED-BLOCK-2).
+ * It may overwrite the run's entry, and has then put the block's entry there. */
+static bool block_is_unneeded(const struct lsm_cursor *cursor, struct run_cursor *run,
+                              uint32_t index) {
+    return cursor->heads.suffices != NULL && run->file->hole_count == 0 &&
+           sorted_block_repeated(run->blocks[DEPTH_INDEX], index, &run->key, &run->entry) &&
+           (slice_compare(run->entry.full_key, cursor->upper) >= 0 ||
+            cursor->heads.suffices(cursor->heads.context, file_entry_key(&run->entry).bytes,
+                                   run->entry.version.value));
+}
+
 /* Requests the data blocks that follow. A scan does so after a miss and at the start of each
  * portion, so that the disk works while the scan consumes the blocks that it has. */
-static void read_ahead(const struct lsm_cursor *cursor, const struct run_cursor *run,
+static void read_ahead(const struct lsm_cursor *cursor, struct run_cursor *run,
                        enum status status) {
     const uint64_t bytes_max = block_cache_read_ahead_bytes(cursor->cache);
     struct span rest = run->spans[DEPTH_INDEX];
     const uint32_t index = cursor->is_backward ? rest.end : rest.begin;
     if (status == STATUS_OK && index % PORTION_BLOCK_COUNT != 0) return;
     for (uint64_t bytes = 0; !span_is_empty(rest);) {
-        const struct block_reference next =
-            sorted_block_child(run->blocks[DEPTH_INDEX], span_take(cursor, &rest));
+        const uint32_t child = span_take(cursor, &rest);
+        if (block_is_unneeded(cursor, run, child)) continue;
+        const struct block_reference next = sorted_block_child(run->blocks[DEPTH_INDEX], child);
         bytes += next.plain_size;
         if (bytes > bytes_max) return;
         block_cache_prefetch(cursor->cache, run->file, &next, BLOCK_FOR_SCAN);
@@ -171,10 +184,21 @@ static enum status run_descend(const struct lsm_cursor *cursor, struct run_curso
     return block_enter(cursor, run, &run->file->root, DEPTH_ROOT);
 }
 
+/* Takes the next entry from the index page instead of its data block, if that suffices. */
+static bool run_pass_block(const struct lsm_cursor *cursor, struct run_cursor *run) {
+    struct span rest = run->spans[DEPTH_INDEX];
+    while (!span_is_empty(rest) && block_is_unneeded(cursor, run, span_take(cursor, &rest))) {
+        run->spans[DEPTH_INDEX] = rest;
+        if (slice_compare(run->entry.full_key, cursor->upper) < 0) return true;
+    }
+    return false;
+}
+
 static inline enum status run_next(const struct lsm_cursor *cursor, struct run_cursor *run) {
     struct span *span = &run->spans[DEPTH_DATA];
     do {
         while (span_is_empty(*span)) {
+            if (run_pass_block(cursor, run)) return STATUS_OK;
             const enum status status = run_descend(cursor, run);
             if (status != STATUS_OK) return status;
         }
@@ -341,7 +365,8 @@ struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm
                                   .arena = arena,
                                   .is_backward = range->is_backward,
                                   .is_long = range->is_long,
-                                  .passing = range->passing};
+                                  .passing = range->passing,
+                                  .heads = range->heads};
     cursor->lower = key_after(range->space, range->lower, arena);
     cursor->upper = key_after(range->space, range->upper, arena);
     if (range->prefix.size > 0) prefix_set(cursor, range->space, range->prefix);

@@ -50,6 +50,12 @@ struct lsm_bound {
 /* The holes that a cursor passes as if they were empty (hole.h). Passing one that is not filled may
  * omit a key, or return an outdated version. */
 enum lsm_passing { LSM_PASS_FILLED, LSM_PASS_LOST, LSM_PASS_ALL };
+/* If `suffices` is set and returns true, a cursor may return the head of a value in its place. That
+ * saves the read of a block which has no other entry. */
+struct lsm_heads {
+    bool (*suffices)(const void *context, struct slice key, struct slice head);
+    const void *context;
+};
 struct lsm_range {
     uint64_t space;
     struct lsm_bound lower, upper;
@@ -62,6 +68,7 @@ struct lsm_range {
     /* If this names a column, a forward cursor begins at the first file in which a newest version
      * may have expired by this value. */
     struct lsm_expiry expired;
+    struct lsm_heads heads;
 };
 struct lsm_cursor;
 /* Opens a cursor, which borrows the slices of the range. It touches no block yet. */

@@ -32,6 +32,9 @@ struct lsm_version {
     bool is_tombstone;
 };
 
+/* The head of a value is this many of its first bytes (SORTED-BLOCK-2). */
+#define LSM_HEAD_BYTES 2
+
 struct lsm_key {
     uint64_t space;
     struct slice bytes; /* It has at most UINT16_MAX bytes. */

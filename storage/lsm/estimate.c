@@ -6,6 +6,7 @@
  */
 #include "storage/lsm/estimate.h"
 
+#include "row/format/stub.h"
 #include "storage/lsm/private.h"
 #include "storage/lsm/sorted_block.h"
 #include "storage/lsm/view.h"
@@ -115,7 +116,7 @@ static enum status child_weigh(const struct descent *descent, const struct space
 }
 
 static enum status choose_child(const struct descent *descent, const struct space_block *parent,
-                                double *place_io, struct block_reference *child_out) {
+                                double *place_io, uint32_t *index_out) {
     double left = 0;
     uint32_t index, weight = 0;
     for (index = parent->begin; index < parent->end; index++) {
@@ -129,7 +130,7 @@ static enum status choose_child(const struct descent *descent, const struct spac
         if (left < weight || index + 1 == parent->end) break;
     }
     *place_io = left / MAX(weight, 1u);
-    *child_out = sorted_block_child(parent->block, index);
+    *index_out = index;
     return STATUS_OK;
 }
 
@@ -148,9 +149,30 @@ static enum status choose_entry(struct lsm_tree *tree, uint64_t space, double pl
             sorted_block_entry(at.block, index, key, entry_out);
             return STATUS_OK;
         }
-        status = choose_child(&descent, &at, &place, &reference);
+        uint32_t child = 0;
+        status = choose_child(&descent, &at, &place, &child);
         if (status != STATUS_OK) return status;
+        if (depth == DEPTH_INDEX && sorted_block_repeated(at.block, child, key, entry_out) &&
+            row_is_part(entry_out->version.value) && full_key_space(entry_out->full_key) == space)
+            return STATUS_OK;
+        reference = sorted_block_child(at.block, child);
     }
+}
+
+static bool head_is_of_part(const void *context, struct slice key, struct slice head) {
+    (void)context, (void)key;
+    return row_is_part(head);
+}
+
+/* Works like lsm_get, but does not read the part of a long value, which no sample keeps. */
+static enum status part_get(struct lsm_tree *tree, const struct lsm_key *key, struct arena *arena,
+                            struct lsm_history *history_out) {
+    const struct lsm_range range = {key->space,
+                                    {key->bytes, LSM_BEFORE},
+                                    {key->bytes, LSM_AFTER},
+                                    .heads.suffices = head_is_of_part};
+    const enum status status = lsm_cursor_next(lsm_cursor_open(tree, &range, arena), history_out);
+    return status == STATUS_END ? STATUS_NOT_FOUND : status;
 }
 
 enum status lsm_sample(struct lsm_tree *tree, uint64_t space, double place, struct arena *arena,
@@ -161,7 +183,8 @@ enum status lsm_sample(struct lsm_tree *tree, uint64_t space, double place, stru
     if (status != STATUS_OK) return status;
     if (entry.has_newer || entry.version.is_tombstone) return STATUS_NOT_FOUND;
     const struct lsm_key key = file_entry_key(&entry);
-    status = lsm_get(tree, &key, UINT64_MAX, arena, history_out);
+    status = row_is_part(entry.version.value) ? part_get(tree, &key, arena, history_out)
+                                              : lsm_get(tree, &key, UINT64_MAX, arena, history_out);
     if (status != STATUS_OK) return status;
     const struct lsm_version *newest = &history_out->versions[0];
     const bool is_live = !newest->is_tombstone && newest->timestamp == entry.version.timestamp;

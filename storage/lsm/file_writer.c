@@ -14,6 +14,8 @@
 /* A failed compression costs more than all other work on a block. Each failure in a row therefore
  * doubles the number of data blocks that are not tried, up to this many. */
 #define UNTRIED_COUNT_MAX 32
+/* An entry with a longer key is repeated only if that is small against its value. */
+#define REPEATED_KEY_BYTES 128
 
 struct file_writer {
     struct task_disk *disk;
@@ -25,6 +27,10 @@ struct file_writer {
     struct buffer first_key, last_key;
     struct buffer unwritten, scratch;
     uint32_t untried_left, untried_next;
+    /* Whether the format allows SORTED-BLOCK-2, and whether it applies to the open data block. */
+    bool repeats_entries, is_repeated;
+    struct file_entry repeated;
+    uint8_t head[LSM_HEAD_BYTES];
 };
 
 struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_bytes,
@@ -38,6 +44,8 @@ struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_byte
     writer->unwritten = writer->scratch = buffer_of(arena);
     return writer;
 }
+
+void file_writer_repeat_entries(struct file_writer *writer) { writer->repeats_entries = true; }
 
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number) {
     writer->file = (struct sorted_file){
@@ -116,7 +124,24 @@ static void end_block(struct file_writer *writer, struct slice separator) {
     const struct block_reference data = put_data(writer);
     writer->scratch.size = 0;
     block_reference_append(&writer->scratch, &data);
-    add_child(&writer->index, separator, &writer->scratch);
+    if (!writer->is_repeated) {
+        add_child(&writer->index, separator, &writer->scratch);
+        return;
+    }
+    buffer_append(&writer->scratch, slice_of(writer->head, LSM_HEAD_BYTES));
+    writer->repeated.full_key = separator;
+    writer->repeated.version.value = buffer_slice(&writer->scratch);
+    block_builder_add(&writer->index, &writer->repeated);
+}
+
+static void note_repeated(struct file_writer *writer, const struct file_entry *entry) {
+    const struct slice value = entry->version.value;
+    writer->is_repeated = writer->data.count == 0 && writer->repeats_entries &&
+                          value.size >= LSM_HEAD_BYTES &&
+                          entry->full_key.size <= MAX(value.size / 8, (size_t)REPEATED_KEY_BYTES);
+    if (!writer->is_repeated) return;
+    writer->repeated = *entry;
+    memcpy(writer->head, value.data, LSM_HEAD_BYTES);
 }
 
 static void end_section(struct file_writer *writer, struct slice separator) {
@@ -193,9 +218,11 @@ enum status file_writer_add(struct file_writer *writer, const struct file_entry 
     if (entry->has_newer) block_builder_mark_older(data);
     /* This also gives a large value a block of its own. */
     if (data->count > 0 && data->bytes.size + entry->version.value.size >= writer->block_bytes) {
+        const struct slice last = buffer_slice(&writer->last_key);
         const struct slice separator =
-            separator_between(buffer_slice(&writer->last_key), entry->full_key);
+            writer->is_repeated ? last : separator_between(last, entry->full_key);
         end_block(writer, separator);
+        if (writer->is_repeated && entry->has_newer) block_builder_mark_older(&writer->index);
         if (section_is_full(writer)) end_section(writer, separator);
     }
     if (!entry->has_newer)
@@ -203,6 +230,7 @@ enum status file_writer_add(struct file_writer *writer, const struct file_entry 
     else if (entry->version.timestamp >= LSM_TIMESTAMP_PENDING)
         writer->file.key_count++; /* The sweep must not take the version for garbage. */
     const size_t size_before = data->bytes.size;
+    note_repeated(writer, entry);
     block_builder_add(data, entry);
     note_version(writer, &entry->version, data->bytes.size - size_before);
     const bool is_due = writer->unwritten.size >= (size_t)writer->block_bytes * WRITE_BLOCK_COUNT;

@@ -9,6 +9,8 @@ struct task_disk;
 
 struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_bytes,
                                      struct arena *arena);
+/* Lets the index pages repeat entries (SORTED-BLOCK-2). */
+void file_writer_repeat_entries(struct file_writer *writer);
 /* Begins a file. Returns its growing description. */
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number);
 /* Adds the next entry in the order of SORTED-FILE-2. The caller sets has_newer, but not has_older.

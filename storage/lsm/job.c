@@ -9,6 +9,7 @@ struct lsm_job *job_of_tree(struct lsm_tree *tree) {
     job->tree = tree;
     job->spaces.source = job->stale_spaces.source = lsm->options.source;
     job->merge.block_bytes = lsm->options.block_bytes;
+    job->merge.repeats_entries = lsm->files.may_repair; /* Both need FORMAT_LEVEL_0_10. */
     job->merge.file_bytes = lsm->file_bytes;
     job->merge.large_space_bytes = lsm->small_file_bytes;
     arena_open(&job->task_arena, lsm->options.source, 0);

@@ -25,6 +25,7 @@ struct merge_task {
     uint32_t older_count;
     bool keeps_tombstones; /* `older` is incomplete. */
     bool omits_holes;      /* The input is a damaged file whose holes are all filled (hole.h). */
+    bool repeats_entries;  /* The format level allows SORTED-BLOCK-2. */
     struct lsm_horizon horizon;
     const struct merge_space *spaces; /* They ascend. All other key spaces are omitted. */
     uint32_t space_count;

@@ -231,6 +231,16 @@ struct block_reference sorted_block_child(const struct sorted_block *block, uint
     return block_reference_read(&reader);
 }
 
+bool sorted_block_repeated(const struct sorted_block *page, uint32_t index, struct buffer *key,
+                           struct file_entry *entry_out) {
+    struct reader reader = value_reader(page, index);
+    if (reader_left(&reader) != sizeof(struct block_reference) + LSM_HEAD_BYTES) return false;
+    sorted_block_entry(page, index, key, entry_out);
+    block_reference_read(&reader);
+    entry_out->version.value = reader_take(&reader, LSM_HEAD_BYTES);
+    return true;
+}
+
 struct block_reference sorted_block_filter(const struct sorted_block *root, uint32_t index) {
     struct reader reader = value_reader(root, index);
     block_reference_read(&reader);

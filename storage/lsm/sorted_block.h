@@ -12,6 +12,8 @@
  *
  *   (SORTED-BLOCK-1) The thread that reads a block checks the bounds of all entries and lists their
  *       offsets, so the shard's thread decodes them without checks.
+ *   (SORTED-BLOCK-2) If a data block has one entry, the index page may repeat that entry, with the
+ *       reference and the head of the value as its value. A scan can then pass the block unread.
  */
 #ifndef STORAGE_LSM_SORTED_BLOCK_H
 #define STORAGE_LSM_SORTED_BLOCK_H
@@ -97,6 +99,9 @@ bool sorted_block_key_has_prefix(const struct sorted_block *block, uint32_t inde
                                  struct slice prefix);
 /* Returns the index page of a root's entry, or the data block of an index page's entry. */
 struct block_reference sorted_block_child(const struct sorted_block *block, uint32_t index);
+/* Decodes the entry that an index page repeats, with the head as its value, or returns false. */
+bool sorted_block_repeated(const struct sorted_block *page, uint32_t index, struct buffer *key,
+                           struct file_entry *entry_out);
 struct block_reference sorted_block_filter(const struct sorted_block *root, uint32_t index);
 
 #endif

@@ -68,16 +68,19 @@ uint64_t move_bucket_bytes(struct shard *shard) {
     if (move->measured_us != 0 && shard->store->now_us < move->measured_us + MEASURE_US)
         return move->bucket_bytes;
     uint64_t bytes = 0, cold_count = 0, cursor = 0;
+    bool has_cold_rows = false; /* cold_count omits the parts of long values. */
     const struct shard_table *table;
     while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
         if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
         if (table->layout != NULL && !table->layout->is_movable) continue;
         /* The indexes of an emptied table keep some memory, which would not move. */
         if (!fragment_is_empty(table->fragment)) bytes += fragment_used_bytes(table->fragment);
+        has_cold_rows |=
+            fragment_has_cold_rows(table->fragment) && fragment_row_count(table->fragment) > 0;
         cold_count += fragment_cold_count(table->fragment);
     }
     /* Searching the files for each of many tables would take too long. */
-    if (cold_count > 0)
+    if (has_cold_rows)
         bytes =
             MAX(bytes, lsm_tree_plain_bytes(shard->tree)) + cold_count * MOVE_ROW_OVERHEAD_BYTES;
     struct bucket_set stored = ownership_owned(shard);

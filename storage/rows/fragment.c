@@ -460,7 +460,9 @@ static enum status write_check(const struct fragment *fragment, const struct fra
                                struct write_parts *parts) {
     const struct memory *memory = fragment_memory(fragment);
     if (!write_key_is_right(fragment, write)) return STATUS_INVALID;
-    parts->row = fragment_loaded_row(fragment, &write->key);
+    parts->row = write->is_key_unused
+                     ? fragment_row_find(fragment, write->key.bytes, write->key.hash)
+                     : fragment_loaded_row(fragment, &write->key);
     parts->is_new_row = parts->row == MEMORY_NONE;
     if (write->lacks_lock && !write_is_of_part(fragment, write, parts->row)) return STATUS_INVALID;
     parts->need = write->need;
@@ -470,7 +472,10 @@ static enum status write_check(const struct fragment *fragment, const struct fra
         parts->older = row_at(memory, parts->row)->newest;
         const struct version *newest = version_at(memory, parts->older);
         exists = !version_is_tombstone(newest);
-        if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
+        const struct slice old = version_row(newest);
+        if (write->replaced_trailer != NULL && row_is_stub(old))
+            buffer_replace(write->replaced_trailer,
+                           slice_part(old, stub_open(old).row.size, old.size));
         if (version_is_pending(newest)) {
             /* The pieces of a long row are stored as separate records (parts) and have no locks of
              * their own, because the row's lock covers them. Another transaction's pending write of
@@ -699,7 +704,11 @@ uint64_t fragment_cold_count(const struct fragment *fragment) { return fragment-
 /* Estimates the memory that the cold entries of an index would take. */
 static uint64_t index_cold_bytes(const struct fragment *fragment, uint32_t index) {
     enum { ROW_OVERHEAD_BYTES = 48, ENTRY_OVERHEAD_BYTES = 16 }; /* beyond their size in a file */
-    if (fragment->cold_count == 0) return 0;
+    /* The parts of long values may be cold although their rows are resident. */
+    const uint64_t stored_bytes =
+        index == 0 && fragment_has_cold_rows(fragment) ? fragment->indexes[0].stored_bytes : 0;
+    const uint64_t absent_bytes = stored_bytes - MIN(stored_bytes, fragment->row_bytes);
+    if (fragment->cold_count == 0 && absent_bytes == 0) return 0;
     const struct lsm_space_size size =
         lsm_space_size(fragment->owner->tree, fragment->indexes[index].space);
     /* The files lack the newest rows, and may have several entries for each of the others. */
@@ -708,7 +717,9 @@ static uint64_t index_cold_bytes(const struct fragment *fragment, uint32_t index
     const uint64_t bytes =
         size.plain_bytes +
         size.value_count * (index == 0 ? ROW_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES);
-    return (uint64_t)((double)bytes * (double)fragment->cold_count / (double)stored_count);
+    const double cold_bytes =
+        (double)bytes * (double)fragment->cold_count / (double)MAX(stored_count, (uint64_t)1);
+    return MAX((uint64_t)cold_bytes, MIN(absent_bytes, size.plain_bytes));
 }
 
 uint32_t fragment_index_sizes(const struct fragment *fragment,

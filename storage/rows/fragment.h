@@ -235,12 +235,13 @@ struct fragment_write {
     uint32_t statement;
     /* How much of the memory reserve the write may use. A DELETE gets at least MEMORY_SHRINK. */
     enum memory_need need;
-    /* If this is not NULL and a row existed, it receives that row. A large row's bytes stay valid
-     * until the end of the step. */
-    struct slice *replaced_out;
+    /* If this is not NULL and the replaced row is a stub, it gets the trailer. The write may
+     * free the stub itself. */
+    struct buffer *replaced_trailer;
     /* Whether the writer has no lock on this key, which only a piece of a long row allows. */
     bool lacks_lock;
-    bool restates; /* The version gets VERSION_RESTATES. */
+    bool is_key_unused; /* No row has ever had the key, so it need not be loaded (L2). */
+    bool restates;      /* The version gets VERSION_RESTATES. */
 };
 /* Adds a pending version to a row. Returns DUPLICATE for an INSERT of an existing row, and
  * NOT_FOUND for an UPDATE or DELETE of a missing one, judged by the newest version including the
@@ -265,7 +266,7 @@ struct fragment_written {
  * and also for an entry of a unique or global index or a piece of a long row. If the writer has
  * restated the row, the result is that version (S3a). */
 struct slice fragment_written_before(const struct fragment_written *written);
-/* Reads a part of such a row, even if the part is cold or the writer has deleted it. The bytes are
+/* Reads a part of such a row, even if the part is cold or has been deleted. The bytes are
  * valid until the step ends. The part of a dropped column may be gone, and is then empty. Returns
  * OK, NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_read_part(const struct fragment *fragment, struct slice key,

@@ -43,9 +43,10 @@ MUST_USE enum status fragment_load(struct fragment *fragment, const struct fragm
 MUST_USE enum status fragment_load_parts(struct fragment *fragment, const struct fragment_key *key,
                                          enum memory_need need);
 bool fragment_is_resident(const struct fragment *fragment, const struct fragment_key *key);
-/* Requests the next blocks that fragment_load would need, and loads no row. It needs no schema. */
-void fragment_prefetch(const struct fragment *fragment, struct slice key);
-/* Does the same for fragment_scan_next. Of the batch, only the counts of work are valid. */
+/* Requests the next blocks that fragment_load would need, and loads no row. It needs no schema.
+ * Returns the row's newest version if that is at hand, and otherwise an empty slice. */
+struct slice fragment_prefetch(const struct fragment *fragment, struct slice key);
+/* Does the same for fragment_scan_next. The batch gets the rows that are at hand. */
 void fragment_scan_prefetch(const struct fragment_scan *scan, struct fragment_batch *batch);
 
 /* Keys whose rows and parts are not evicted. A write needs all of its rows in one step, and could

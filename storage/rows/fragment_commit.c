@@ -117,14 +117,18 @@ struct slice fragment_written_before(const struct fragment_written *written) {
 
 static enum status cold_part_read(const struct fragment *fragment, struct slice key,
                                   struct arena *scratch, struct slice *part_out) {
-    if (!fragment_has_cold_rows(fragment) || PLANTED(OMIT_COLD_PART)) return STATUS_OK;
+    if (!fragment_has_cold_rows(fragment)) return STATUS_OK;
     struct row_intents intents;
     enum status status = row_intents_get(fragment, key, NULL, scratch, &intents);
     if (intents.count > 0) *part_out = intents.versions[intents.count - 1].value;
     if (status != STATUS_OK || part_out->size > 0) return status;
     struct lsm_history history;
     status = cold_row_get(fragment, key, SNAPSHOT_NEWEST, scratch, &history);
-    if (status == STATUS_OK) *part_out = history.versions[0].value;
+    if (status == STATUS_OK && history.versions[0].is_tombstone && !PLANTED(FILL_ONLY_NEWEST))
+        status = cold_row_get(fragment, key, 0, scratch, &history);
+    for (uint32_t i = 0; status == STATUS_OK && part_out->size == 0 && i < history.version_count;
+         i++)
+        *part_out = history.versions[i].value;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 

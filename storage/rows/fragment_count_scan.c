@@ -35,6 +35,7 @@ enum status fragment_count_scan_advance(struct fragment *fragment, uint32_t budg
     arena_open(&scratch, fragment->owner->arena->source, 0);
     struct merge_cursor cursor;
     merge_cursor_open_pass(&cursor, fragment, buffer_slice(&count_scan->last_key), &scratch);
+    merge_cursor_omit_parts(&cursor);
     enum status status;
     for (; (status = merge_cursor_next(&cursor)) == STATUS_OK && budget > 0; budget--) {
         const struct slice key = buffer_slice(&cursor.key);

@@ -418,6 +418,7 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
     struct merge_cursor cursor; /* It stays valid, because the primary tree is unchanged. */
     merge_cursor_open_pass(&cursor, fragment, buffer_slice(&progress->resume), &scratch);
     merge_cursor_add_intents(&cursor, NULL);
+    merge_cursor_omit_parts(&cursor);
     if (fragment->index_health == INDEXES_INCOMPLETE) cursor.range.passing = LSM_PASS_ALL;
     enum status status;
     for (uint64_t work = 0; (status = merge_cursor_next(&cursor)) == STATUS_OK && work < budget;) {

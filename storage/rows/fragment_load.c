@@ -7,6 +7,7 @@
  *   (FRAGMENT-LOAD-3) A gap closes only when one call has passed all of it, and has loaded the row
  *       of every entry in it that any live snapshot can see (L5).
  *   (FRAGMENT-LOAD-4) Loading a range only speeds up later scans. It may stop anywhere.
+ *   (FRAGMENT-LOAD-5) Loading a range leaves parts cold, and so leaves a gap at each (L13).
  *
  * The gaps at both ends of a range reach beyond it, to its neighbours. Those cost two more reads,
  * which a filter could not save, so they are loaded only when a range is scanned a second time.
@@ -59,6 +60,8 @@ struct loader {
     bool is_for_request; /* whether the rows count as used, and as misses */
     uint32_t loaded_count;
     uint64_t work; /* in rows */
+    /* The sized keys of the parts that it has passed, or NULL if it loads them. */
+    struct buffer *cold_parts;
 };
 
 static struct loader loader_of(struct fragment *fragment, enum memory_need need,
@@ -254,18 +257,23 @@ bool fragment_is_resident(const struct fragment *fragment, const struct fragment
     return fragment_row_find(fragment, key->bytes, key->hash) != MEMORY_NONE;
 }
 
-void fragment_prefetch(const struct fragment *fragment, struct slice key) {
-    if (!fragment_has_cold_rows(fragment)) return;
+struct slice fragment_prefetch(const struct fragment *fragment, struct slice key) {
+    if (!fragment_has_cold_rows(fragment)) return SLICE_EMPTY;
+    const struct memory *memory = fragment_memory(fragment);
     const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
-    if (row != MEMORY_NONE || !key_may_be_cold(fragment, key)) return;
+    if (row != MEMORY_NONE) return version_row(version_at(memory, row_at(memory, row)->newest));
+    if (!key_may_be_cold(fragment, key)) return SLICE_EMPTY;
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
     struct lsm_history history;
     struct row_intents intents;
     struct arena scratch;
     arena_open(&scratch, fragment->owner->arena->source, 0);
-    (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    const enum status status =
+        cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    const struct slice newest = status == STATUS_OK ? history.versions[0].value : SLICE_EMPTY;
     (void)!row_intents_get(fragment, key, NULL, &scratch, &intents);
     arena_close(&scratch);
+    return newest;
 }
 
 void fragment_check_loaded(const struct fragment *fragment, const struct fragment_key *key) {
@@ -336,15 +344,28 @@ uint32_t fragment_parts_writer(const struct fragment *fragment, const struct fra
 
 /* ---- ranges ---- */
 
+/* Takes a primary key from the files, which has intents or needed_count > 0. */
+static bool entry_is_part(const struct merge_cursor *cursor, uint32_t needed_count) {
+    return needed_count > 0 ? row_is_part(cursor->history.versions[needed_count - 1].value)
+                            : intent_has(&cursor->intents.versions[0], INTENT_IS_PART);
+}
+
 /* Loads the row of the cursor's entry. Returns NOT_FOUND if the entry leads to no live row. */
 static enum status entry_load(struct loader *loader, struct merge_cursor *cursor) {
-    if (cursor->row != MEMORY_NONE) return STATUS_OK;
+    if (cursor->row != MEMORY_NONE)
+        return anchor_is_part(row_at(fragment_memory(loader->fragment), cursor->row))
+                   ? STATUS_NOT_FOUND
+                   : STATUS_OK;
     const struct lsm_history *history = &cursor->history;
     const uint32_t count = history_needed_count(history, &loader->horizon);
     struct slice bytes = cursor->intents.count > 0 ? history->key.bytes : cursor->intent_key;
     if (count > 0 && !(history->versions[0].is_tombstone && PLANTED(CLOSE_GAP_FOR_NEWEST)))
         bytes = merge_cursor_primary_key(cursor, &history->versions[count - 1]);
     if (bytes.size == 0) return STATUS_NOT_FOUND;
+    if (cursor->index == 0 && loader->cold_parts != NULL && entry_is_part(cursor, count)) {
+        buffer_append_sized(loader->cold_parts, bytes);
+        return STATUS_NOT_FOUND;
+    }
     const struct fragment_key key = fragment_key_of(bytes);
     if (cursor->index > 0 &&
         fragment_row_find(loader->fragment, key.bytes, key.hash) != MEMORY_NONE)
@@ -368,6 +389,7 @@ struct range_pass {
 /* Returns END at the end of the range, OK at a limit, and otherwise as fragment_load. */
 static enum status pass_run(struct loader *loader, struct range_pass *pass) {
     merge_cursor_add_intents(&pass->cursor, NULL);
+    if (loader->cold_parts != NULL) merge_cursor_omit_parts(&pass->cursor);
     for (; pass->entry_count < pass->entry_max && loader->work < pass->work_max; loader->work++) {
         enum status status = merge_cursor_next(&pass->cursor);
         if (status != STATUS_OK) return status;
@@ -420,6 +442,8 @@ static void range_close_gaps(struct fragment *fragment, uint32_t index, struct l
 uint32_t fragment_load_range(const struct fragment_scan *scan, const struct lsm_range *range,
                              const struct fragment_batch *batch) {
     struct loader loader = loader_of(scan->fragment, MEMORY_GROW, batch->arena);
+    struct buffer cold_parts = buffer_of(batch->arena);
+    loader.cold_parts = &cold_parts;
     struct range_pass pass = {.entry_max = batch->row_capacity, .work_max = batch->examine_max};
     merge_cursor_open(&pass.cursor, scan->fragment, scan->index, range, batch->arena);
     const enum status status = pass_run(&loader, &pass);
@@ -434,6 +458,9 @@ uint32_t fragment_load_range(const struct fragment_scan *scan, const struct lsm_
             range_extend(&loader, scan->index, SCAN_FORWARD, &covered);
     }
     range_close_gaps(scan->fragment, scan->index, covered);
+    struct reader keys = reader_of(buffer_slice(&cold_parts));
+    while (reader_left(&keys) > 0 && !PLANTED(CLOSE_GAP_AT_PART)) /* FRAGMENT-LOAD-5 */
+        ordered_index_evict(&scan->fragment->indexes[0].tree, reader_slice(&keys));
     return loader.loaded_count;
 }
 

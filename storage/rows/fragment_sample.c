@@ -114,7 +114,9 @@ static void cold_entry_keep(struct cold_sample *sample, const struct lsm_history
     memcpy(kept->bytes, key.data, kept->size);
     kept->row_hash =
         key_hash(index == 0 ? key : entry_primary_key(&history->key, &history->versions[0]));
-    if (index > 0 || row_is_part(row) || row.size > sizeof sample->rows - sample->rows_size) return;
+    if (index > 0 || row_is_part(row) || row_is_stub(row) ||
+        row.size > sizeof sample->rows - sample->rows_size)
+        return;
     kept->row_offset = sample->rows_size;
     kept->row_size = (uint16_t)row.size;
     memcpy(sample->rows + kept->row_offset, row.data, row.size);
@@ -300,7 +302,8 @@ void fragment_sample_rows(const struct fragment *fragment, const struct cold_sam
                     : resident_row_at(fragment, place_of(resident_count++) * SHIFTS + shift);
         uint8_t size[2];
         if (is_cold && bytes.size == 0) return;
-        if (bytes.size == 0 || out->size - from + sizeof size + bytes.size > SAMPLE_ROWS_BYTES)
+        if (bytes.size == 0 || row_is_stub(bytes) ||
+            out->size - from + sizeof size + bytes.size > SAMPLE_ROWS_BYTES)
             continue;
         store_le16(size, (uint16_t)bytes.size);
         buffer_append(out, slice_of(size, sizeof size));

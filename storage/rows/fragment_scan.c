@@ -182,10 +182,10 @@ static enum status scan_visit(const struct fragment_scan *scan, struct fragment_
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
     struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
-    if (!scan->is_long) row_note_use(anchor);
     /* Skip the internal records that hold pieces of long rows, unless the scan is copying the whole
      * fragment (FRAGMENT-ROW-2). */
     if (anchor_is_part(anchor) && !scan->has_parts) return STATUS_OK;
+    if (!scan->is_long) row_note_use(anchor);
     const struct version *newest = version_at(fragment_memory(fragment), anchor->newest);
     if (version_is_settled(newest, &scan->view)) {
         const struct version_read seen = {.version = newest,
@@ -331,7 +331,7 @@ static const struct lsm_version *history_at(const struct lsm_history *history, u
 /* Applies the rules of version_find to a cold row, all of whose versions are committed. */
 static const struct lsm_version *cold_version_find(const struct lsm_history *row,
                                                    const struct version_view *view) {
-    const bool sees_newest = view->is_dirty && !row_is_stub(row->versions[0].value);
+    const bool sees_newest = view->is_dirty && !row_needs_fetch(row->versions[0].value);
     return history_at(row, sees_newest ? SNAPSHOT_NEWEST : view->snapshot);
 }
 
@@ -512,6 +512,7 @@ static enum scan_result scan_merged(const struct fragment_scan *scan, const stru
     struct merge_cursor cursor;
     merge_cursor_open(&cursor, scan->fragment, scan->index, range, batch->arena);
     merge_cursor_add_intents(&cursor, scan_intent_view(scan));
+    if (!scan->has_parts) merge_cursor_omit_parts(&cursor);
     struct last_read last_read = {.row = MEMORY_NONE};
     enum status moved = STATUS_OK, visited = STATUS_OK;
     uint32_t deleted_count = 0;

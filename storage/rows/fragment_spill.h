@@ -69,5 +69,7 @@ MUST_USE enum status writer_stamp_blind(struct fragments *fragments, uint32_t wr
  * copies. */
 MUST_USE enum status writer_copy_spilled(struct fragments *fragments, uint32_t writer);
 bool writer_has_copied(const struct fragments *fragments, uint32_t writer);
+/* Returns whether a transaction other than `writer` may have intents in the fragment. */
+bool fragment_has_other_intents(const struct fragment *fragment, uint32_t writer);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_spill.h"
 
 static const struct writer_slot *slot_of(const struct table_intents *table) {
     return writer_at(&table->fragment->owner->writers, table->spill->writer);
@@ -172,6 +173,12 @@ static bool table_may_have(const struct table_intents *table, struct slice key) 
            slice_compare(key, buffer_slice(&table->first_key)) >= 0 && !key_is_stamped(table, key);
 }
 
+bool fragment_has_other_intents(const struct fragment *fragment, uint32_t writer) {
+    for (const struct table_intents *table = fragment->intents; table != NULL; table = table->next)
+        if (table->spill->writer != writer) return true;
+    return false;
+}
+
 enum status row_intents_get(const struct fragment *fragment, struct slice key,
                             const struct version_view *view, struct arena *arena,
                             struct row_intents *intents_out) {
@@ -201,7 +208,7 @@ enum status row_intents_find(const struct row_intents *intents, const struct ver
         return STATUS_NOT_FOUND;
     }
     *version_out = (struct lsm_version){.value = intents->versions[0].value};
-    if (view->is_dirty && (view->snapshot > TIMESTAMP_MAX || !row_is_stub(version_out->value)))
+    if (view->is_dirty && (view->snapshot > TIMESTAMP_MAX || !row_needs_fetch(version_out->value)))
         return STATUS_OK; /* VERSION-6 */
     switch (view_judge_writer(view, writer)) {
     case PENDING_PASSED: return STATUS_NOT_FOUND;

@@ -3,6 +3,7 @@
  */
 #include "storage/rows/merge_cursor.h"
 
+#include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
 /* Skipping more keys of the files than this costs more than a new seek. */
@@ -63,6 +64,19 @@ void merge_cursor_open_pass(struct merge_cursor *cursor, const struct fragment *
     const struct lsm_range all = {.upper.side = LSM_AFTER_PREFIX, .is_long = true};
     const struct lsm_range rest = merge_range_after(all, arena_copy(arena, resume));
     merge_cursor_open(cursor, fragment, 0, &rest, arena);
+}
+
+static_assert(ROW_HEADER_BYTES <= LSM_HEAD_BYTES, "the head of a value tells a part");
+
+/* The merge discards what the files have for a resident key (L1). A resident stub is followed by a
+ * gap as long as its parts are cold, so each scan would otherwise read it again. */
+static bool head_suffices(const void *fragment, struct slice key, struct slice head) {
+    return row_is_part(head) || fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE;
+}
+
+void merge_cursor_omit_parts(struct merge_cursor *cursor) {
+    if (cursor->index == 0)
+        cursor->range.heads = (struct lsm_heads){head_suffices, cursor->fragment};
 }
 
 /* ---- the key spaces of the index ---- */

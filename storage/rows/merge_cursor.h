@@ -59,6 +59,8 @@ void merge_cursor_open_pass(struct merge_cursor *cursor, const struct fragment *
                             struct slice resume, struct arena *arena);
 /* Adds the intents that concern a view, or all for NULL. It must precede the first move. */
 void merge_cursor_add_intents(struct merge_cursor *cursor, const struct version_view *view);
+/* Allows a cold part to have only its header as its value. It must precede the first move too. */
+void merge_cursor_omit_parts(struct merge_cursor *cursor);
 /* Moves to the next entry. After END, NOT_CACHED or DAMAGED, only the keys stay valid. */
 MUST_USE enum status merge_cursor_next(struct merge_cursor *cursor);
 /* Finds the cursor's place again, after the caller has added or removed entries. */

@@ -151,7 +151,7 @@ static const struct version *version_find_dirty(const struct writers *writers, u
             if (writer_at(writers, version_writer(version))->state == WRITER_ABORTED) continue;
         }
         if (view->snapshot > TIMESTAMP_MAX) return version; /* This read fetches no parts. */
-        return row_is_stub(version_row(version)) ? NULL : version;
+        return row_needs_fetch(version_row(version)) ? NULL : version;
     }
     return NULL;
 }

@@ -26,7 +26,7 @@
  *       The exception is a stub, a row whose long values are stored in separate parts. The parts
  *       are fetched later, when they may be gone or not written yet, so the reader falls back on
  *       VERSION-4 and its snapshot for that row. A read without a snapshot fetches no parts, and
- *       sees the stub.
+ *       sees the stub. So does every read of a local stub, which is filled in the same step.
  */
 #ifndef STORAGE_ROWS_VERSION_H
 #define STORAGE_ROWS_VERSION_H

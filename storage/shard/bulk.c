@@ -27,6 +27,7 @@
 #include "storage/shard/shard.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
+#include "storage/txn/participant_parts.h"
 
 #define REQUESTS_MAX 512
 /* The records of unanswered requests may take a share of the daemon's memory, within bounds. */
@@ -147,6 +148,7 @@ static enum status op_verify(const struct fragment_schema *layout, const struct 
     if (op->key.size == 0 || op->row.size == 0) return STATUS_INVALID;
     if (op->key.size > KEY_ENCODED_BYTES_MAX) return STATUS_TOO_LARGE;
     if (row_is_part(op->row)) return layout->is_index_table ? STATUS_INVALID : STATUS_OK;
+    if (row_is_local_stub(op->row)) return STATUS_INVALID;
     const enum status status = stub_verify(layout->row, op->row);
     if (status != STATUS_OK || layout->is_index_table) return status;
     key->size = 0;
@@ -192,7 +194,9 @@ static enum status on_rows(struct shard *shard, const struct message *message,
     if (status == STATUS_OK && ops_are_too_heavy(shard, table->layout, bulk->ops, out->arena))
         return STATUS_UNSUPPORTED; /* The client then writes the rows in transactions. */
     if (status == STATUS_OK) status = replica_check_disks(shard, DISK_SHORT, &message->header, out);
-    return status == STATUS_OK ? request_log(shard, message, &record, out) : status;
+    if (status != STATUS_OK) return status;
+    record.bulk_rows.ops = parts_split_ops(shard, table->layout, record.bulk_rows.ops, out->arena);
+    return request_log(shard, message, &record, out);
 }
 
 static enum status on_end(struct shard *shard, const struct message *message,

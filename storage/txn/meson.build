@@ -19,6 +19,7 @@ sources = files(
     'participant_commit.c',
     'participant_end.c',
     'participant_entry.c',
+    'participant_fill.c',
     'participant_job.c',
     'participant_join.c',
     'participant_key.c',

@@ -139,6 +139,8 @@ static enum status txn_add_before_parts(struct shard_txn *txn,
         if (++count <= txn->before_parts_logged) continue;
         stub_part_key(&stub, written->key, &piece, &key);
         struct record_op op = {written->table_id, RECORD_OP_BEFORE, .key = buffer_slice(&key)};
+        const struct fragment_key name = fragment_key_of(op.key);
+        if (PLANTED(OMIT_COLD_PART) && !fragment_is_resident(written->fragment, &name)) continue;
         enum status status = fragment_read_part(written->fragment, op.key, key.arena, &op.row);
         if (status != STATUS_OK) return part->count > 0 ? STATUS_END : status;
         if (row_is_part(op.row)) status = part_ops_add(part, &op);

@@ -10,9 +10,9 @@
 #include "storage/txn/participant_join.h"
 
 #include "base/work_budget.h"
-#include "row/format/stub.h"
 #include "row/program/pushed_join.h"
 #include "storage/rows/fragment_cache.h"
+#include "storage/txn/participant_fill.h"
 
 /* A semi-join usually needs only its first candidate, so a search begins with a small batch. */
 #define SEARCH_ROWS_FIRST 2
@@ -107,6 +107,18 @@ static enum status search_seek(struct pushed_join_reader *reader, uint32_t place
     return search_read_batch(join, search, wants_one ? SEARCH_ROWS_FIRST : SEARCH_ROWS_MAX);
 }
 
+/* Returns whether an inner row lacks a value that the join reads. */
+static bool inner_lacks_value(const struct participant_join *join, uint32_t place,
+                              struct slice row) {
+    if (!row_is_local_stub(row)) return row_is_stub(row);
+    const struct pushed_join *pushed = &join->joins.items[place];
+    const struct stub stub = stub_open(row);
+    for (uint32_t i = 0; i < pushed->column_count; i++)
+        if (local_stub_cuts_of(&stub, join->reader.layouts[place], pushed->columns[i].column) != 0)
+            return true;
+    return false;
+}
+
 static enum status search_next(struct pushed_join_reader *reader, uint32_t place,
                                struct slice *row_out) {
     struct participant_join *join = CONTAINER_OF(reader, struct participant_join, reader);
@@ -118,7 +130,7 @@ static enum status search_next(struct pushed_join_reader *reader, uint32_t place
             *row_out = search->rows[search->row_at++].row;
             if (expiry_rejects(expiry, reader->layouts[place], *row_out)) continue;
             join->examined[place]++;
-            return row_is_stub(*row_out) ? STATUS_BUSY : STATUS_OK;
+            return inner_lacks_value(join, place, *row_out) ? STATUS_BUSY : STATUS_OK;
         }
         if (search->result == SCAN_END) return STATUS_END;
         if (search->result != SCAN_MORE) {
@@ -186,10 +198,28 @@ static enum scan_stop join_wait(const struct participant_join *join) {
     return SCAN_STOP_OUTCOME;
 }
 
-enum scan_stop participant_join_collect(struct participant_join *join, struct slice row,
-                                        bool *is_unjoined_out) {
+/* Returns the cuts that the joins and the outputs need of an outer row that is a local stub. */
+static uint64_t outer_cuts(const struct participant_join *join, struct slice row) {
+    const struct row_layout *layout = join->scan->table->layout->row;
+    const struct stub stub = stub_open(row);
+    uint64_t cuts = fill_accept_cuts(join->scan, row);
+    for (uint32_t i = 0; i < stub.cut_count; i++) {
+        const uint32_t column = layout->slot_columns[stub_cut_at(&stub, i).slot];
+        if (column != ROW_NO_COLUMN && pushed_join_uses_value(join->run, column))
+            cuts |= (uint64_t)1 << i;
+    }
+    return cuts;
+}
+
+enum scan_stop participant_join_collect(struct participant_join *join, struct slice key,
+                                        struct slice row, bool *is_unjoined_out) {
+    *is_unjoined_out = row_needs_fetch(row);
+    const enum scan_stop stop = row_is_local_stub(row)
+                                    ? fill_scanned_row(join->scan, key, outer_cuts(join, row), &row)
+                                    : SCAN_STOP_NONE;
+    if (*is_unjoined_out || stop != SCAN_STOP_NONE) return stop;
     join->stopped = NULL;
-    const enum status status = row_is_stub(row) ? STATUS_BUSY : pushed_join_collect(join->run, row);
+    const enum status status = pushed_join_collect(join->run, row);
     *is_unjoined_out = status == STATUS_BUSY && join->stopped == NULL;
     if (join->stopped != NULL) return join_wait(join);
     if (status == STATUS_OK || status == STATUS_BUSY) return SCAN_STOP_NONE;

@@ -13,8 +13,8 @@ MUST_USE enum status participant_join_open(struct position_scan *scan, uint32_t 
                                            struct participant_join **out);
 /* Collects all joined rows of an outer row, or none. If the result is not SCAN_STOP_NONE, the scan
  * must stop before the row. Sets *is_unjoined_out if the SQL daemon must join the row. */
-enum scan_stop participant_join_collect(struct participant_join *join, struct slice row,
-                                        bool *is_unjoined_out);
+enum scan_stop participant_join_collect(struct participant_join *join, struct slice key,
+                                        struct slice row, bool *is_unjoined_out);
 /* Returns the field `join_examined` of the reply. */
 struct slice participant_join_examined(const struct participant_join *join);
 /* Returns whether this replica has the inner tables in at least the READ's versions. */

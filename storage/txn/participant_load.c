@@ -209,9 +209,10 @@ void run_pin_rows(const struct run *run, struct request *request) {
     const struct message *message = request->message;
     const struct shard_schema *schema = &run->shard->schema;
     if (run->stub_key.size > 0) {
+        const uint32_t table_id = message->header.kind == MESSAGE_READ ? message->read.table_id
+                                                                       : message->change.table_id;
         fragment_unpin_all(&request->pins);
-        fragment_pin(schema_peek(schema, message->change.table_id)->fragment, run->stub_key,
-                     &request->pins);
+        fragment_pin(schema_peek(schema, table_id)->fragment, run->stub_key, &request->pins);
     }
     if (message->header.kind != MESSAGE_WRITE || request->pins.names.size > 0) return;
     const struct shard_table *table = schema_peek(schema, message->write.table_id);

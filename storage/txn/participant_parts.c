@@ -1,7 +1,7 @@
 /* participant_parts.c: keeps the parts of long values consistent with their row
  * (row/format/stub.h).
  *
- * A row of many megabytes is stored as a stub, with its long values in separate
+ * A long row is stored as a stub, with its long values in separate
  * parts. The parts are rows of the same fragment, so logging, replication and versioning need no
  * special code for them. This file has the remaining rules:
  *
@@ -21,11 +21,12 @@
 #include "storage/txn/participant_parts.h"
 
 #include "base/hash.h"
-#include "row/format/stub.h"
+#include "row/format/local_stub.h"
 #include "storage/rows/fragment_spill.h"
 
 static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
               "a row that stays whole fits into a record");
+static_assert(LOCKED_ROW_BYTES_MAX <= LOCAL_INLINE_BYTES_MAX, "a deferred write has no parts");
 
 /* Looks up the long row to which a separately stored part belongs. Returns the row's stub, the
  * short form that refers to its parts, if the view's own transaction wrote it. Otherwise returns an
@@ -54,19 +55,34 @@ enum status parts_admit(const struct run *run, const struct shard_table *table,
     struct version_view view = version_view_newest();
     view.writer = run->txn->slot;
     const struct slice bytes = own_stub(table, op->key, &view);
-    if (op->kind != WRITE_INSERT || bytes.size == 0) return STATUS_INVALID;
+    if (op->kind != WRITE_INSERT || !row_needs_fetch(bytes)) return STATUS_INVALID;
     const struct stub stub = stub_open(bytes);
     return stub_has_part(&stub, op->key, op->row) ? STATUS_OK : STATUS_INVALID;
 }
 
-enum status parts_follow(struct run *run, struct shard_table *table,
-                         const struct fragment_write *write, struct slice replaced) {
-    const struct stub stub = stub_open(replaced);
-    if (row_is_stub(write->row) && stub_open(write->row).tag == stub.tag) return STATUS_OK;
+/* Finds the cut of a column's slot in any row. */
+static bool cut_find(struct slice row, uint16_t slot, struct stub_cut *cut_out) {
+    if (!row_is_stub(row)) return false;
+    const struct stub stub = stub_open(row);
+    for (uint32_t i = 0; i < stub.cut_count; i++) {
+        *cut_out = stub_cut_at(&stub, i);
+        if (cut_out->slot == slot) return true;
+    }
+    return false;
+}
+
+/* Deletes the parts of a replaced stub, except those that the new row uses too. */
+static enum status parts_follow(struct run *run, struct shard_table *table,
+                                const struct fragment_write *write, struct slice trailer) {
+    const struct stub stub = stub_open(trailer);
     uint32_t *left = &run->shard->participants->work_left;
     struct buffer key = buffer_of(run->out->arena);
     struct stub_part part = {0};
     while (stub_next_part(&stub, &part)) {
+        struct stub_cut kept;
+        if (write->kind != WRITE_DELETE && cut_find(write->row, part.slot, &kept) &&
+            kept.tag == stub_cut_at(&stub, part.cut - 1).tag)
+            continue;
         key.size = 0;
         stub_part_key(&stub, write->key.bytes, &part, &key);
         const struct fragment_write gone = {.key = fragment_key_of(buffer_slice(&key)),
@@ -86,7 +102,8 @@ enum status parts_follow(struct run *run, struct shard_table *table,
 
 bool parts_are_many(const struct run *run, const struct shard_table *table, struct slice row) {
     const struct store_common *store = run->shard->store;
-    if (!row_is_stub(row) || store->configuration->format_level < FORMAT_LEVEL_0_10) return false;
+    if (!row_needs_fetch(row) || store->configuration->format_level < FORMAT_LEVEL_0_10)
+        return false;
     const struct stub stub = stub_open(row);
     return stub_whole_bytes(&stub, table->layout->row, NULL) > 2 * store->budget.waiting_ops_bytes;
 }
@@ -172,4 +189,151 @@ enum status parts_view(const struct run *run, const struct shard_table *table, s
     if (status == STATUS_OK && own_stub(table, key, view_io).size > 0)
         view_io->snapshot = SNAPSHOT_NEWEST;
     return status;
+}
+
+/* ---- local stubs ---- */
+
+/* Returns whether the shard tries to store a verified row as a local stub (L13). */
+static bool parts_may_split(const struct shard *shard, const struct fragment_schema *layout,
+                            struct slice row) {
+    return row.size > LOCAL_INLINE_BYTES_MAX && !layout->is_index_table && !row_is_part(row) &&
+           !row_needs_fetch(row) && shard->store->configuration->format_level >= FORMAT_LEVEL_0_10;
+}
+
+/* `number` must differ from that of every earlier write of the row by this process (STUB-3). */
+static struct stub_options split_options(const struct shard *shard,
+                                         const struct fragment_schema *layout, uint64_t number) {
+    const struct store_options *options = &shard->store->options;
+    /* Tests that shrink the records get values with several parts too. */
+    return (struct stub_options){
+        layout->definition, layout->row, hash_pair(options->registration_nonce, number),
+        options->part_bytes != 0 ? LOCAL_INLINE_BYTES_MAX : STUB_SMALL_PART_BYTES};
+}
+
+struct row_split {
+    const struct row_layout *layout;
+    struct slice key, row; /* The row still has the values that were cut. */
+    struct stub stub;
+    struct buffer part_key, part;
+};
+
+static struct row_split split_of(const struct row_layout *layout, struct slice key,
+                                 struct slice row, struct slice stub, struct arena *scratch) {
+    return (struct row_split){
+        layout, key, row, stub_open(stub), buffer_of(scratch), buffer_of(scratch)};
+}
+
+static struct slice split_part_key(struct row_split *split, const struct stub_part *part) {
+    split->part_key.size = 0;
+    stub_part_key(&split->stub, split->key, part, &split->part_key);
+    return buffer_slice(&split->part_key);
+}
+
+static struct slice split_part(struct row_split *split, const struct stub_part *part) {
+    split->part.size = 0;
+    stub_part_encode(stub_part_place(split->layout, split->row, part), &split->part);
+    return buffer_slice(&split->part);
+}
+
+/* Lets a new cut refer to the parts of the replaced row, and returns true, if they have its bytes. */
+static bool split_reuse(struct row_split *split, const struct fragment *fragment, uint32_t place,
+                        struct slice replaced) {
+    const struct stub_cut cut = stub_cut_at(&split->stub, place);
+    struct stub_cut old;
+    if (!cut_find(replaced, cut.slot, &old) || old.size != cut.size || old.offset != cut.offset)
+        return false;
+    local_stub_set_tag(&split->stub, place, old.tag);
+    for (struct stub_part part = {0};
+         local_stub_next_part(&split->stub, (uint64_t)1 << place, &part);) {
+        const struct fragment_key key = fragment_key_of(split_part_key(split, &part));
+        const struct slice stored = fragment_newest_row(fragment, &key);
+        if (row_is_part(stored) &&
+            slice_equal(stub_part_bytes(stored), stub_part_place(split->layout, split->row, &part)))
+            continue;
+        local_stub_set_tag(&split->stub, place, cut.tag);
+        return false;
+    }
+    return true;
+}
+
+static enum status version_write(struct fragment *fragment, struct fragment_write *write,
+                                 enum memory_need last_need) {
+    const enum status status = fragment_write(fragment, write);
+    if (status != STATUS_FULL || write->need == last_need) return status;
+    write->need = last_need;
+    return fragment_write(fragment, write);
+}
+
+/* Writes a row as a stub in `scratch`, which replaces write->row, and the parts that are new. */
+static enum status split_write(const struct run *run, const struct shard_table *table,
+                               struct fragment_write *write, enum memory_need last_need,
+                               struct arena *scratch) {
+    const struct writer_slot *writer = writer_at(run->shard->writers, write->writer);
+    const uint64_t request = (uint64_t)writer->id.incarnation << 32 | write->statement;
+    const struct stub_options options =
+        split_options(run->shard, table->layout,
+                      hash_pair(hash_pair(request, writer->id.txn_number), writer->write_count));
+    const struct slice row = write->row;
+    write->row = local_stub_of_row(&options, write->key.bytes.size, row, scratch);
+    if (write->row.data == row.data) return version_write(table->fragment, write, last_need);
+    struct row_split split = split_of(options.layout, write->key.bytes, row, write->row, scratch);
+    const struct slice replaced = fragment_newest_row(table->fragment, &write->key);
+    uint64_t cuts = 0;
+    for (uint32_t i = 0; i < split.stub.cut_count; i++)
+        if (stub_cut_at(&split.stub, i).tag == options.tag &&
+            !split_reuse(&split, table->fragment, i, replaced))
+            cuts |= (uint64_t)1 << i;
+    enum status status = version_write(table->fragment, write, last_need);
+    struct stub_part part = {0};
+    while (status == STATUS_OK && local_stub_next_part(&split.stub, cuts, &part)) {
+        struct fragment_write insert = {.key = fragment_key_of(split_part_key(&split, &part)),
+                                        .kind = WRITE_INSERT,
+                                        .row = split_part(&split, &part),
+                                        .writer = write->writer,
+                                        .statement = write->statement,
+                                        .is_key_unused = true};
+        status = version_write(table->fragment, &insert, last_need);
+    }
+    return status;
+}
+
+enum status parts_write_row(struct run *run, struct shard_table *table,
+                            struct fragment_write *write, enum memory_need last_need) {
+    struct buffer trailer = buffer_of(run->out->arena);
+    struct arena scratch;
+    const bool may_split =
+        write->kind != WRITE_DELETE && parts_may_split(run->shard, table->layout, write->row);
+    if (may_split) arena_open(&scratch, run->shard->store->options.source, 0);
+    write->replaced_trailer = &trailer;
+    enum status status = may_split ? split_write(run, table, write, last_need, &scratch)
+                                   : version_write(table->fragment, write, last_need);
+    write->replaced_trailer = NULL;
+    if (status == STATUS_OK && trailer.size > 0)
+        status = parts_follow(run, table, write, buffer_slice(&trailer));
+    if (may_split) arena_close(&scratch);
+    return status;
+}
+
+struct slice parts_split_ops(const struct shard *shard, const struct fragment_schema *layout,
+                             struct slice ops, struct arena *arena) {
+    const struct stub_options options = split_options(shard, layout, shard->log.appended);
+    struct buffer out = buffer_of(arena);
+    struct reader reader = reader_of(ops);
+    size_t done = 0, begin = 0; /* The offsets of the first op that `out` lacks, and of this one. */
+    for (struct pack_op op; unpack_op(&reader, &op); begin = ops.size - reader_left(&reader)) {
+        if (!parts_may_split(shard, layout, op.row)) continue;
+        const struct slice stub = local_stub_of_row(&options, op.key.size, op.row, arena);
+        if (stub.data == op.row.data) continue;
+        if (done == 0) buffer_reserve(&out, ops.size + ops.size / 32);
+        buffer_append(&out, slice_part(ops, done, begin - done));
+        done = ops.size - reader_left(&reader);
+        pack_op(&out, &(struct pack_op){op.kind, op.key, stub});
+        struct row_split split = split_of(layout->row, op.key, op.row, stub, arena);
+        for (struct stub_part part = {0}; stub_next_part(&split.stub, &part);)
+            pack_op(&out, &(struct pack_op){op.kind, split_part_key(&split, &part),
+                                            split_part(&split, &part)});
+    }
+    if (done == 0) return ops;
+    buffer_append(&out, slice_part(ops, done, ops.size));
+    return buffer_slice(&out);
 }

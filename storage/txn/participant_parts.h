@@ -11,11 +11,6 @@
  * returns INVALID (PARTICIPANT-PARTS-1). */
 MUST_USE enum status parts_admit(const struct run *run, const struct shard_table *table,
                                  const struct pack_op *op);
-/* Deletes the separately stored parts of a long row that `write` has replaced or deleted, unless
- * the new row still uses them. `replaced` is the old row's stub, the short form that refers to the
- * parts. After FULL, the caller must undo the request. */
-MUST_USE enum status parts_follow(struct run *run, struct shard_table *table,
-                                  const struct fragment_write *write, struct slice replaced);
 /* Returns whether the row has too many parts for one request (PARTICIPANT-PARTS-4). */
 bool parts_are_many(const struct run *run, const struct shard_table *table, struct slice row);
 /* Returns whether an operation of the running WRITE leaves its old parts to parts_drain. */
@@ -25,6 +20,14 @@ bool parts_need_drain(const struct run *run, const struct shard_table *table,
  * END if the request must be sent again. It otherwise returns as fragment_load, and has written
  * nothing. */
 MUST_USE enum status parts_drain(struct run *run, struct shard_table *table);
+/* Works like fragment_write, but may split the row, and deletes the parts that only the replaced
+ * row has used. Those must be loaded. If memory is short, it uses the reserve `last_need`. After
+ * FULL, the caller must undo the request. *write is undefined afterwards. */
+MUST_USE enum status parts_write_row(struct run *run, struct shard_table *table,
+                                     struct fragment_write *write, enum memory_need last_need);
+/* Returns the verified inserts of a bulk load, with each long row replaced by a stub and parts. */
+struct slice parts_split_ops(const struct shard *shard, const struct fragment_schema *layout,
+                             struct slice ops, struct arena *arena);
 /* Adjusts the view for a read of the separately stored parts of a long row. If the transaction has
  * written that row itself, it must see the newest parts and not those of its snapshot
  * (PARTICIPANT-PARTS-3). It returns as fragment_load. */

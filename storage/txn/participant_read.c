@@ -14,7 +14,7 @@
  *       results of one shard as it merges those of several.
  *   (PARTICIPANT-READ-6) If the read needs a long value that is stored in parts, it returns the row
  *       without that value (a stub), and the SQL daemon fetches the parts. A read of the newest
- *       versions fails instead, because it must be one step.
+ *       versions fails instead, because it must be one step. A local stub is filled here (L13).
  *   (PARTICIPANT-READ-7) If the pushed-down program exceeds its work budget on a row, the row is
  *       returned as a stub without parts, and the SQL daemon evaluates it.
  *   (PARTICIPANT-READ-8) A dry run (probe) only predicts the locking read that follows it. It
@@ -27,9 +27,9 @@
 #include "base/planted.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
-#include "row/format/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/long_read.h"
+#include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_join.h"
 #include "storage/txn/participant_parts.h"
 #include "wire/pack.h"
@@ -259,6 +259,10 @@ static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key
     const struct read *read = &scan->run->message->read;
     struct read_answer *answer = scan->context;
     if (read->lock_mode == LOCK_NONE && read->snapshot == 0) return SCAN_STOP_FULL;
+    if (row_is_local_stub(row)) {
+        const enum scan_stop stop = fill_scanned_row(scan, key, LOCAL_CUTS_ALL, &row);
+        if (stop != SCAN_STOP_NONE) return stop;
+    }
     if (answer->is_ordered) {
         scan->status = read_cut_group(scan);
         if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
@@ -285,15 +289,28 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
            answer->rows.size + row_size > answer->byte_limit;
 }
 
+/* Returns the size of a row with the values that the read fills in. */
+static inline size_t read_row_bytes(const struct position_scan *scan, struct slice row) {
+    if (!row_is_local_stub(row)) return row.size;
+    const struct stub stub = stub_open(row);
+    return row.size + local_stub_cut_bytes(&stub, fill_accept_cuts(scan, row));
+}
+
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
-    answer->is_full = read_is_full(scan, row.size);
+    answer->is_full = read_is_full(scan, read_row_bytes(scan, row));
     if (answer->is_full) return SCAN_STOP_FULL;
-    if (scan->is_unfiltered || (row_is_stub(row) && read_needs_parts(scan, row)))
+    if (scan->is_unfiltered || (row_needs_fetch(row) && read_needs_parts(scan, row)))
         return read_put_stub(scan, key, row);
-    enum status status = !answer->is_collected ? read_put(scan, key, row)
-                         : answer->is_ordered  ? read_group(scan, key, row)
-                                               : program_collect(scan->program_run, row);
+    struct slice filled = row;
+    if (row_is_local_stub(row)) {
+        const enum scan_stop stop =
+            fill_scanned_row(scan, key, fill_accept_cuts(scan, row), &filled);
+        if (stop != SCAN_STOP_NONE) return stop;
+    }
+    enum status status = !answer->is_collected ? read_put(scan, key, filled)
+                         : answer->is_ordered  ? read_group(scan, key, filled)
+                                               : program_collect(scan->program_run, filled);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
     if (status == STATUS_BUSY) return read_put_stub(scan, key, row);
     scan->status = status;
@@ -308,7 +325,8 @@ static enum scan_stop read_accept_outer(struct position_scan *scan, struct slice
     if (answer->is_full) return SCAN_STOP_FULL;
     bool is_unjoined = scan->is_unfiltered;
     const enum scan_stop stop =
-        is_unjoined ? SCAN_STOP_NONE : participant_join_collect(answer->join, row, &is_unjoined);
+        is_unjoined ? SCAN_STOP_NONE
+                    : participant_join_collect(answer->join, key, row, &is_unjoined);
     return is_unjoined ? read_put_stub(scan, key, row) : stop;
 }
 
@@ -324,7 +342,7 @@ static enum scan_stop read_accept_entry(struct position_scan *scan, struct slice
 static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice key,
                                         struct slice row) {
     struct read_answer *answer = scan->context;
-    size_t bytes = answer->probed_bytes + key.size + row.size;
+    size_t bytes = answer->probed_bytes + key.size + read_row_bytes(scan, row);
     if (answer->probed_bytes > 0 && bytes > answer->byte_limit) return SCAN_STOP_FULL;
     answer->probed_bytes = bytes;
     if (scan->row_limit == 0) return SCAN_STOP_NONE;

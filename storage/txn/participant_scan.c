@@ -25,14 +25,12 @@
 
 #include "base/planted.h"
 #include "base/work_budget.h"
-#include "row/format/stub.h"
 #include "storage/rows/lock_view.h"
 #include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
+#include "storage/txn/participant_fill.h"
 
 #define SCAN_BATCH_ROWS 64
-/* After this many entries of a range, a scan reads ahead and leaves cold rows in their blocks. */
-#define LONG_RANGE_ENTRIES 256
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
@@ -81,7 +79,7 @@ static bool positions_skip(struct position_scan *scan) {
 enum status position_scan_open(struct position_scan *scan, struct slice resume,
                                struct slice until) {
     CHECK(scan->accept != NULL);
-    scan->entry = buffer_of(scan->run->out->arena);
+    scan->entry = scan->fill.bytes = buffer_of(scan->run->out->arena);
     scan->reader = reader_of(scan->positions);
     scan->position = 0;
     scan->has_cold_rows = fragment_has_cold_rows(scan->table->fragment);
@@ -176,11 +174,17 @@ static inline enum scan_stop scan_filter_row(struct position_scan *scan, struct 
     CHECK(key.size > 0);
     *kept_out = !scan_expiry_rejects(scan, row);
     if (!*kept_out) return SCAN_STOP_NONE;
+    struct slice filled = row;
+    if (scan->has_filter && row_is_local_stub(row)) {
+        const enum scan_stop stop =
+            fill_scanned_row(scan, key, fill_filter_cuts(scan, row), &filled);
+        if (stop != SCAN_STOP_NONE) return stop;
+    }
     scan->examined++;
     if (scan->has_filter) {
-        enum status status = scan_cannot_filter(scan, row)
+        enum status status = scan_cannot_filter(scan, filled)
                                  ? STATUS_BUSY
-                                 : program_accepts(scan->program_run, row, kept_out);
+                                 : program_accepts(scan->program_run, filled, kept_out);
         scan->is_unfiltered = status == STATUS_BUSY;
         if (scan->is_unfiltered) return scan_accept(scan, key, row);
         if (status != STATUS_OK) return scan_fail(scan, status);
@@ -217,9 +221,11 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
 }
 
 /* Returns whether the scan certainly rejects the version of the row that `view` sees. If the filter
- * accepts the whole row, the row is stored in *accepted_out. */
+ * accepts the whole row, the row is stored in *accepted_out. It sets *stop_out if the scan must
+ * stop before it can tell. */
 static bool scan_rejects_version(struct position_scan *scan, const struct fragment_key *key,
-                                 const struct version_view *view, struct slice *accepted_out) {
+                                 const struct version_view *view, struct slice *accepted_out,
+                                 enum scan_stop *stop_out) {
     bool accepts = true;
     struct version_read read;
     switch (fragment_read(scan->table->fragment, key, view, &read)) {
@@ -227,8 +233,14 @@ static bool scan_rejects_version(struct position_scan *scan, const struct fragme
     case VERSION_ABSENT: return true;
     case VERSION_VISIBLE: break;
     }
-    const struct slice row = version_row(read.version);
+    struct slice row = version_row(read.version);
     if (scan_expiry_rejects(scan, row)) return true;
+    if (row_is_local_stub(row)) {
+        const bool is_shown = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0;
+        const uint64_t cuts = is_shown ? LOCAL_CUTS_ALL : fill_filter_cuts(scan, row);
+        *stop_out = fill_scanned_row(scan, key->bytes, cuts, &row);
+        if (*stop_out != SCAN_STOP_NONE) return false;
+    }
     if (row_is_part(row) || (scan->has_filter && scan_cannot_filter(scan, row))) return false;
     if (scan->has_filter && program_accepts(scan->program_run, row, &accepts) != STATUS_OK)
         return false;
@@ -239,17 +251,18 @@ static bool scan_rejects_version(struct position_scan *scan, const struct fragme
 /* Returns whether a semi-consistent read may skip a locked row, because the filter rejects its last
  * committed version. An UPDATE under READ COMMITTED would release such a row anyway. A prepared
  * writer may already have committed in another shard, so its version must be rejected too. */
-static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key) {
+static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key,
+                             enum scan_stop *stop_out) {
     if (!scan->is_semi_consistent) return false;
     struct version_read read;
     if (fragment_read(scan->table->fragment, key, &scan->view, &read) != VERSION_MUST_WAIT)
-        return scan_rejects_version(scan, key, &scan->view, &scan->locked_row);
+        return scan_rejects_version(scan, key, &scan->view, &scan->locked_row, stop_out);
     const struct version_view if_aborted = version_view_snapshot(SNAPSHOT_DECIDED);
     struct version_view if_committed = version_view_newest();
     if_committed.writer = read.writer;
     struct slice accepted;
-    return scan_rejects_version(scan, key, &if_aborted, &accepted) &&
-           scan_rejects_version(scan, key, &if_committed, &accepted);
+    return scan_rejects_version(scan, key, &if_aborted, &accepted, stop_out) &&
+           scan_rejects_version(scan, key, &if_committed, &accepted, stop_out);
 }
 
 static inline bool scan_is_probe(const struct position_scan *scan) {
@@ -263,8 +276,10 @@ static inline bool scan_takes_locks(const struct position_scan *scan) {
 static enum scan_stop scan_probe_key(struct position_scan *scan, const struct txn_lock *lock,
                                      const struct fragment_key *key, bool *skip_out) {
     const enum lock_outcome outcome = position_scan_probe_row(scan, key, SLICE_EMPTY, lock->mode);
+    enum scan_stop stop = SCAN_STOP_NONE;
     *skip_out = outcome == LOCK_REFUSED &&
-                (scan->wait_policy == WAIT_SKIP_LOCKED || scan_passes_held(scan, key));
+                (scan->wait_policy == WAIT_SKIP_LOCKED || scan_passes_held(scan, key, &stop));
+    if (stop != SCAN_STOP_NONE) return stop;
     return outcome == LOCK_GRANTED || *skip_out ? SCAN_STOP_NONE : SCAN_STOP_LOCKED;
 }
 
@@ -299,11 +314,11 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
         gated->key_hash == name->key_hash)
         outcome = txn_lock(scan->run, &lock);
     bool is_held = outcome != LOCK_GRANTED && outcome != LOCK_FULL;
-    if (!is_held || !scan_passes_held(scan, key))
-        return position_scan_locked(scan, outcome, skip_out);
+    enum scan_stop stop = SCAN_STOP_NONE;
+    *skip_out = is_held && scan_passes_held(scan, key, &stop);
+    if (!*skip_out && stop == SCAN_STOP_NONE) return position_scan_locked(scan, outcome, skip_out);
     (void)lock_cancel(shard->locks, scan->run->txn->slot);
-    *skip_out = true;
-    return SCAN_STOP_NONE;
+    return stop;
 }
 
 #define KEYS_BYTES_A_ROW 1024 /* examining this many bytes of a row's keys costs one row of work */
@@ -591,6 +606,8 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
                 scan_pass(scan, row);
             else if (i > 0)
                 scan_pass(scan, &batch->rows[i - 1]);
+            while (scan->has_missed && ++i < batch->row_count)
+                fill_prefetch(scan, batch->rows[i].key, batch->rows[i].row);
             return stop;
         }
         scan->has_progress = true;
@@ -813,7 +830,7 @@ static enum scan_stop scan_resume_positions(struct position_scan *scan, struct l
 }
 
 /* Requests the blocks of the first batch of a range, and returns the work. */
-static uint32_t range_prefetch(const struct position_scan *scan, const struct pack_range *range) {
+static uint32_t range_prefetch(struct position_scan *scan, const struct pack_range *range) {
     struct fragment_row rows[SCAN_BATCH_ROWS];
     struct arena scratch;
     arena_open(&scratch, scan->run->shard->store->options.source, 0);
@@ -823,6 +840,7 @@ static uint32_t range_prefetch(const struct position_scan *scan, const struct pa
                                    .examine_max = SCAN_BATCH_ROWS,
                                    .arena = &scratch};
     fragment_scan_prefetch(&fragment_scan, &batch);
+    for (uint32_t i = 0; i < batch.row_count; i++) fill_prefetch(scan, rows[i].key, rows[i].row);
     arena_close(&scratch);
     return 1 + batch.examined + batch.chain_work;
 }
@@ -838,7 +856,7 @@ __attribute__((noinline)) static void scan_prefetch(struct position_scan *scan) 
     for (uint32_t i = 0; i < count_max && work < shard_prefetch_budget(shard); i++) {
         if (!scan_next_range(scan, &range)) break;
         if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0) {
-            fragment_prefetch(scan->table->fragment, range.lower);
+            fill_prefetch(scan, range.lower, fragment_prefetch(scan->table->fragment, range.lower));
             work++;
         } else {
             work += range_prefetch(scan, &range);

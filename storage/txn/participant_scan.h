@@ -15,6 +15,9 @@
 #include "storage/txn/participant_cache.h"
 #include "wire/pack.h"
 
+/* After this many entries of a range, a scan reads ahead and leaves cold rows in their blocks. */
+#define LONG_RANGE_ENTRIES 256
+
 enum scan_stop {
     SCAN_STOP_NONE,    /* the scan continues */
     SCAN_STOP_END,     /* all keys or ranges of the request are done */
@@ -47,6 +50,15 @@ struct position_cursor {
 struct position_mark {
     uint32_t position;
     size_t offset;
+};
+
+/* The state of participant_fill.c for one step. */
+struct scan_fill {
+    struct buffer bytes;
+    const uint8_t *stub; /* the last stub that was filled, with `cuts`, and has become `row` */
+    uint64_t cuts;
+    struct slice row;
+    uint32_t work, prefetched_bytes;
 };
 
 struct position_scan {
@@ -117,6 +129,7 @@ struct position_scan {
      * empty. */
     struct slice locked_row;
     struct locked_rows locked_rows; /* the rows for the SQL daemon to cache (X18) */
+    struct scan_fill fill;
     uint32_t waits_for;
     enum status status;
     uint32_t error_detail;

@@ -16,8 +16,8 @@
  *   (PARTICIPANT-WRITE-4) A row that fits into no log record fails its statement, because at COMMIT
  *       it would abort the whole transaction. SQL daemons split such rows into several smaller
  *       ones.
- *   (PARTICIPANT-WRITE-5) A CHANGE fails with UNSUPPORTED if it needs a long value that is stored
- *       in parts, or if one row exceeds the step's work budget. The SQL daemon then reads and
+ *   (PARTICIPANT-WRITE-5) A CHANGE fails with UNSUPPORTED if it needs a value of a row of many
+ *       megabytes, or if one row exceeds the step's work budget. The SQL daemon then reads and
  *       writes the rows itself.
  *   (PARTICIPANT-WRITE-6) A deferred WRITE has no reply, and its client has had OK (X19). It
  *       takes no lock, waits only to load its rows, and may use the reserves of memory and disk.
@@ -32,14 +32,15 @@
  *       could have sent. If a later step would wait or fail, it undoes only that step and sends
  *       that reply. The next request then meets the obstacle, as it would have without quanta.
  */
+#include "base/planted.h"
 #include "row/format/entry_row.h"
-#include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "row/table/row_compare.h"
 #include "storage/rows/fragment_bulk.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 #include "storage/rows/range_lock.h"
+#include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
 #include "wire/txn_limit.h"
@@ -287,7 +288,6 @@ static bool write_is_admitted(struct run *run, const struct shard_table *table,
  * DISK_FULL if a replica has no space for it (D6). */
 static enum status write_row(struct run *run, struct shard_table *table,
                              struct fragment_write write) {
-    struct slice replaced = SLICE_EMPTY;
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
     /* A restated row may precede a delete, which has to work when the store is full. */
@@ -301,14 +301,9 @@ static enum status write_row(struct run *run, struct shard_table *table,
     }
     if (!message_is_deferred(run->message) && !write_is_admitted(run, table, &write))
         return STATUS_FULL;
-    write.replaced_out = &replaced;
-    enum status status = fragment_write(table->fragment, &write);
-    if (status == STATUS_FULL && uses_reserve) {
-        write.need = message_is_deferred(run->message) ? MEMORY_APPLY : MEMORY_SHRINK;
-        status = fragment_write(table->fragment, &write);
-    }
-    bool was_stub = replaced.size > STUB_KEPT_BYTES && row_is_stub(replaced);
-    return status == STATUS_OK && was_stub ? parts_follow(run, table, &write, replaced) : status;
+    const enum memory_need reserve =
+        message_is_deferred(run->message) ? MEMORY_APPLY : MEMORY_SHRINK;
+    return parts_write_row(run, table, &write, uses_reserve ? reserve : write.need);
 }
 
 /* Validates the key and the row of an operation (PARTICIPANT-WRITE-2). */
@@ -319,7 +314,7 @@ static enum status op_verify(const struct run *run, const struct shard_table *ta
         return row_is_part(op->row) ? STATUS_TOO_LARGE : STATUS_INVALID;
     if (op->kind == WRITE_DELETE) return STATUS_OK;
     if (row_is_part(op->row)) return parts_admit(run, table, op);
-    return stub_verify(table->layout->row, op->row);
+    return row_is_local_stub(op->row) ? STATUS_INVALID : stub_verify(table->layout->row, op->row);
 }
 
 /* Compares an upsert's row with the stored one, and counts it. Returns END if they are identical,
@@ -327,18 +322,28 @@ static enum status op_verify(const struct run *run, const struct shard_table *ta
 static enum status op_compare(const struct run *run, const struct shard_table *table,
                               const struct op_ahead *next, struct written *counts_io) {
     const struct fragment_schema *layout = table->layout;
-    const struct slice old_row = op_old_row(run, table, next), row = next->op.row;
+    const struct slice row = next->op.row;
+    struct slice old_row = op_old_row(run, table, next);
     struct arena *arena = run->out->arena;
     if (layout->is_index_table || row_is_part(row) || row_is_stub(row)) return STATUS_INVALID;
     if (old_row.size == 0) return STATUS_OK;
-    if (row_is_part(old_row) || row_is_stub(old_row)) return STATUS_UNSUPPORTED;
-    counts_io->matched++;
-    if (row_columns_identical(layout->definition, layout->row, old_row, row, arena))
-        return STATUS_END;
-    counts_io->changed++;
+    if (row_is_part(old_row) || row_needs_fetch(old_row)) return STATUS_UNSUPPORTED;
+    const struct arena_mark mark = arena_mark(arena);
+    if (row_is_stub(old_row)) {
+        struct buffer filled = buffer_of(arena);
+        const enum status status =
+            fill_row(table->fragment, next->op.key, LOCAL_CUTS_ALL, &filled, &old_row);
+        if (status != STATUS_OK) return status;
+    }
+    const bool is_identical =
+        row_columns_identical(layout->definition, layout->row, old_row, row, arena);
     const bool changes_key =
-        run->message->write.upsert_mode == UPSERT_KEEPS_KEY &&
+        !is_identical && run->message->write.upsert_mode == UPSERT_KEEPS_KEY &&
         !row_key_columns_identical(layout->definition, layout->row, old_row, row, arena);
+    arena_release(arena, &mark);
+    counts_io->matched++;
+    if (is_identical) return STATUS_END;
+    counts_io->changed++;
     return changes_key ? STATUS_UNSUPPORTED : STATUS_OK;
 }
 
@@ -596,6 +601,11 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
                                     struct fragment_write *write) {
     struct change_work *work = scan->context;
     struct assign_result result;
+    if (row_is_local_stub(row)) {
+        const enum scan_stop stop =
+            fill_scanned_row(scan, write->key.bytes, fill_accept_cuts(scan, row), &row);
+        if (stop != SCAN_STOP_NONE) return stop;
+    }
     work->row.size = 0;
     scan->status = program_assign(scan->program_run, row, work->mode, &work->row, &result);
     scan->error_detail = result.bad_column;
@@ -605,10 +615,25 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     write->row = result.row;
     if (row_is_stub(row))
         stub_inherit_parts(scan->table->layout->row, row, &work->row, &write->row);
+    if (row_is_local_stub(write->row)) {
+        const struct stub stub = stub_open(write->row);
+        if (stub.row.size + local_stub_cut_bytes(&stub, LOCAL_CUTS_ALL) > LOCAL_ROW_BYTES_MAX)
+            return change_refuse(scan);
+    }
     bool skip;
     enum scan_stop stop = change_pass_ranges(scan, write, row, &skip);
     if (skip) write->row = SLICE_EMPTY;
     return stop;
+}
+
+/* Returns whether the row is written without a look at its parts. The binlog needs them for the
+ * before-image, and another transaction's intents for them lock the row (PARTICIPANT-PARTS-2). */
+static bool change_passes_parts(const struct position_scan *scan, struct slice stub) {
+    const struct run *run = scan->run;
+    if (run->message->change.change_kind == CHANGE_DELETE) return PLANTED(LEAVE_COLD_PARTS);
+    return !stub_lacks_used_value(stub, scan->program, SECTION_ASSIGN) &&
+           !shard_has_binlog(run->shard) &&
+           !fragment_has_other_intents(scan->table->fragment, run->txn->slot);
 }
 
 /* Checks whether an UPDATE or DELETE can process this long row now. Deleting its separately stored
@@ -616,7 +641,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
 static enum scan_stop change_meet_stub(struct position_scan *scan, const struct fragment_key *key,
                                        struct slice stub) {
     const struct program *program = scan->program;
-    if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
+    if (program != NULL && row_needs_fetch(stub) &&
+        stub_lacks_used_value(stub, program, SECTION_ASSIGN))
         return change_refuse(scan);
     if (scan->run->message->change.change_kind == CHANGE_DELETE &&
         fragment_has_cold_rows(scan->table->fragment) &&
@@ -627,7 +653,8 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
     const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
     const struct shard *shard = scan->run->shard;
     const uint64_t work_before = fragments_search_work(shard->fragments);
-    const enum status status = run_load_parts(scan->run, scan->table, key);
+    const enum status status =
+        change_passes_parts(scan, stub) ? STATUS_OK : run_load_parts(scan->run, scan->table, key);
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     position_scan_pin_loaded(scan, key->bytes, resident_count);

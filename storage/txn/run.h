@@ -38,7 +38,7 @@ struct run {
     uint32_t limit_detail;  /* the reply's error_detail if a limit has refused it, or 0 */
     bool is_throttled;      /* It yields for lack of room, and so pauses before its next quantum. */
     bool needs_drain;       /* The WRITE replaces a row with many parts (PARTICIPANT-PARTS-4). */
-    struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
+    struct slice stub_key;  /* the long row for whose parts a scan has to wait */
     /* The state of a long read in its first step, until the queued request takes it over. */
     struct request_progress *new_progress;
     uint32_t job_rows; /* The budget if a quantum has made it smaller than usual, or else 0. */

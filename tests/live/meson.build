@@ -115,6 +115,7 @@ live_tests = {
     'limits/large_data': ['full', 'all-alone'],
     'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],
+    'limits/values_apart': ['extended'],
     'limits/long_values': ['extended'],
     'limits/memory_budget': ['extended', 'all-alone'],
     'limits/quotas': [],

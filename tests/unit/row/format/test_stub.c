@@ -2,7 +2,7 @@
  * it. */
 #include <criterion/criterion.h>
 
-#include "row/format/stub.h"
+#include "row/format/local_stub.h"
 #include "tests/unit/base/chunks.h"
 #include "tests/unit/row/tables.h"
 
@@ -130,5 +130,48 @@ Test(stub, a_stub_that_passes_validation_can_be_iterated) {
         }
         damaged[at] = stub.data[at];
     }
+    arena_close(&s.arena);
+}
+
+/* ---- local stubs ---- */
+
+static struct slice fill(struct sample *s, struct slice row, struct slice stub_bytes,
+                         uint64_t cuts) {
+    const struct stub stub = stub_open(stub_bytes);
+    struct slice parts[32], *next = parts;
+    for (struct stub_part part = {0}; local_stub_next_part(&stub, cuts, &part);) {
+        struct buffer stored = buffer_of(&s->arena);
+        stub_part_encode(stub_part_place(s->recipe.layout, row, &part), &stored);
+        *next++ = buffer_slice(&stored);
+    }
+    struct buffer out = buffer_of(&s->arena);
+    return local_stub_fill(&stub, s->recipe.layout, cuts, parts, &out);
+}
+
+Test(stub, a_local_stub_has_the_keys_of_its_row_and_is_filled_cut_by_cut) {
+    struct sample s;
+    sample_open(&s);
+    s.parts[1].prefix_chars = 700;
+    const struct row_layout *layout = s.recipe.layout;
+    const uint32_t sizes[] = {LOCAL_INLINE_BYTES_MAX + 1, 10255, 10256, 10567, 10568, 70001};
+    for (uint32_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        const struct slice row = sample_row(&s, 3000, sizes[i]);
+        const struct slice stub = local_stub_of_row(&s.recipe, 8, row, &s.arena);
+        cr_assert_eq(stub_verify(layout, stub), STATUS_OK);
+        cr_assert_eq(row_value(layout, stub, TEXT, NULL).size, 4 * 700);
+        cr_assert_eq(row_value(layout, stub, BYTES, NULL).size, 255);
+        cr_assert(slice_equal(fill(&s, row, stub, LOCAL_CUTS_ALL), row));
+        cr_assert(slice_equal(put_together(&s, row, stub), row));
+        for (uint64_t cuts = 1; cuts <= 2; cuts++) {
+            const struct slice half = fill(&s, row, stub, cuts);
+            cr_assert(row_is_local_stub(half) && stub_verify(layout, half) == STATUS_OK);
+            cr_assert(slice_equal(fill(&s, row, half, 1), row));
+            cr_assert(slice_equal(local_stub_of_row(&s.recipe, 8, half, &s.arena), stub));
+        }
+        cr_assert_eq(local_stub_of_row(&s.recipe, KEY_ENCODED_BYTES_MAX, row, &s.arena).data,
+                     row.data);
+    }
+    const struct slice row = sample_row(&s, 10, LOCAL_INLINE_BYTES_MAX);
+    cr_assert_eq(local_stub_of_row(&s.recipe, 8, row, &s.arena).data, row.data);
     arena_close(&s.arena);
 }

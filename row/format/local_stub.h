@@ -1,0 +1,40 @@
+/* local_stub.h: the stubs (stub.h) by which a shard keeps values of some KiB apart from their rows.
+ *
+ * A shard makes such a stub from a row that it is about to store, and fills the values in again
+ * before a program or a reply needs them (L13). Both directions only resize values, so a row keeps
+ * its row version. A set of cuts has one bit for each place in the stub's list.
+ */
+#ifndef ROW_FORMAT_LOCAL_STUB_H
+#define ROW_FORMAT_LOCAL_STUB_H
+
+#include "row/format/stub.h"
+
+#define LOCAL_INLINE_BYTES_MAX (8 * KIB) /* A longer value is cut. */
+#define LOCAL_CUTS_ALL         UINT64_MAX
+
+/* Returns how many characters of a column the stubs keep, which is enough for the table's indexes.
+ * An index that needs more cannot be built from the stored rows (STUB-1). */
+uint32_t local_stub_kept_chars(const struct table_definition *table, uint32_t column);
+/* Cuts the long values of a row or a local stub, which keeps the cuts that it has. Returns `row` if
+ * there are none, if the row exceeds LOCAL_ROW_BYTES_MAX, or if its key has no room for a suffix. */
+struct slice local_stub_of_row(const struct stub_options *options, size_t key_size,
+                               struct slice row, struct arena *arena);
+/* Lets a cut of a stub that is not stored yet refer to other parts. */
+void local_stub_set_tag(const struct stub *stub, uint32_t place, uint64_t tag);
+
+/* Returns the cut of a column as a set, or for ROW_NO_COLUMN the cuts of all dropped ones. */
+uint64_t local_stub_cuts_of(const struct stub *stub, const struct row_layout *layout,
+                            uint32_t column);
+/* Returns the cuts whose values a section of the program uses. */
+uint64_t local_stub_cuts_used(const struct stub *stub, const struct program *program,
+                              enum program_section section);
+/* Returns the bytes that the parts of these cuts hold. */
+size_t local_stub_cut_bytes(const struct stub *stub, uint64_t cuts);
+/* Works like stub_next_part, for the parts of these cuts. */
+bool local_stub_next_part(const struct stub *stub, uint64_t cuts, struct stub_part *part_io);
+/* Appends the row with the complete values of `cuts`. It is a stub if other cuts remain. `parts`
+ * has their stored parts, which must have the right sizes, in the order of local_stub_next_part. */
+struct slice local_stub_fill(const struct stub *stub, const struct row_layout *layout,
+                             uint64_t cuts, const struct slice *parts, struct buffer *out);
+
+#endif

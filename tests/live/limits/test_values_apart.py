@@ -1,0 +1,88 @@
+"""Tests values that a shard stores apart from their rows (L13): the bytes that they cost, and that no statement can tell."""
+import base64
+import os
+
+import pymysql
+import pytest
+
+from live import Cluster, wait_until
+from queries import error_of, run
+from small_disk import stores_of
+
+TABLE_BYTES = 4000000  # of each of two columns
+
+
+def connect(cluster):
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True)
+
+
+def store_of(cluster):
+    (store,) = stores_of(cluster).values()
+    return store["detail"]["store"]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--memory", "128M", eviction="always") as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        yield cluster
+
+
+@pytest.fixture
+def ann(cluster):
+    with connect(cluster) as connection:
+        run(connection, "DROP TABLE IF EXISTS t")
+        yield connection
+
+
+@pytest.mark.parametrize("kind, size", [("MEDIUMBLOB", 400000), ("MEDIUMTEXT", 100000), ("JSON", 20000)])
+def test_a_statement_pays_only_for_the_values_that_it_uses(cluster, ann, kind, size):
+    def cost_of(sql):
+        before = store_of(cluster)
+        run(ann, sql)
+        after = store_of(cluster)
+        return [after[name] - before[name] for name in ("block_read_bytes", "redo_appended_lsn")]
+
+    count, evictions = TABLE_BYTES // size, store_of(cluster)["row_cache"]["evictions"]
+    run(ann, f"CREATE TABLE t (id INT PRIMARY KEY, views INT, u INT UNIQUE, a {kind}, b {kind})")
+    run(ann, f"""SET @v = '"{base64.b64encode(os.urandom(size * 3 // 4)).decode()}"'""")
+    run(ann, "INSERT INTO t VALUES " + ",".join(f"({i}, 0, {i}, @v, @v)" for i in range(count)))
+    assert wait_until(lambda: store_of(cluster)["row_cache"]["evictions"] >= evictions + 4 * count)
+    for sql in ("SELECT id, views FROM t", "SELECT COUNT(*) FROM t WHERE a IS NOT NULL", "UPDATE t SET views = views + 1",
+                "SELECT SUM(x.views + y.views) FROM t x JOIN t y USING (id)"):
+        assert max(cost_of(sql)) < TABLE_BYTES / 4, sql
+    assert TABLE_BYTES / 4 < cost_of("SELECT SUM(LENGTH(a)) FROM t")[0] < TABLE_BYTES * 1.5
+    assert cost_of("UPDATE t SET u = -u")[1] < TABLE_BYTES / 10  # The SQL daemon sends these rows whole.
+    assert TABLE_BYTES < cost_of("UPDATE t SET a = UPPER(@v)")[1] < TABLE_BYTES * 1.2
+    assert run(ann, "SELECT SUM(views), SUM(MD5(a) = MD5(UPPER(@v)) AND MD5(b) = MD5(@v)) FROM t")[0] == (count, count)
+
+
+def test_dirty_and_semi_consistent_reads_see_the_values(cluster, ann):
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, n INT, b TEXT)")
+    run(ann, "INSERT INTO t VALUES (1, 0, CONCAT(SPACE(20000), 'a')), (2, 0, CONCAT(SPACE(20000), 'b'))")
+    run(ann, "BEGIN")
+    run(ann, "UPDATE t SET b = CONCAT(b, 'c') WHERE id = 1")
+    with connect(cluster) as bob:
+        run(bob, "SET innodb_lock_wait_timeout = 1, transaction_isolation = 'READ-UNCOMMITTED'")
+        assert list(run(bob, "SELECT TRIM(b) FROM t")) == [("ac",), ("b",)]
+        assert bob.query("UPDATE t SET n = 1 WHERE b LIKE '%b'") == 1
+        assert bob.query("UPDATE t SET n = 2 WHERE REVERSE(b) REGEXP '^b'") == 1
+        upsert = "INSERT INTO t VALUES (2, 2, CONCAT(SPACE(20000), '%s')) ON DUPLICATE KEY UPDATE n = VALUES(n), b = VALUES(b)"
+        assert [bob.query(upsert % end) for end in "bdd"] == [0, 2, 0]
+
+
+@pytest.mark.parametrize("length", [255, 256, 768])
+def test_a_later_index_has_its_whole_prefix(ann, length):
+    def text(number):
+        return f"CONCAT(REPEAT('é', {length - 1}), {number}, REPEAT('x', 9000))"
+
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, gone TEXT, b TEXT)")
+    run(ann, f"INSERT INTO t VALUES (1, SPACE(9000), {text(1)}), (2, '', {text(2)})")
+    run(ann, "ALTER TABLE t DROP gone, ALGORITHM=INSTANT")
+    run(ann, f"ALTER TABLE t ADD KEY k (b({length})), ALGORITHM=INPLACE, LOCK=NONE")
+    run(ann, f"INSERT INTO t VALUES (3, {text(3)})")
+    for number in (1, 2, 3):
+        assert list(run(ann, f"SELECT id FROM t FORCE INDEX (k) WHERE b = {text(number)}")) == [(number,)]
+    run(ann, f"ALTER TABLE t ADD UNIQUE (b({length}))")
+    assert error_of(ann, f"INSERT INTO t VALUES (4, {text(1)})") == 1062
+    assert run(ann, "CHECK TABLE t")[0][3] == "OK"
