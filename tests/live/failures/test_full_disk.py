@@ -153,6 +153,7 @@ def test_a_transaction_that_is_larger_than_the_disk_fails_alone():
 def test_an_index_that_is_larger_than_the_disk_fails_alone():
     with on_disks(Cluster(*EMBEDDED), {".": SmallDisk("tmpfs", 64)}) as cluster:
         kept = create_tables(cluster)
+        run(cluster, "ALTER TABLE d.big MODIFY v VARBINARY(2000)")  # So long a prefix of a BLOB would rebuild the table.
         run(cluster, "INSERT INTO d.big (v) SELECT RANDOM_BYTES(1000) FROM d.kept a, (SELECT id FROM d.kept LIMIT 60) b")
         assert wait_until(lambda: refusal_of(cluster, "ALTER TABLE d.big ADD KEY (v(1000))"))
         check_rest_works(cluster, kept)
