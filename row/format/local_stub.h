@@ -16,7 +16,7 @@
  * An index that needs more cannot be built from the stored rows (STUB-1). */
 uint32_t local_stub_kept_chars(const struct table_definition *table, uint32_t column);
 /* Cuts the long values of a row or a local stub, which keeps the cuts that it has. Returns `row` if
- * there are none, if the row exceeds LOCAL_ROW_BYTES_MAX, or if its key has no room for a suffix. */
+ * there are none, if the row exceeds LOCAL_ROW_BYTES_MAX, or if its key is too long. */
 struct slice local_stub_of_row(const struct stub_options *options, size_t key_size,
                                struct slice row, struct arena *arena);
 /* Lets a cut of a stub that is not stored yet refer to other parts. */

@@ -8,7 +8,7 @@
  *   part      | ROW_PART: u16 | bytes of the value |
  *   part key  | the row's primary key | tag: u64 | slot: u16 | part number: u16 |
  *
- * A SQL daemon makes the stub of a row of many megabytes. A shard makes that of a shorter row, which
+ * A SQL daemon makes the stub of a row of many megabytes. A shard makes a shorter row's, which
  * is a local stub (local_stub.h). Its cut count has the flag STUB_LOCAL, each cut has a tag of its
  * own, and the parts omit the bytes that the stub has kept.
  *

@@ -25,8 +25,8 @@
 #define READ_BYTES_MAX    (256 * KIB)
 #define RUNNING_COUNT_MAX 64 /* For each class. */
 #define BYTES_PER_BUCKET  (8 * KIB)
-/* Stubs and their parts alternate in a file, and a task for each would cost more than its bytes. A
- * read therefore takes the bytes of a short gap along, and a scan's read jumps over a longer one. */
+/* Stubs and their parts alternate in a file, and a task for each would cost too much. A
+ * read therefore takes the bytes of a short gap along, and a scan jumps over a longer one. */
 #define READ_GAP_BYTES KIB
 #define SCAN_GAP_BYTES (64 * KIB)
 /* A contended store starts no long read beyond this, because the disk knows no classes. */

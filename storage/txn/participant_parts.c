@@ -235,7 +235,7 @@ static struct slice split_part(struct row_split *split, const struct stub_part *
     return buffer_slice(&split->part);
 }
 
-/* Lets a new cut refer to the parts of the replaced row, and returns true, if they have its bytes. */
+/* Lets a new cut share the replaced row's parts, and returns true, if they have its bytes. */
 static bool split_reuse(struct row_split *split, const struct fragment *fragment, uint32_t place,
                         struct slice replaced) {
     const struct stub_cut cut = stub_cut_at(&split->stub, place);
