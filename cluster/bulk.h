@@ -2,12 +2,12 @@
  *
  * The table must be the hidden table of a schema change that the caller has requested, and nothing
  * else may write to it. After any status other than OK, the caller must let that change fail,
- * because the table may have wrong counts and index entries.
+ * because the table may have wrong counts and index entries. No binlog gets the rows.
  *
  * cluster/cluster.h explains the common statuses. Both functions that return one may suspend the
  * fiber, and also return
  *
- *     UNSUPPORTED  Buckets are moving or have moved, the binlog is on, or rows are too heavy (M4).
+ *     UNSUPPORTED  Buckets are moving or have moved, or rows are too heavy (M4).
  *     DUPLICATE    Two rows have the same primary or unique key. Only bulk_load_end detects that.
  *     TRUNCATED    The key of a secondary index is too long.
  */

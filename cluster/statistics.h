@@ -59,5 +59,8 @@ MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct 
  * answer or has not yet finished an earlier writer. */
 MUST_USE enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
                                         const struct table *table, uint64_t *count_out);
+/* Does the same without a table lock, so uncommitted rows and those of moving buckets may count. */
+MUST_USE enum status cluster_estimate_rows(struct cluster *cluster, struct waiter *waiter,
+                                           const struct table *table, uint64_t *count_out);
 
 #endif

@@ -221,8 +221,12 @@ void inspect_fragment_verify(const struct fragment *fragment, struct arena *scra
         verify_row(&verify, ordered_row(&cursor));
     }
     CHECK(verify.row_count == fragment->hash.entry_count);
-    const uint64_t cold_count =
-        fragment_has_cold_rows(fragment) ? fragment->stored_count - verify.committed_count : 0;
+    /* The duplicates of a failed bulk load count as cold rows (FRAGMENT-BULK-3). */
+    const bool is_only_loaded = fragment->bulk_number > 0 && fragment->changed_at == 0 &&
+                                fragment->residency != RESIDENCY_BULK;
+    const uint64_t cold_count = fragment_has_cold_rows(fragment) || is_only_loaded
+                                    ? fragment->stored_count - verify.committed_count
+                                    : 0;
     CHECK(verify.live_count + cold_count == fragment->row_count);
     CHECK(cold_count == fragment->cold_count);
     CHECK(verify.row_bytes == fragment->row_bytes);

@@ -173,12 +173,26 @@ static const char *cold_difference(struct tree_check *check) {
     return sums_differ(check) ? "the files have other entries than their cold rows" : NULL;
 }
 
+/* Returns whether a bulk load has had a key twice, so that the fragment only waits to be dropped
+ * (FRAGMENT-BULK-3). If it were published instead, its first commit would end this exception. */
+static bool load_has_failed(const struct tree_check *check) {
+    uint64_t row_count = 0;
+    if (check->fragment->bulk_number == 0) return false;
+    for (uint32_t i = 0; i < check->rows.count; i++) {
+        const struct lsm_version *newest = &check->rows.list[i].versions[0];
+        if (newest->timestamp > TIMESTAMP_LOWEST) return false;
+        row_count += !newest->is_tombstone && !row_is_part(newest->value);
+    }
+    return row_count < check->fragment->stored_count;
+}
+
 static const char *fragment_difference(struct tree_check *check, const struct fragment *fragment) {
     check->fragment = fragment;
     check->index = 0;
     if (fragment->residency == RESIDENCY_BULK) return NULL; /* FRAGMENT-BULK-1 */
     if (inspect_rows_of(fragment, check->disk, check->arena, &check->rows) != STATUS_OK)
         return unreadable;
+    if (load_has_failed(check)) return NULL;
     for (; check->index < fragment->index_count; check->index++) {
         if (fragment->schema->definition->indexes[check->index].state != INDEX_PUBLIC) continue;
         if (check->index > 0 && fragment->index_health != INDEXES_SOUND) break;

@@ -70,6 +70,7 @@ enum ddl_kind {
  *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
  *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
  *                  TABLE .. SELECT then fills its table, and an ALTER TABLE locks its table again.
+ *                  With DDL_CONFIRMS_LOAD, an ALTER TABLE also gets a BUSY for a bulk load (V15).
  *     logged       What the binlog gets (S5): a Query event, and those for the failure and for the
  *                  success of a CREATE TABLE .. SELECT (A4). Each has a varint size, which is 0 if
  *                  there is none. A change with a `statement` but without this cannot be replayed.
@@ -89,6 +90,7 @@ enum ddl_excess {
     DDL_EXCEEDS_TOTAL = 2,
     DDL_EXCEEDS_MEMORY = 3, /* M6. It needs FORMAT_LEVEL_0_10. */
 };
+#define DDL_CONFIRMS_LOAD 2 /* This value needs FORMAT_LEVEL_0_10. */
 #define DDL_FIELDS(F)                                                                              \
     F(u8, ddl_kind)                                                                                \
     F(u64, nonce)                                                                                  \

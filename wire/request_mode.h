@@ -27,6 +27,9 @@ enum read_flags {
     READ_ONE_OF_EACH = 4,
     /* Releases the lock of a row that the filter rejects, as READ COMMITTED does. */
     READ_RELEASE_FILTERED = 8,
+    /* Without a lock mode, that bit keeps the rows of a long scan out of the cache, even if another
+     * scan has just read them. It needs FORMAT_LEVEL_0_10. */
+    READ_ONCE = 8,
     /* Reads one part of a long row's separately stored values (row/format/stub.h), and is valid
      * only without a lock mode. The requested key is the part's key. The read sees the
      * transaction's own writes below statement_number. */

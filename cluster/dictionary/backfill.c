@@ -27,8 +27,11 @@
 
 #include "base/backoff.h"
 #include "base/grow.h"
+#include "base/hash.h"
 #include "base/planted.h"
+#include "cluster/bulk.h"
 #include "cluster/cluster_private.h"
+#include "cluster/statistics.h"
 #include "cluster/transaction.h"
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
@@ -52,6 +55,11 @@
 #define RETRY_US_MAX 64000
 /* This many lost snapshots give a step a new time limit. */
 #define LOST_SNAPSHOTS_MAX 16
+/* A bulk load costs a flush in each shard, and leaves its rows cold. */
+#define LOAD_ROWS_MIN 32768u
+/* A batch of a bulk load is divided among the shards without yielding. */
+#define LOAD_BATCH_ROWS  512u
+#define LOAD_BATCH_BYTES (128 * KIB)
 
 /* ---- steps ---- */
 
@@ -96,6 +104,10 @@ static bool is_repeated(enum status status) {
            status == STATUS_OLD_SNAPSHOT;
 }
 
+enum status backfill_forbid_repeat(enum status status) {
+    return is_repeated(status) ? STATUS_OLD_SCHEMA : status;
+}
+
 enum status backfill_step(struct backfill *backfill, backfill_work *work, void *context) {
     const uint64_t wait_us = (uint64_t)backfill->wait_s * 1000000;
     uint64_t until_us = backfill->cluster->now_us + wait_us;
@@ -113,43 +125,85 @@ enum status backfill_step(struct backfill *backfill, backfill_work *work, void *
     }
 }
 
-static enum status scan_partition(struct backfill *backfill, const struct backfill_scan *wanted) {
-    const struct partition_set partition = {.places = &wanted->partition, .count = 1};
+/* ---- scans ---- */
+
+struct backfill_cursor {
+    struct backfill *backfill;
+    struct backfill_scan *wanted;
+    struct txn *txn;
+    struct partition_set partition;
+    struct scan *scan; /* That of the current partition, or NULL. */
+    struct scan_batch batch;
+    uint32_t taken_count;
+};
+
+struct backfill_cursor *backfill_cursor_open(struct backfill *backfill, struct backfill_scan *scan,
+                                             struct txn *txn) {
+    struct backfill_cursor *cursor = arena_new(backfill->arena, struct backfill_cursor);
+    *cursor = (struct backfill_cursor){backfill, scan, txn,
+                                       .partition = {.places = &scan->partition, .count = 1}};
+    return cursor;
+}
+
+void backfill_cursor_close(struct backfill_cursor *cursor) {
+    if (cursor->scan != NULL) scan_close(cursor->scan);
+    cursor->scan = NULL;
+}
+
+static enum status cursor_open_partition(struct backfill_cursor *cursor) {
+    const struct backfill *backfill = cursor->backfill;
+    const struct backfill_scan *wanted = cursor->wanted;
     const uint8_t lower = wanted->after.size == 0 ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN;
     struct buffer range = buffer_of(backfill->arena);
     scan_add_range(&range,
                    &(struct pack_range){.flags = lower | RANGE_UPPER_NONE, .lower = wanted->after});
-    const struct scan_spec spec = {.table = wanted->table,
-                                   .position_kind = POSITION_RANGES,
-                                   .positions = buffer_slice(&range),
-                                   .position_count = 1,
-                                   .partitions =
-                                       wanted->table->partitions == NULL ? NULL : &partition,
-                                   .order = SCAN_INDEX_ORDER,
-                                   .reads_ahead = wanted->reads_all,
-                                   .takes_stubs = !wanted->needs_values};
-    struct scan *scan;
-    struct scan_batch batch;
-    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
-    if (status != STATUS_OK) return status;
-    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
-            status = wanted->visit(wanted->context, batch.rows[i].bytes);
-            if (status == STATUS_OK) status = backfill_yield(backfill, i + 1);
-        }
-    scan_close(scan);
+    const struct scan_spec spec = {
+        .table = wanted->table,
+        .position_kind = POSITION_RANGES,
+        .positions = buffer_slice(&range),
+        .position_count = 1,
+        .partitions = wanted->table->partitions == NULL ? NULL : &cursor->partition,
+        .flags = cluster_format_level(backfill->cluster) >= FORMAT_LEVEL_0_10 ? READ_ONCE : 0,
+        .order = SCAN_INDEX_ORDER,
+        .reads_ahead = wanted->reads_all,
+        .takes_stubs = !wanted->needs_values};
+    const enum status status = scan_open(cursor->txn, &spec, backfill->arena, &cursor->scan);
+    if (status != STATUS_OK) cursor->scan = NULL;
     return status;
 }
 
-enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *scan) {
-    const struct table *table = scan->table;
+static enum status cursor_fetch(struct backfill_cursor *cursor) {
+    struct backfill_scan *wanted = cursor->wanted;
+    const struct table *table = wanted->table;
     const uint32_t count = table->partitions == NULL ? 1 : table->definition->partitioning->count;
-    for (; scan->partition < count; scan->partition++) {
-        enum status status = scan_partition(backfill, scan);
+    cursor->taken_count = cursor->batch.count = 0;
+    for (; wanted->partition < count; wanted->partition++) {
+        enum status status = cursor->scan == NULL ? cursor_open_partition(cursor) : STATUS_OK;
+        if (status == STATUS_OK) status = scan_next(cursor->scan, &cursor->batch);
         if (status != STATUS_END) return status;
-        scan->after = SLICE_EMPTY;
+        backfill_cursor_close(cursor);
+        wanted->after = SLICE_EMPTY;
     }
-    return STATUS_OK;
+    return STATUS_END;
+}
+
+enum status backfill_cursor_next(struct backfill_cursor *cursor, struct slice *row_out) {
+    while (cursor->taken_count == cursor->batch.count) {
+        const enum status status = cursor_fetch(cursor);
+        if (status != STATUS_OK) return status;
+    }
+    *row_out = cursor->batch.rows[cursor->taken_count++].bytes;
+    return backfill_yield(cursor->backfill, cursor->taken_count);
+}
+
+enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *scan) {
+    struct backfill_cursor *cursor = backfill_cursor_open(backfill, scan, backfill->txn);
+    enum status status = STATUS_OK;
+    struct slice row;
+    while (status == STATUS_OK && (status = backfill_cursor_next(cursor, &row)) == STATUS_OK)
+        status = scan->visit(scan->context, row);
+    backfill_cursor_close(cursor);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 /* ---- one chunk ---- */
@@ -195,6 +249,7 @@ static enum status chunk_add(struct backfill *backfill, struct chunk *chunk,
 
 static enum status chunk_lock_rows(struct backfill *backfill, struct chunk *chunk,
                                    enum wait_policy wait_policy) {
+    const bool derives = chunk->action == BACKFILL_FROM_SOURCE;
     const struct partition_set partition = {.places = &chunk->keys[0].partition, .count = 1};
     struct buffer points = buffer_of(backfill->arena);
     for (uint32_t i = 0; i < chunk->key_count; i++) scan_add_point(&points, chunk->keys[i].key);
@@ -206,14 +261,14 @@ static enum status chunk_lock_rows(struct backfill *backfill, struct chunk *chun
                                        backfill->source->partitions == NULL ? NULL : &partition,
                                    .lock_mode = LOCK_SHARED,
                                    .wait_policy = wait_policy,
-                                   .takes_stubs = !backfill->needs_values};
+                                   .takes_stubs = !derives || !backfill->needs_values};
     struct scan *scan;
     struct scan_batch batch;
     enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
     if (status != STATUS_OK) return status;
     while (status == STATUS_OK && !chunk->is_full &&
            (status = scan_next(scan, &batch)) == STATUS_OK)
-        status = chunk_add(backfill, chunk, &batch);
+        if (derives) status = chunk_add(backfill, chunk, &batch);
     scan_close(scan);
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -315,19 +370,82 @@ static enum status chunk_delete_equal(struct backfill *backfill, const struct ch
     return chunk_write(backfill, chunk, &spec);
 }
 
+static void chunk_add_deletes(struct backfill *backfill, struct chunk *chunk,
+                              const struct scan_batch *batch) {
+    const size_t bytes_max = chunk_bytes_max(backfill->target->definition);
+    for (uint32_t i = 0; i < batch->count && !chunk->is_full; i++) {
+        const struct slice row = arena_copy(backfill->arena, batch->rows[i].bytes);
+        chunk->locked[chunk->locked_count++] = batch->rows[i].ordinal;
+        chunk->writes[chunk->write_count++] =
+            (struct row_write){.kind = ROW_DELETE, .old_row = row};
+        chunk->bytes += row.size;
+        chunk->is_full = chunk->bytes >= bytes_max || chunk->write_count == chunk->key_count;
+    }
+}
+
+static enum status chunk_delete_keys(struct backfill *backfill, struct chunk *chunk) {
+    struct buffer points = buffer_of(backfill->arena);
+    for (uint32_t i = 0; i < chunk->key_count; i++) scan_add_point(&points, chunk->keys[i].derived);
+    const struct scan_spec spec = {.table = backfill->target,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = buffer_slice(&points),
+                                   .position_count = chunk->key_count,
+                                   .lock_mode = LOCK_EXCLUSIVE,
+                                   .wait_policy = WAIT_NOWAIT,
+                                   .takes_stubs = true};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (!chunk->is_full && (status = scan_next(scan, &batch)) == STATUS_OK)
+        chunk_add_deletes(backfill, chunk, &batch);
+    scan_close(scan);
+    if (status != STATUS_OK && status != STATUS_END) return status;
+    const struct write_spec deletes = {
+        .table = backfill->target, .writes = chunk->writes, .count = chunk->write_count};
+    return chunk_write(backfill, chunk, &deletes);
+}
+
+/* Locks the chunk's rows in the source, if its action needs them. Only the first lock of a chunk
+ * may be waited for (BACKFILL-1). */
+static enum status chunk_begin(struct backfill *backfill, struct chunk *chunk) {
+    /* Many rows of such a list may be deleted, which SKIP LOCKED cannot tell from locked. */
+    const bool needs_all = chunk->action == BACKFILL_DELETE_KEY;
+    if (needs_all ? chunk->key_count == 1 : chunk->keys[0].state == BACKFILL_SKIPPED) {
+        const enum status status = chunk_lock_rows(backfill, chunk, WAIT_TIMEOUT);
+        txn_begin_attempt(backfill->txn);
+        return status;
+    }
+    txn_begin_attempt(backfill->txn);
+    if (needs_all || chunk->action == BACKFILL_FROM_SOURCE)
+        return chunk_lock_rows(backfill, chunk, needs_all ? WAIT_NOWAIT : WAIT_SKIP_LOCKED);
+    chunk_take_given(chunk);
+    return STATUS_OK;
+}
+
+static enum status chunk_change_target(struct backfill *backfill, struct chunk *chunk) {
+    switch (chunk->action) {
+    case BACKFILL_FROM_SOURCE:
+    case BACKFILL_INSERT_GIVEN: return chunk_insert_missing(backfill, chunk);
+    case BACKFILL_DELETE_GIVEN: return chunk_delete_equal(backfill, chunk);
+    case BACKFILL_DELETE_KEY: return chunk_delete_keys(backfill, chunk);
+    }
+    UNREACHABLE();
+}
+
 /* Sets the states of the keys after the commit. A key without a row was either locked or deleted,
  * which only a read that waits can tell. */
 static void chunk_note_done(struct chunk *chunk) {
+    const bool skips = chunk->action == BACKFILL_FROM_SOURCE;
     for (uint32_t i = 0; i < chunk->key_count && !chunk->is_full; i++)
         chunk->keys[i].state =
-            chunk->keys[i].state == BACKFILL_UNTRIED ? BACKFILL_SKIPPED : BACKFILL_DONE;
+            skips && chunk->keys[i].state == BACKFILL_UNTRIED ? BACKFILL_SKIPPED : BACKFILL_DONE;
     for (uint32_t i = 0; i < chunk->locked_count; i++)
         chunk->keys[chunk->locked[i]].state = BACKFILL_DONE;
 }
 
 static enum status chunk_work(struct backfill *backfill, void *context) {
     struct chunk *chunk = context;
-    const bool waits = chunk->keys[0].state == BACKFILL_SKIPPED;
     const uint64_t since_us = backfill->cluster->now_us;
     const uint32_t count = chunk->key_count;
     *chunk = (struct chunk){.action = chunk->action,
@@ -335,17 +453,8 @@ static enum status chunk_work(struct backfill *backfill, void *context) {
                             .key_count = count,
                             .locked = arena_array(backfill->arena, uint32_t, count),
                             .writes = arena_array(backfill->arena, struct row_write, count)};
-    /* Only the first lock of a chunk may be waited for (BACKFILL-1). */
-    if (!waits) txn_begin_attempt(backfill->txn);
-    enum status status = STATUS_OK;
-    if (chunk->action == BACKFILL_FROM_SOURCE)
-        status = chunk_lock_rows(backfill, chunk, waits ? WAIT_TIMEOUT : WAIT_SKIP_LOCKED);
-    else
-        chunk_take_given(chunk);
-    if (waits) txn_begin_attempt(backfill->txn);
-    if (status == STATUS_OK)
-        status = chunk->action == BACKFILL_DELETE_GIVEN ? chunk_delete_equal(backfill, chunk)
-                                                        : chunk_insert_missing(backfill, chunk);
+    enum status status = chunk_begin(backfill, chunk);
+    if (status == STATUS_OK) status = chunk_change_target(backfill, chunk);
     if (status == STATUS_LOCK_NOWAIT) chunk->key_count = MAX(count / 2, 1u);
     if (status != STATUS_OK) return status;
     txn_end_attempt(backfill->txn);
@@ -479,4 +588,67 @@ enum status backfill_table(struct backfill *backfill) {
     call_arena_give(cluster, keys);
     call_arena_give(cluster, position);
     return status;
+}
+
+/* ---- bulk loads ---- */
+
+bool backfill_wants_load(struct cluster *cluster, struct waiter *waiter,
+                         const struct table *source) {
+    uint64_t row_count;
+    return cluster_format_level(cluster) >= FORMAT_LEVEL_0_10 &&
+           cluster_estimate_rows(cluster, waiter, source, &row_count) == STATUS_OK &&
+           row_count > cluster_batch_rows(cluster, LOAD_ROWS_MIN);
+}
+
+/* Transactions either get around the other failures, or report them with the row at fault. */
+static enum status load_outcome(enum status status) {
+    const bool is_final =
+        status == STATUS_OK || status == STATUS_CANCELLED || status == STATUS_DISK_FULL;
+    return is_final ? status : STATUS_OLD_SCHEMA;
+}
+
+/* Returns END after the last batch. */
+static enum status load_batch(struct backfill *backfill, struct bulk_load *load,
+                              backfill_supply *supply, void *context, struct arena *arena) {
+    const uint32_t count_max = cluster_batch_rows(backfill->cluster, LOAD_BATCH_ROWS);
+    struct row_write *writes = arena_array(arena, struct row_write, count_max);
+    enum status status = STATUS_OK;
+    uint32_t count = 0;
+    for (size_t bytes = 0; count < count_max && bytes < LOAD_BATCH_BYTES; count++) {
+        writes[count] = (struct row_write){.kind = ROW_INSERT};
+        status = supply(context, arena, &writes[count].row);
+        if (status != STATUS_OK) break;
+        bytes += writes[count].row.size;
+    }
+    if (status != STATUS_OK && status != STATUS_END) return backfill_forbid_repeat(status);
+    if (backfill->row_count != NULL) *backfill->row_count += count;
+    const enum status added = bulk_load_add(load, writes, count, arena);
+    if (added != STATUS_OK) return load_outcome(added);
+    return status == STATUS_OK ? backfill_yield(backfill, YIELD_ROWS) : status;
+}
+
+enum status backfill_load(struct backfill *backfill, backfill_supply *supply, void *context) {
+    struct cluster *cluster = backfill->cluster;
+    struct bulk_load *load =
+        bulk_load_open(cluster, backfill->waiter, backfill->target, backfill->arena);
+    if (load == NULL) return STATUS_OLD_SCHEMA;
+    struct call_arena *batch = call_arena_take(cluster);
+    enum status status;
+    while ((status = load_batch(backfill, load, supply, context, &batch->arena)) == STATUS_OK)
+        arena_reset(&batch->arena);
+    call_arena_give(cluster, batch);
+    if (status == STATUS_END) status = load_outcome(bulk_load_end(load));
+    bulk_load_close(load);
+    backfill->is_committed = status == STATUS_OK;
+    return status;
+}
+
+/* A shard can lose the end of its log only between two terms. */
+uint64_t backfill_loss_mark(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint64_t mark = 0;
+    if (configuration == NULL || configuration->durability == DURABILITY_SYNC) return 0;
+    for (uint32_t i = 0; i < configuration->shard_count; i++)
+        mark += hash_pair(configuration->shards[i].shard, configuration->shards[i].term);
+    return mark;
 }

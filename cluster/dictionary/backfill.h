@@ -16,6 +16,7 @@
 #include "base/status.h"
 
 struct backfill;
+struct backfill_options;
 struct write_spec;
 
 struct backfill_methods {
@@ -78,16 +79,25 @@ struct backfill_scan {
 /* Returns OK after the last row of the table, or the status that has stopped the scan. */
 MUST_USE enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *scan);
 
+/* The same scan for a caller that pulls the rows, at the snapshot of any transaction. It ignores
+ * `visit`. The cursor lies in the step's arena. */
+struct backfill_cursor *backfill_cursor_open(struct backfill *backfill, struct backfill_scan *scan,
+                                             struct txn *txn);
+/* Returns a row that is valid until the next call, or END. */
+MUST_USE enum status backfill_cursor_next(struct backfill_cursor *cursor, struct slice *row_out);
+void backfill_cursor_close(struct backfill_cursor *cursor);
+
 /* A row of the source whose derived row may be missing. */
 struct backfill_key {
     struct slice key;
-    struct slice derived; /* Only the actions that do not read the source use it. */
+    struct slice derived; /* BACKFILL_FROM_SOURCE does not use it. */
     uint32_t row_number;  /* The row's position in the table, for messages such as "at row 3". */
     uint16_t partition;
     enum { BACKFILL_UNTRIED, BACKFILL_SKIPPED, BACKFILL_DONE } state;
 };
 enum backfill_action {
     BACKFILL_FROM_SOURCE, /* Lock each row that still exists, and insert its derived row. */
+    BACKFILL_DELETE_KEY,  /* Lock each row, and delete the target's row with the key `derived`. */
     /* These two neither read nor lock the source, and need a target without partitions. */
     BACKFILL_INSERT_GIVEN, /* Insert `derived` if its key is free. This suspends BACKFILL-2. */
     BACKFILL_DELETE_GIVEN, /* Delete `derived` if the target has exactly that row. */
@@ -110,5 +120,31 @@ bool backfill_keys_are_full(const struct backfill *backfill, const struct backfi
 MUST_USE enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys);
 /* Inserts the missing derived rows of all rows. */
 MUST_USE enum status backfill_table(struct backfill *backfill);
+
+/* ---- bulk loads, which come before any writer maintains the target (V15) ---- */
+
+/* Returns whether a target should begin with a bulk load, which pays only for a large source. */
+bool backfill_wants_load(struct cluster *cluster, struct waiter *waiter,
+                         const struct table *source);
+/* Makes the next derived row in `arena`, or returns END. */
+typedef enum status backfill_supply(void *context, struct arena *arena, struct slice *derived_out);
+/* Fills the unused target within a step. It returns the errors of `supply`, CANCELLED, DISK_FULL,
+ * or OLD_SCHEMA if the schema change must start again without a bulk load. */
+MUST_USE enum status backfill_load(struct backfill *backfill, backfill_supply *supply,
+                                   void *context);
+/* Turns a status for which backfill_step would repeat its work into OLD_SCHEMA. */
+MUST_USE enum status backfill_forbid_repeat(enum status status);
+/* Returns a number that changes when a shard may have lost a commit that a snapshot has seen (D5).
+ */
+uint64_t backfill_loss_mark(const struct cluster *cluster);
+
+/* Says whether the entries that an index table has already may be those of a bulk load. */
+enum entries_origin { ENTRIES_MAINTAINED, ENTRIES_LOADED };
+/* Works like cluster_backfill. An index in the state INDEX_LOADING is only loaded, and ABORTED then
+ * means that the schema change must start again without a bulk load. */
+MUST_USE enum status index_backfill_run(struct cluster *cluster, struct waiter *waiter,
+                                        const struct table *table,
+                                        const struct backfill_options *options,
+                                        enum entries_origin origin);
 
 #endif

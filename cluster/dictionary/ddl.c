@@ -18,6 +18,7 @@
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/dictionary/backfill.h"
 #include "wire/pack.h"
 
 #define RETRY_US 100000
@@ -88,6 +89,7 @@ struct ddl_call {
     bool caller_helps;
     bool ignores_kill, waits_for_controller;
     struct backfill_options backfill;
+    enum entries_origin entries;
     enum status failure; /* Why the backfill of a unique index has failed, or STATUS_OK. */
 };
 
@@ -139,24 +141,28 @@ static enum status ddl_request(struct ddl_call *call) {
     }
 }
 
-static bool has_write_only_table(const struct table_definition *definition) {
+static bool has_index_table_in(const struct table_definition *definition, enum index_state state) {
     for (uint32_t i = 1; i < definition->index_count; i++)
-        if (index_has_table(&definition->indexes[i]) &&
-            definition->indexes[i].state == INDEX_WRITE_ONLY)
+        if (index_has_table(&definition->indexes[i]) && definition->indexes[i].state == state)
             return true;
     return false;
 }
 
-/* Backfills the table's new index tables, if the job is at that step. */
-static enum status ddl_fill(const struct ddl_call *call) {
+/* Loads or backfills the table's new index tables, if the job is at such a step. Returns END after
+ * a load, because the caller of cluster_ddl has no work in that step. */
+static enum status ddl_fill(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     struct schema *schema = schema_hold(cluster);
     const struct table *table = schema_table_by_id(schema, call->done.table_id);
+    const bool loads = table != NULL && has_index_table_in(table->definition, INDEX_LOADING);
     enum status status = STATUS_OK;
-    if (table != NULL && has_write_only_table(table->definition))
-        status = cluster_backfill(cluster, call->waiter, table, &call->backfill);
+    if (loads || (table != NULL && has_index_table_in(table->definition, INDEX_WRITE_ONLY)))
+        status = index_backfill_run(cluster, call->waiter, table, &call->backfill, call->entries);
     schema_release(cluster, schema);
-    return status;
+    if (!loads || status != STATUS_OK) return status;
+    call->entries = ENTRIES_LOADED;
+    call->backfill.row_count = NULL;
+    return STATUS_END;
 }
 
 /* Clears a KILL from the waiter and remembers it, so that the call can keep waiting. Returns false
@@ -216,8 +222,9 @@ static enum status ddl_exchange(struct ddl_call *call) {
         bool is_done = call->ddl.ddl_kind == DDL_FILLED && call->ddl.based_on == call->done.version;
         if (is_done || call->ddl.ddl_kind == DDL_UNFILLABLE) continue;
         status = ddl_await(call);
-        call->failure = status == STATUS_BUSY ? ddl_fill(call) : STATUS_ABORTED;
-        if (call->failure == STATUS_OK && call->caller_helps) return STATUS_OK;
+        status = status == STATUS_BUSY ? ddl_fill(call) : STATUS_ABORTED;
+        call->failure = status == STATUS_END ? STATUS_OK : status;
+        if (status == STATUS_OK && call->caller_helps) return STATUS_OK;
         if (call->failure == STATUS_CANCELLED && !ddl_defer_kill(call))
             return STATUS_UNKNOWN_OUTCOME;
         ddl_report(call, call->failure, call->done.version);

@@ -99,7 +99,8 @@ struct ddl_change {
      * changes. */
     uint8_t holds_lock;
     /* The change commits only after cluster_ddl has returned BUSY and the caller has continued it.
-     * A change that adds a unique index or a constraint while others write needs this (V12). */
+     * A change that adds a unique index or a constraint while others write needs this (V12).
+     * The value DDL_CONFIRMS_LOAD also asks for a bulk load (V15). */
     uint8_t confirms;
     /* Receives the cause if a new unique index meets a duplicate. It may be NULL. */
     struct ddl_duplicate *duplicate_out;

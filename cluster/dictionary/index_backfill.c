@@ -9,6 +9,9 @@
  *     few missing entries      are inserted under the locks of their rows (backfill.c)
  *     many missing entries     are inserted in key order, without a look at their rows
  *
+ * On a large table, a bulk load of the sorted entries comes first, while writers still ignore the
+ * index (V15). The passes then find only the entries of the rows that have changed since.
+ *
  *   (INDEX-BACKFILL-1) Inserting the missing entries proves nothing. If two rows have the same key,
  *       the writer of the second may delete the entry of the first before the pass meets the
  *       second. If no entry is stale, the index is complete exactly if a snapshot has as many
@@ -275,13 +278,28 @@ static enum status merge_entry(void *context, struct slice entry) {
     return list_run(pass, &pass->stale);
 }
 
-static enum status compare_sorted(struct backfill *backfill, struct pass *pass) {
+/* Opens the sort, adds the entries of all rows, and reads the first one. */
+static enum status rows_sort(struct backfill *backfill, struct pass *pass) {
+    arena_reset(pass->sort_arena);
+    pass->has_next = false;
+    pass->previous_key = buffer_of(backfill->arena);
+    pass->duplicate = SLICE_EMPTY;
+    const size_t unit_count = cluster_batch_rows(backfill->cluster, SORT_UNITS);
+    pass->sort = external_sort_open(
+        &(struct external_sort_options){.arena = pass->sort_arena,
+                                        .files = pass->reader.options->spill_files,
+                                        .waiter = backfill->waiter,
+                                        .memory_bytes = unit_count * SORT_UNIT_BYTES});
     struct backfill_scan rows = {
         .table = backfill->source, .reads_all = true, .visit = sort_row, .context = pass};
+    const enum status status = backfill_scan_run(backfill, &rows);
+    return status == STATUS_OK ? next_advance(pass) : status;
+}
+
+static enum status compare_sorted(struct backfill *backfill, struct pass *pass) {
     struct backfill_scan entries = {
         .table = backfill->target, .reads_all = true, .visit = merge_entry, .context = pass};
-    enum status status = backfill_scan_run(backfill, &rows);
-    if (status == STATUS_OK) status = next_advance(pass);
+    enum status status = rows_sort(backfill, pass);
     if (status == STATUS_OK) status = backfill_scan_run(backfill, &entries);
     while (status == STATUS_OK && pass->has_next) status = next_is_missing(pass);
     if (status != STATUS_OK) return status;
@@ -293,16 +311,7 @@ static enum status compare_work(struct backfill *backfill, void *context) {
     struct pass *pass = context;
     list_clear(&pass->missing);
     list_clear(&pass->stale);
-    arena_reset(pass->sort_arena);
-    pass->has_next = pass->has_differences = pass->is_unchecked = false;
-    pass->previous_key = buffer_of(backfill->arena);
-    pass->duplicate = SLICE_EMPTY;
-    const size_t unit_count = cluster_batch_rows(backfill->cluster, SORT_UNITS);
-    pass->sort = external_sort_open(
-        &(struct external_sort_options){.arena = pass->sort_arena,
-                                        .files = pass->reader.options->spill_files,
-                                        .waiter = backfill->waiter,
-                                        .memory_bytes = unit_count * SORT_UNIT_BYTES});
+    pass->has_differences = pass->is_unchecked = false;
     const enum status status = compare_sorted(backfill, pass);
     external_sort_close(pass->sort);
     return status;
@@ -317,6 +326,28 @@ static enum status clear_work(struct backfill *backfill, void *context) {
     pass->has_next = false;
     const enum status status = backfill_scan_run(backfill, &entries);
     return status == STATUS_OK ? list_run(pass, &pass->stale) : status;
+}
+
+/* ---- loading ---- */
+
+static enum status supply_entry(void *context, struct arena *arena, struct slice *entry_out) {
+    struct pass *pass = context;
+    if (pass->duplicate.size > 0) return report_duplicate(&pass->reader.backfill, pass->duplicate);
+    if (!pass->has_next) return STATUS_END;
+    *entry_out = arena_copy(arena, next_item(pass).derived);
+    return next_advance(pass);
+}
+
+/* Without room for the sort, the index table stays empty, and the later passes fill it. */
+static enum status load_work(struct backfill *backfill, void *context) {
+    struct pass *pass = context;
+    enum status status = rows_sort(backfill, pass);
+    if (status == STATUS_OK)
+        status = backfill_load(backfill, supply_entry, pass);
+    else if (status == STATUS_FULL)
+        status = STATUS_OK;
+    external_sort_close(pass->sort);
+    return status;
 }
 
 /* ---- whole indexes ---- */
@@ -356,6 +387,11 @@ static enum status insert_unsorted(struct pass *pass) {
 
 static enum status pass_run(struct pass *pass, bool *is_complete_out) {
     struct index_build *build = pass->writer;
+    if (build->table->definition->indexes[build->index].state == INDEX_LOADING) {
+        *is_complete_out = true;
+        const enum status loaded = backfill_step(&pass->reader.backfill, load_work, pass);
+        return loaded == STATUS_OLD_SCHEMA ? STATUS_ABORTED : loaded;
+    }
     enum status status = backfill_step(&pass->reader.backfill, compare_work, pass);
     if (status == STATUS_OK && pass->is_unchecked) return STATUS_OK; /* INDEX-BACKFILL-2 */
     if (status == STATUS_OK) {
@@ -393,6 +429,12 @@ static enum status run_passes(struct index_build *build) {
 
 enum status cluster_backfill(struct cluster *cluster, struct waiter *waiter,
                              const struct table *table, const struct backfill_options *options) {
+    return index_backfill_run(cluster, waiter, table, options, ENTRIES_MAINTAINED);
+}
+
+enum status index_backfill_run(struct cluster *cluster, struct waiter *waiter,
+                               const struct table *table, const struct backfill_options *options,
+                               enum entries_origin origin) {
     enum status status = STATUS_OK;
     for (uint32_t i = 1; i < table->definition->index_count && status == STATUS_OK; i++) {
         const struct index_definition *index = &table->definition->indexes[i];
@@ -405,7 +447,8 @@ enum status cluster_backfill(struct cluster *cluster, struct waiter *waiter,
                                     .table = table,
                                     .index = i,
                                     .index_table = &schema_table_of(table)->index_tables[i],
-                                    .options = options};
+                                    .options = options,
+                                    .may_have_stale = origin == ENTRIES_LOADED};
         entry_table_open(&build.entries, table, i);
         status = run_passes(&build);
     }

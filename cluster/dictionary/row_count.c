@@ -19,6 +19,7 @@ struct row_count {
     struct rpc *rpcs;
     uint32_t rpc_count;
     uint64_t rows;
+    bool is_exact;
 };
 
 /* Waits for the replies to all requests that were sent, and adds their rows. */
@@ -45,20 +46,19 @@ static void count_request(struct row_count *count, const struct route_map *map, 
         struct message *message =
             rpc_to_shard(count->cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);
         message->header.map_version = map->versions[i];
-        message->statistics =
-            (struct statistics){.table_id = (uint32_t)table_id, .wants_exact_rows = 1};
+        message->statistics = (struct statistics){.table_id = (uint32_t)table_id,
+                                                  .wants_exact_rows = count->is_exact};
     }
 }
 
-enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
-                               const struct table *table, uint64_t *count_out) {
+static enum status count_run(struct row_count count, const struct table *table,
+                             uint64_t *count_out) {
+    struct cluster *cluster = count.cluster;
     if (cluster->route.configuration == NULL) return STATUS_BUSY;
     struct route_map *map = route_map_hold(route_map_of(&cluster->route, table));
     struct call_arena *call = call_arena_take(cluster);
     uint32_t capacity = REQUESTS_AT_ONCE + map->shard_count;
-    struct row_count count = {.cluster = cluster,
-                              .waiter = waiter,
-                              .rpcs = arena_array(&call->arena, struct rpc, capacity)};
+    count.rpcs = arena_array(&call->arena, struct rpc, capacity);
     struct physical_table physical = {0};
     enum status status = STATUS_OK;
     while (status == STATUS_OK && table_next_physical(table->definition, &physical)) {
@@ -71,4 +71,14 @@ enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
     route_map_release(map);
     *count_out = count.rows;
     return status;
+}
+
+enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
+                               const struct table *table, uint64_t *count_out) {
+    return count_run((struct row_count){cluster, waiter, .is_exact = true}, table, count_out);
+}
+
+enum status cluster_estimate_rows(struct cluster *cluster, struct waiter *waiter,
+                                  const struct table *table, uint64_t *count_out) {
+    return count_run((struct row_count){cluster, waiter, .is_exact = false}, table, count_out);
 }

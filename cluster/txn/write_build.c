@@ -173,6 +173,7 @@ static void entry_delete(struct write_batch *batch, uint32_t index, struct batch
 static void batch_add_entry(struct write_batch *batch, uint32_t index,
                             const struct row_write *write) {
     const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
+    if (definition->state == INDEX_LOADING) return;
     bool takes_entries =
         definition->state != INDEX_DELETE_ONLY &&
         (definition->is_global || !batch->omits_entries || !index_is_uncommitted(definition));

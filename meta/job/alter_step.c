@@ -9,6 +9,7 @@
  *                        prepare                                   commit       clean up
  *     new ordered index  write-only ------------------> (built)    public
  *     new unique index   delete-only -> write-only ---> (built)    public
+ *       on a large table loading -----> write-only ---> (built)    public
  *     new constraint                                    pending    public
  *     new column         (hidden, if a new index needs it)         public
  *     dropped index      public                                    write-only   delete-only, absent
@@ -212,11 +213,17 @@ bool alter_prepare(const struct table_definition *now, const struct table_defini
         return true;
     }
     if (move_indexes(next_out, target, INDEX_DELETE_ONLY, INDEX_WRITE_ONLY, arena)) return true;
+    if (move_indexes(next_out, target, INDEX_LOADING, INDEX_WRITE_ONLY, arena)) return true;
     if (!enforces_early(target) || table_has_pending_constraints(now)) return false;
     (void)move_indexes(next_out, target, INDEX_WRITE_ONLY, INDEX_BUILT, arena);
     add_checks(next_out, target, arena);
     add_foreign_keys(next_out, target, arena);
     return true;
+}
+
+void alter_prepare_load(struct table_definition *next, const struct table_definition *target,
+                        struct arena *arena) {
+    (void)move_indexes(next, target, INDEX_DELETE_ONLY, INDEX_LOADING, arena);
 }
 
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
@@ -225,6 +232,7 @@ bool alter_has_unfilled(const struct table_definition *now, const struct table_d
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (is_missing(target, index)) continue;
+        if (index->state == INDEX_LOADING) return filler == FILLER_REQUESTER;
         /* No backfill starts until all new indexes are write-only. */
         if (index->state == INDEX_DELETE_ONLY) return false;
         bool is_own =
@@ -310,7 +318,8 @@ bool alter_may_prepare(const struct table_definition *now, const struct table_de
 /* Moves an index that is being dropped to its next state. Returns false if it disappears. */
 static bool index_recede(struct index_definition *index) {
     bool is_complete = index->state == INDEX_PUBLIC || index->state == INDEX_BUILT;
-    if (index->state == INDEX_DELETE_ONLY || (!is_complete && !index_has_table(index)))
+    if (index->state == INDEX_DELETE_ONLY || index->state == INDEX_LOADING ||
+        (!is_complete && !index_has_table(index)))
         return false;
     index->state = is_complete ? INDEX_WRITE_ONLY : INDEX_DELETE_ONLY;
     return true;

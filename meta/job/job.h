@@ -23,6 +23,9 @@ enum job_step {
     REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
     /* An online rebuild creates the new table. Writers mirror only their deletes to it so far. */
     REBUILD_DELETE_ONLY = 16,
+    /* These two come before and after that step if the requester fills the table by a bulk load. */
+    REBUILD_LOAD = 17,
+    REBUILD_CATCH_UP = 18,
     /* The rows are copied to the new table. The old table either has no writers left, or all of
      * them maintain the new table. */
     REBUILD_COPY = 2,
@@ -220,6 +223,9 @@ bool alter_may_prepare(const struct table_definition *now, const struct table_de
 /* Computes the next definition before the commit. Returns false if the commit comes next. */
 bool alter_prepare(const struct table_definition *now, const struct table_definition *target,
                    struct arena *arena, struct table_definition *next_out);
+/* Lets the new indexes of such a step begin with a bulk load, instead of delete-only (V15). */
+void alter_prepare_load(struct table_definition *next, const struct table_definition *target,
+                        struct arena *arena);
 /* Returns the definition at the commit point: `target`, plus the dropped indexes in hidden form. */
 struct table_definition alter_commit(const struct table_definition *now,
                                      const struct table_definition *target, struct arena *arena);

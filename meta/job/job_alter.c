@@ -19,7 +19,7 @@
  *       `confirms`, and takes the table lock before it answers the last BUSY.
  *   (JOB-ALTER-4) The requester finds the rows for an index table by snapshot reads. It is asked
  *       only after the table's open writers have ended, because they may have inserted rows while
- *       the index was delete-only.
+ *       the index was delete-only or loading.
  */
 #include "meta/job/job.h"
 #include "meta/state/physical_table.h"
@@ -41,12 +41,13 @@ void job_alter_advance(struct decision *decision, struct schema_job *job,
     const struct table_definition *target = job_definition(job->target, decision->arena);
     struct table_definition next;
     if (alter_prepare(now, target, decision->arena, &next)) {
+        if (job->confirms == DDL_CONFIRMS_LOAD) alter_prepare_load(&next, target, decision->arena);
         step_begin(decision, job, &next, 0);
         return;
     }
     next = alter_commit(now, target, decision->arena);
     /* A SQL daemon that confirms the commit has taken the table lock before doing so. */
-    job->holds_lock |= job->confirms;
+    job->holds_lock |= job->confirms != 0;
     step_begin(decision, job, &next, ALTER_COMMIT);
 }
 

@@ -92,7 +92,7 @@ void rebuild_begin_shards(struct controller *controller, struct running_job *run
     struct table_definition *old = job_definition(job->current, arena);
     run_begin(controller, &running->run, job_scope_of(target));
     const struct physical_change made = {.definition = target, .make = SCHEMA_CREATE};
-    if (job->step == REBUILD_DELETE_ONLY) {
+    if (running->is_online_rebuild) {
         physical_enter(controller, &running->run, &made);
         return;
     }

@@ -2,14 +2,16 @@
  *
  * The new table is the shadow table of the old one, and passes through the states of an F1 index:
  *
- *     DELETE_ONLY  The shards create the shadow table. It is published under a hidden name,
- *     together
- *                  with a definition of the old table that tells writers to delete from it.
- *     COPY         The shadow table becomes write-only. When all statements know it, the requester
- *                  backfills it, and reports success while it holds the table lock.
+ *     LOAD         Writers ignore the shadow table, and the requester fills it by a bulk load.
+ *     DELETE_ONLY  Writers delete from the shadow table.
+ *     CATCH_UP     It becomes write-only. When the earlier writers have ended, the requester
+ *                  replaces the images of the rows that have changed since its load.
+ *     COPY         It is write-only. When all statements know it, the requester inserts the missing
+ *                  images, and reports success while it holds the table lock.
  *
- * The writers maintain the shadow table in the SQL daemons, so the shards get no new definition of
- * the old table, and no step waits for a transaction.
+ * A job has LOAD and CATCH_UP only on request (V15). In its first step, the shards create the
+ * shadow table, which is published under a hidden name. The writers maintain it in the SQL daemons,
+ * so the shards get no new definition of the old table.
  *
  *   (REBUILD-ONLINE-1) The switch relies on the requester's table lock, so it happens only while
  *       the requester is alive.
@@ -18,13 +20,18 @@
  */
 #include "meta/job/job.h"
 
+static uint8_t state_in(enum job_step step) {
+    if (step == REBUILD_LOAD) return INDEX_LOADING;
+    return step == REBUILD_DELETE_ONLY ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
+}
+
 void rebuild_online_begin(struct decision *decision, struct schema_job *job,
                           const struct table_definition *old, struct slice conversion) {
-    const struct table_shadow shadow = {job->table_id, INDEX_DELETE_ONLY, conversion};
+    job->step = job->confirms == DDL_CONFIRMS_LOAD ? REBUILD_LOAD : REBUILD_DELETE_ONLY;
+    const struct table_shadow shadow = {job->table_id, state_in(job->step), conversion};
     struct table_definition *target = job_definition(job->target, decision->arena);
     struct table_definition next = *old;
     next.shadow = &shadow;
-    job->step = REBUILD_DELETE_ONLY;
     job->version = decision_next_version(decision);
     target->schema_version = job->version;
     job->target = definition_bytes_of(target, decision->arena);
@@ -43,13 +50,12 @@ static void publish_old(struct decision *decision, struct schema_job *job,
     decision_put_table(decision, job->old_table_id, old->next_index_id, job->current);
 }
 
-static void publish_state(struct decision *decision, struct schema_job *job,
-                          enum index_state state) {
+static void publish_step(struct decision *decision, struct schema_job *job, enum job_step step) {
     struct table_shadow shadow = *job_definition(job->current, decision->arena)->shadow;
-    shadow.state = (uint8_t)state;
+    shadow.state = state_in(step);
     publish_old(decision, job, &shadow);
     job->phase = JOB_DRAIN;
-    job->step = state == INDEX_DELETE_ONLY ? REBUILD_DELETE_ONLY : REBUILD_COPY;
+    job->step = (uint8_t)step;
     job_store(decision, job);
 }
 
@@ -64,7 +70,7 @@ static void publish_shadow(struct decision *decision, struct schema_job *job) {
             added[count++] = shadow->foreign_keys[i];
     shadow->foreign_keys = added;
     shadow->foreign_key_count = count;
-    publish_state(decision, job, INDEX_DELETE_ONLY);
+    publish_step(decision, job, job->step);
     rebuild_publish_copy(decision, shadow, job->next_index_id);
 }
 
@@ -88,6 +94,19 @@ static enum status failure_of(const struct controller *controller,
     return job_given_up(controller, running);
 }
 
+/* Returns whether all transactions have ended that wrote with an earlier definition. A snapshot
+ * would not show their rows, and they have not replaced the loaded images. */
+static bool writers_have_ended(struct controller *controller, struct running_job *running,
+                               struct arena *arena) {
+    if (!job_is_drained(controller, running)) return false;
+    if (!running->run.is_active) {
+        const struct table_definition *old = job_definition(running->job.current, arena);
+        run_begin(controller, &running->run, job_scope_of(old));
+        job_await_writers(running, old, 0);
+    }
+    return run_is_done(&running->run);
+}
+
 bool rebuild_online_decide(struct controller *controller, struct running_job *running,
                            struct decision *decision) {
     struct schema_job job = running->job;
@@ -97,9 +116,19 @@ bool rebuild_online_decide(struct controller *controller, struct running_job *ru
     } else if (job.phase == JOB_SHARDS) {
         if (!run_is_done(&running->run)) return false;
         publish_shadow(decision, &job);
+    } else if (job.step == REBUILD_LOAD) {
+        running->is_ready = true;
+        if (!job_is_filled(controller, running)) return false;
+        publish_step(decision, &job, REBUILD_DELETE_ONLY);
     } else if (job.step == REBUILD_DELETE_ONLY) {
         if (!job_is_drained(controller, running)) return false;
-        publish_state(decision, &job, INDEX_WRITE_ONLY);
+        publish_step(decision, &job,
+                     job.confirms == DDL_CONFIRMS_LOAD ? REBUILD_CATCH_UP : REBUILD_COPY);
+    } else if (job.step == REBUILD_CATCH_UP) {
+        running->is_ready =
+            running->is_ready || writers_have_ended(controller, running, decision->arena);
+        if (!job_is_filled(controller, running)) return false;
+        publish_step(decision, &job, REBUILD_COPY);
     } else {
         if (!job_is_filled(controller, running)) return false;
         rebuild_switch(controller, running, decision);

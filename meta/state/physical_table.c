@@ -202,6 +202,7 @@ struct table_definition physical_for_shards(const struct table_definition *defin
     for (uint32_t i = 0; i < definition->index_count; i++) {
         indexes[i] = definition->indexes[i];
         if (indexes[i].state == INDEX_BUILT) indexes[i].state = INDEX_PUBLIC;
+        if (indexes[i].state == INDEX_LOADING) indexes[i].state = INDEX_DELETE_ONLY;
     }
     shown.indexes = indexes;
     return shown;

@@ -391,7 +391,7 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
     const struct index_definition *index = &table->indexes[place];
     bool is_primary = index->kind == INDEX_PRIMARY;
     if (is_primary != (place == 0) || index->kind > INDEX_INVERTED) return false;
-    if (index->state > INDEX_BUILT || !name_legal(index->name)) return false;
+    if (index->state > INDEX_LOADING || !name_legal(index->name)) return false;
     if (index->part_count == 0 || index->part_count > INDEX_PART_COUNT_MAX) return false;
     for (uint16_t i = 0; i < index->part_count; i++) {
         if (!part_legal(table, &index->parts[i], index->kind)) return false;

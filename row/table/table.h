@@ -124,6 +124,8 @@ enum index_state {
     /* The index is complete, but its ALTER TABLE has not committed yet. Only the foreign keys that
      * the same statement adds may read it. */
     INDEX_BUILT = 3,
+    /* Writers ignore the index table, because a bulk load is filling it (V15). */
+    INDEX_LOADING = 4,
 };
 enum index_part_flag {
     INDEX_PART_DESCENDING = 1,
@@ -362,7 +364,7 @@ struct table_slots {
  */
 struct table_shadow {
     uint64_t table_id; /* 0 in the ALTER's request, until the controller assigns an id */
-    uint8_t state;     /* INDEX_DELETE_ONLY or INDEX_WRITE_ONLY */
+    uint8_t state;     /* INDEX_LOADING, INDEX_DELETE_ONLY or INDEX_WRITE_ONLY */
     /* How a row is converted to its image. Only the SQL daemons read it (sql/dml/image.h). */
     struct slice conversion;
 };

@@ -426,7 +426,7 @@ static void take_shadow(struct decoder *decoder, struct table_definition *table)
     if ((table->options & HAS_SHADOW) == 0) return;
     struct table_shadow *shadow = arena_new(decoder->arena, struct table_shadow);
     shadow->table_id = take_number(decoder, UINT64_MAX);
-    shadow->state = (uint8_t)take_number(decoder, INDEX_WRITE_ONLY);
+    shadow->state = (uint8_t)take_number(decoder, INDEX_LOADING);
     shadow->conversion = take_text(decoder);
     table->options &= ~HAS_SHADOW;
     table->shadow = shadow;

@@ -378,10 +378,13 @@ static const struct ast_name *new_name_of(const struct ast_alters *actions) {
     return NULL;
 }
 
-/* Makes one attempt at the statement. Sets *leaves_columns_out if hidden columns are left unused.
- */
+/* These fields of struct ddl_alter outlast one attempt at the statement. */
+struct alter_attempts {
+    bool leaves_columns, may_load;
+};
+
 static enum status alter_try(struct session *session, const struct ast_alter_table *ast,
-                             bool *leaves_columns_out) {
+                             struct alter_attempts *attempts) {
     struct ddl_alter alter;
     struct alter_clauses clauses = {0};
     enum status status = alter_clauses_of(session, ast, &clauses);
@@ -393,6 +396,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
     alter.validates = ast->validation == AST_YES;
+    alter.may_load = attempts->may_load;
     alter.omits_lost = ast->omits_lost;
     alter.only_drops_keys = only_drops_keys(&ast->actions);
     ddl_place_open(&alter, ast->actions.count);
@@ -404,7 +408,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     if (status == STATUS_END) return STATUS_OK;
     if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
     if (status == STATUS_OK) status = alter_send(&alter, &ast->actions, &clauses);
-    *leaves_columns_out = alter.leaves_columns;
+    *attempts = (struct alter_attempts){alter.leaves_columns, alter.may_load};
     if (status == STATUS_OK && alter.rename_to != NULL) status = alter_rename(&alter, &ast->table);
     return status;
 }
@@ -418,9 +422,8 @@ static enum status alter_tidy(struct session *session, const struct ast_name *na
     const struct ast_alter_table nothing = {.table = *name};
     const struct slice source = session->frame->source;
     const struct slice tag = session->history_tag;
-    bool leaves_columns;
     session->frame->source = session->history_tag = SLICE_EMPTY;
-    enum status status = alter_try(session, &nothing, &leaves_columns);
+    enum status status = alter_try(session, &nothing, &(struct alter_attempts){0});
     session->frame->source = source;
     session->history_tag = tag;
     return status;
@@ -448,14 +451,14 @@ static enum status drop_uncommitted_columns(struct session *session, const struc
 
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {
     enum status status = STATUS_OLD_SCHEMA;
-    bool leaves_columns = false;
+    struct alter_attempts attempts = {.may_load = true};
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
         status = drop_uncommitted_columns(session, &ast->table);
-        if (status == STATUS_OK) status = alter_try(session, ast, &leaves_columns);
+        if (status == STATUS_OK) status = alter_try(session, ast, &attempts);
     }
     if (status == STATUS_OLD_SCHEMA) return ddl_refused(session, status);
     if (status != STATUS_OK) return status;
-    if (leaves_columns) alter_drop_unused_columns(session, &ast->table);
+    if (attempts.leaves_columns) alter_drop_unused_columns(session, &ast->table);
     session->frame->answer->info = slice_of_text(
         arena_printf(session->frame->arena, "Records: %llu  Duplicates: 0  Warnings: %u",
                      (unsigned long long)session->frame->answer->affected_rows,

@@ -149,7 +149,7 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
                                               const struct table_definition *definition);
 /* Fills the table's shadow table. After OK, the shadow table is complete and the session has locked
  * the table. The statuses without an error are those of rebuild.h. */
-MUST_USE enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id,
-                                        uint64_t *row_count_out);
+MUST_USE enum status alter_rebuild_rows(const struct ddl_alter *alter,
+                                        const struct ddl_change *change, uint64_t *row_count_out);
 
 #endif

@@ -5,6 +5,7 @@
  */
 #include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
+#include "cluster/dictionary/backfill.h"
 #include "cluster/statistics.h"
 #include "cluster/table.h"
 #include "sql/ddl/alter.h"
@@ -93,6 +94,22 @@ static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change
     return status == STATUS_OK ? alter_confirm(alter, change, violation_count) : status;
 }
 
+/* Returns whether the new stored tables of `wanted` begin with a bulk load (V15). Only commits are
+ * checked against the size limits of STORAGE MEMORY and of replicated tables. */
+static bool wants_load(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    struct session *session = alter->table.session;
+    const struct table *old = schema_table_by_id(session->schema, alter->old->id);
+    return alter->may_load && old != NULL &&
+           (wanted->options & (TABLE_STORAGE_MEMORY | TABLE_REPLICATED)) == 0 &&
+           backfill_wants_load(session_cluster(session), session->waiter, old);
+}
+
+static bool adds_index_table(const struct table_definition *pending) {
+    for (uint32_t i = 1; i < pending->index_count; i++)
+        if (pending->indexes[i].id == 0 && index_has_table(&pending->indexes[i])) return true;
+    return false;
+}
+
 enum status alter_in_place(struct ddl_alter *alter, const struct table_definition *pending) {
     struct session *session = alter->table.session;
     struct ddl_copying step;
@@ -108,7 +125,14 @@ enum status alter_in_place(struct ddl_alter *alter, const struct table_definitio
     if (status == STATUS_OK && alter_may_be_violated(pending))
         status = alter_count_violations(alter, &violation_count);
     if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
+    if (adds_index_table(pending) && wants_load(alter, pending))
+        change.confirms = DDL_CONFIRMS_LOAD;
     status = alter_change(alter, &change);
+    if (status == STATUS_ABORTED && change.confirms == DDL_CONFIRMS_LOAD &&
+        alter->table.diagnostics->error.number == 0) {
+        alter->may_load = false;
+        return STATUS_OLD_SCHEMA;
+    }
     while (status == STATUS_BUSY) {
         enum status outcome = prepare_step(alter, &change, violation_count, entry_bytes);
         /* A failure that is not due to the rows does not wait for the rollback. */
@@ -140,8 +164,8 @@ static enum status alter_by_copy(struct ddl_alter *alter,
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
-/* Rebuilds the table while others write to it. The controller answers BUSY once all writers
- * maintain the new table. Returns UNSUPPORTED, without an error, if a row needs a blocking copy. */
+/* Rebuilds the table while others write to it. The controller answers BUSY once the new table
+ * may be filled. Returns UNSUPPORTED, without an error, if a row needs a blocking copy. */
 static enum status alter_by_online_rebuild(struct ddl_alter *alter,
                                            const struct table_definition *definition) {
     struct session *session = alter->table.session;
@@ -150,9 +174,14 @@ static enum status alter_by_online_rebuild(struct ddl_alter *alter,
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, &request);
     change.copying = &copying;
     take_rename(alter, &change);
+    /* The writers of a new foreign key's parent would change the table during its load (MIRROR-5).
+     */
+    if (!alter->adds_foreign_key && wants_load(alter, definition))
+        change.confirms = DDL_CONFIRMS_LOAD;
     enum status status = ddl_change_locked(session, DDL_LOCK_ONLINE, change.name, &change);
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    status = alter_rebuild_rows(alter, copying.copy_id, &session->frame->answer->affected_rows);
+    status = alter_rebuild_rows(alter, &change, &session->frame->answer->affected_rows);
+    alter->may_load = false;
     enum status switched = dictionary_copied(session, &copying, status);
     if (status != STATUS_OK && switched != STATUS_UNKNOWN_OUTCOME) return status;
     return alter_refused(session, &change, switched);

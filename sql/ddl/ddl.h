@@ -121,6 +121,7 @@ struct ddl_alter {
     bool lowers_counter;
     bool is_replayed;      /* The definition is that of another cluster's ALTER (alter_replay.c). */
     bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
+    bool may_load;         /* A bulk load may be tried (V15). It is cleared when one has failed. */
 };
 
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,

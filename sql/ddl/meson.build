@@ -39,6 +39,7 @@ sources = files(
     'foreign_key.c',
     'foreign_key_fit.c',
     'rebuild.c',
+    'rebuild_load.c',
     'reconcile.c',
     'role.c',
     'replica_alter.c',

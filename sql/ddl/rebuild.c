@@ -7,6 +7,8 @@
  *                        ^                    |
  *                        '--- reconcile <-- unlock
  *
+ * On a large table, a bulk load takes the place of the backfill (rebuild_load.c).
+ *
  *   (DDL-REBUILD-1) Every row of the shadow table is the image of a current row, and no two of them
  *       are equal. If the shadow table has as many rows as the table, every row thus has its image.
  *   (DDL-REBUILD-2) Writers wait only while the table is locked. Nothing that happens under the
@@ -333,8 +335,9 @@ static enum status failure_of(struct rebuild *rebuild, enum status status) {
     return status;
 }
 
-enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id,
+enum status alter_rebuild_rows(const struct ddl_alter *alter, const struct ddl_change *change,
                                uint64_t *row_count_out) {
+    const uint64_t shadow_id = change->copying->copy_id;
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
     const struct ddl_lock lock = lock_of(alter, schema_table_by_id(session->schema, shadow_id));
@@ -346,7 +349,9 @@ enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id
     struct cut_over cut_over = {.lowers_counter = alter->lowers_counter};
     session_stage_begin(session, STAGE_COPY, old);
     rebuild.backfill.row_count = &session->stage->rows_done;
-    enum status status = rebuild_report(&rebuild, backfill_table(&rebuild.backfill));
+    enum status status = change->confirms == DDL_CONFIRMS_LOAD
+                             ? rebuild_load_run(&rebuild, change->copying)
+                             : rebuild_report(&rebuild, backfill_table(&rebuild.backfill));
     rebuild.backfill.row_count = NULL;
     rebuild.is_first_pass = false;
     if (status == STATUS_OK) status = validate_parents(&rebuild, &lock);

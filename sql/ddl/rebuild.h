@@ -5,7 +5,7 @@
  * shadow table, and a row's image is the row in that new definition (sql/dml/image.h).
  *
  * A function that fails has put its error into the session's diagnostics, except for
- *     OLD_SCHEMA   a writer has marked the shadow table as stale, so the ALTER must start again
+ *     OLD_SCHEMA   the shadow table is stale or its load has failed, so the ALTER must start again
  *     UNSUPPORTED  a row needs a generated value, which only a blocking copy can give it
  */
 #ifndef SQL_DDL_REBUILD_H
@@ -42,6 +42,8 @@ MUST_USE enum status rebuild_report(const struct rebuild *rebuild, enum status s
 MUST_USE enum status rebuild_count_settled(struct session *session, const struct table *table,
                                            uint64_t until_us, uint64_t *count_out);
 
+/* Fills the shadow table by a bulk load, and takes the job on to its step COPY (V15). */
+MUST_USE enum status rebuild_load_run(struct rebuild *rebuild, struct ddl_copying *copying);
 /* Finds the rows without an image, and either backfills them or reports why they can have none. */
 MUST_USE enum status reconcile_run(struct rebuild *rebuild);
 

@@ -273,7 +273,8 @@ static enum status mark_stale(struct dml_mirror *mirror) {
 
 enum status dml_mirror_writes(struct dml_mirror *mirror, const struct write_spec *spec) {
     txn_end_attempt(mirror->execution->context->txn);
-    if (mirror->is_stale) return STATUS_OK;
+    if (mirror->is_stale || mirror->table->definition->shadow->state == INDEX_LOADING)
+        return STATUS_OK;
     if (mirror->maker == NULL) return mark_stale(mirror);
     const bool has_replaced = spec->made_out != NULL && spec->made_out->count > 0;
     const struct row_write *writes = has_replaced ? spec->made_out->items : spec->writes;

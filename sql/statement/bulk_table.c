@@ -43,9 +43,8 @@ static enum status log_nothing(struct session *session, struct ddl_change *chang
 enum status bulk_table_report(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNSUPPORTED)
-        return bulk_table_refuse(
-            session,
-            "while buckets move, while the binlog is on, or of rows with very many index entries");
+        return bulk_table_refuse(session,
+                                 "while buckets move, or of rows with very many index entries");
     if (status == STATUS_DUPLICATE)
         return diagnostics_error_text(session->frame->diagnostics, ER_DUP_ENTRY,
                                       "Two of the rows have the same primary or unique key");

@@ -230,7 +230,7 @@ static enum status request_run(struct shard *shard, const struct message *messag
     enum status status =
         schema_use(&shard->schema, bulk->table_id, message->header.schema_version, &table);
     if (status != STATUS_OK) return status;
-    if (shard_has_binlog(shard) || table->use_count > 0) return STATUS_UNSUPPORTED;
+    if (table->use_count > 0) return STATUS_UNSUPPORTED;
     if (table->layout->is_movable &&
         (message->header.map_version != shard->ownership.version || !move_is_settled(shard)))
         return STATUS_UNSUPPORTED; /* BULK-2 */

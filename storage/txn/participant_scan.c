@@ -634,7 +634,9 @@ static inline struct fragment_scan fragment_scan_of(const struct position_scan *
         .upper = range->upper,
         .view = scan->view,
         /* A locking scan may pass a range twice within one statement (X15). */
-        .ghosts = scan->lock_mode == LOCK_NONE ? &scan->run->shard->store->ghosts : NULL,
+        .ghosts = scan->lock_mode == LOCK_NONE && (scan->flags & READ_ONCE) == 0
+                      ? &scan->run->shard->store->ghosts
+                      : NULL,
         .omits_rows = scan->only_counts || scan->is_index_only,
         .omits_lost = scan->omits_lost,
         .decodes_entries = scan->is_index_only,

@@ -122,9 +122,7 @@ WRITES = (
     "BEGIN", "DELETE FROM {t} WHERE id = 4", "SAVEPOINT s", "UPDATE {t} SET code = 7006 WHERE id = 5", "ROLLBACK TO s", "COMMIT",
     "BEGIN", "UPDATE {t} SET code = 7007 WHERE id = 6", "ROLLBACK",
 )
-
-
-@pytest.mark.parametrize("change", (
+CHANGES = (
     "MODIFY n BIGINT, MODIFY note VARCHAR(30) CHARACTER SET latin1",
     "DROP PRIMARY KEY, ADD PRIMARY KEY (code)",
     "DROP PRIMARY KEY",
@@ -132,7 +130,10 @@ WRITES = (
     "ADD COLUMN twice INT AS (n * 2) STORED, ADD COLUMN label VARCHAR(40) DEFAULT (CONCAT(note, '!')), ADD UNIQUE (code)",
     "ADD COLUMN shard INT AS (code % 7) STORED NOT NULL, DROP PRIMARY KEY, ADD PRIMARY KEY (shard, id), ADD FULLTEXT (note)",
     "PARTITION BY HASH (id) PARTITIONS 5",
-))
+)
+
+
+@pytest.mark.parametrize("change", CHANGES)
 def test_every_kind_of_write_reaches_the_new_table(connect, change):
     client = connect()
     with rebuilding(connect, change) as alter:
@@ -353,3 +354,67 @@ def test_a_writer_ahead_of_the_backfill_causes_no_duplicate(connect, change):
         client(f"UPDATE t SET n = n + 1, note = CONCAT('w', n) WHERE id = {ROWS}")
     assert alter.error is None
     assert client("CHECK TABLE t")[0][3] == "OK"
+
+
+@pytest.fixture(scope="module")
+def bulk_cluster():
+    """With these batches, the test's table counts as large, so its ALTERs begin with a bulk load (V15)."""
+    with Cluster("--shards", "2", "--sql", "1", "--batch-rows", "200", "--binlog") as cluster:
+        cluster.mysql("CREATE DATABASE test")
+        yield cluster
+
+
+@pytest.fixture
+def bulk_port(bulk_cluster):
+    return bulk_cluster.sql_ports()[0]
+
+
+def alter_with_writes(port, change, writes, elements=", PRIMARY KEY (id)"):
+    """Makes the writes in a transaction that begins during the load, and that holds the catch-up back."""
+    client, changer = Client(port), Client(port)
+    for _ in range(20):  # The writer can come too late.
+        make_table(client, elements)
+        before = client("SHOW CREATE TABLE t")
+        alter = Alter(changer, change)
+        while alter.is_alive() and not alter.state(client).startswith(("copy to tmp table", "altering table")):
+            pass
+        client("BEGIN", "UPDATE t SET n = 0 WHERE id = 3999")
+        if client("SHOW CREATE TABLE t") == before:
+            break
+        client("ROLLBACK")
+        alter.join(300)
+    else:
+        pytest.fail("the ALTER never waited for the writer")
+    on_both(client, *writes, "UPDATE {t} SET n = 0 WHERE id = 3999")
+    client("COMMIT")
+    alter.join(300)
+    assert not alter.is_alive()
+    return client, alter.error
+
+
+@pytest.mark.parametrize("change, elements", [(change, ", PRIMARY KEY (id)") for change in (*CHANGES, "ADD UNIQUE (code)")] +
+                         [("MODIFY n BIGINT", ", body LONGTEXT DEFAULT (IF(id IN (1, 7, 3000), REPEAT('x', 2200000), '')), PRIMARY KEY (id)")])
+def test_the_writes_during_a_bulk_load_are_caught_up(bulk_port, change, elements):
+    client, error = alter_with_writes(bulk_port, change, WRITES[:WRITES.index("BEGIN")], elements)
+    assert error is None
+    assert_like_model(client, change)
+
+
+@pytest.mark.parametrize("change", ("ADD UNIQUE (code)", "MODIFY n BIGINT, ADD UNIQUE (code)", "DROP PRIMARY KEY, ADD PRIMARY KEY (code)"))
+def test_a_duplicate_from_during_or_before_a_bulk_load_is_named(bulk_port, change):
+    client, error = alter_with_writes(bulk_port, change, ["UPDATE {t} SET code = 8 WHERE id = 3000"])
+    assert error[0] == 1062 and "'8' for key 't." in error[1]
+    with pytest.raises(pymysql.err.IntegrityError, match="'8' for key 't."):
+        client(f"ALTER TABLE t {change}")
+
+
+@pytest.mark.parametrize("change", ("ADD UNIQUE (code)", "MODIFY n BIGINT"))
+def test_a_large_table_is_not_copied_in_transactions(bulk_cluster, bulk_port, change):
+    def commits():
+        return sum(node["detail"]["cluster"]["commits"] for node in bulk_cluster.status() if node["role"] == "sql")
+
+    client = Client(bulk_port)
+    make_table(client, ", PRIMARY KEY (id)")
+    before = commits()
+    client(f"ALTER TABLE t {change}")
+    assert commits() - before < ROWS // 200
