@@ -307,4 +307,4 @@ def test_a_backfill_pauses_for_clients(one_shard):
     altering = watch.pool.submit(run, watch.app, "ALTER TABLE t ADD UNIQUE (v)")
     while not altering.done():
         run(watch.other, "SELECT v FROM t WHERE id = 1")
-    assert {"Throttle_wait", "Schema_change_wait"} <= set(next(entry for entry in slow_entries(watch.reader) if "ALTER" in entry["sql"]))
+    assert {"Cpu_queue_wait", "Schema_change_wait"} <= set(next(entry for entry in slow_entries(watch.reader) if "ALTER" in entry["sql"]))
