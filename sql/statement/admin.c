@@ -162,6 +162,7 @@ struct maintenance {
     bool checks;   /* CHECK and REPAIR read the whole table. */
     bool counts;   /* ANALYZE refreshes the statistics. */
     bool salvages; /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
+    bool has_lost; /* The table had some that could not be read. */
 };
 
 /* Counts the table's rows through one of its indexes. */
@@ -226,7 +227,8 @@ static enum status check_index_tables(struct session *session, const struct tabl
 }
 
 /* Counts the rows through the primary key and through each index, and sets *damage_out if the
- * counts differ. All counts use one snapshot, because other sessions may be writing. */
+ * counts differ or a file is unreadable. All counts use one snapshot, because other sessions may
+ * be writing. */
 static enum status check_table(struct session *session, const struct table *table,
                                const char **damage_out) {
     const struct table_definition *definition =
@@ -244,7 +246,12 @@ static enum status check_table(struct session *session, const struct table *tabl
                              (unsigned long long)found, (unsigned long long)rows);
     }
     transaction_end_reading(session);
-    return status;
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (status == STATUS_OK || diagnostics->error.number != ER_ERROR_ON_READ) return status;
+    const char *text = cluster_read_failure(session_cluster(session));
+    *damage_out = arena_printf(session->frame->arena, "%s", text[0] != '\0' ? text : "Corrupt");
+    diagnostics_clear(diagnostics);
+    return STATUS_OK;
 }
 
 static enum status maintain_row(struct session *session, const struct maintenance *what,
@@ -271,7 +278,7 @@ static enum status maintain_row(struct session *session, const struct maintenanc
         const struct value note[] = {row[0], row[1], text_value("warning"),
                                      text_value("Any rows that no replica could read were given "
                                                 "up. The binlog has no events for them.")};
-        if (status == STATUS_OK && what->salvages)
+        if (status == STATUS_OK && what->has_lost)
             status = answer_row(session, note, ARRAY_COUNT(note));
         if (status != STATUS_OK) return status;
         if (damage != NULL) row[2] = text_value("error");
@@ -340,17 +347,22 @@ static enum status force_run(struct session *session, struct ast_alter_table alt
 }
 
 /* Copies a table without its lost rows (R17). The copy fails at damage for which the replicas are
- * still being asked, so it is tried a few times. */
-static enum status salvage_table(struct session *session, const struct ast_name *name) {
+ * still being asked, so it is tried a few times. The first attempt omits nothing. */
+static enum status salvage_table(struct session *session, const struct ast_name *name,
+                                 const struct table *table, bool *has_lost_out) {
     enum { ATTEMPTS_MAX = 5, PAUSE_US = 200000 };
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct cluster *cluster = session_cluster(session);
     if (cluster_format_level(cluster) < FORMAT_LEVEL_0_10)
         return diagnostics_unsupported(diagnostics, "USE_FRM before the upgrade is finished");
-    const struct ast_alter_table alter = {
-        .table = *name, .algorithm = SLICE_LITERAL("COPY"), .omits_lost = true};
-    for (uint32_t attempt = 1;; attempt++) {
-        enum status status = force_run(session, alter);
+    const struct table_definition *names = names_copy(session->frame->arena, table->definition);
+    struct ast_alter_table alter = {.table = *name, .algorithm = SLICE_LITERAL("COPY")};
+    transaction_begin_reading(session);
+    enum status status = count_rows(session, names, 0, &(uint64_t){0});
+    transaction_end_reading(session);
+    for (uint32_t attempt = 0;; attempt++) {
+        *has_lost_out = alter.omits_lost = attempt > 0;
+        if (status == STATUS_OK) status = force_run(session, alter);
         if (diagnostics->error.number != ER_ERROR_ON_READ || attempt == ATTEMPTS_MAX) return status;
         diagnostics_clear(diagnostics);
         const uint64_t until_us = session->waiter->now_us + ((uint64_t)PAUSE_US << attempt);
@@ -363,14 +375,14 @@ static enum status salvage_table(struct session *session, const struct ast_name 
 /* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
  * OPTIMIZE also does so if it has used row versions, which a rebuild makes available again. Other
  * tables have nothing to gain, because the shards reclaim space continuously. */
-static enum status rebuild_table(struct session *session, const struct maintenance *what,
+static enum status rebuild_table(struct session *session, struct maintenance *what,
                                  const struct ast_name *name) {
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
     const struct table *table = catalog_find(session, database, name->object);
     if (table == NULL) return STATUS_OK;
-    if (what->salvages) return salvage_table(session, name);
+    if (what->salvages) return salvage_table(session, name, table, &what->has_lost);
     if (!cluster_has_lost_entries(session_cluster(session), table) &&
         (what->checks || table_row_version(table->definition) == 0))
         return STATUS_OK;
@@ -393,13 +405,16 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status =
         statement->kind == AST_OPTIMIZE_TABLE ? read_only_check(session) : STATUS_OK;
+    struct maintenance *tables =
+        arena_array(session->frame->arena, struct maintenance, maintain->tables.count);
+    for (uint32_t i = 0; i < maintain->tables.count; i++) tables[i] = what;
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         if (statement->kind == AST_OPTIMIZE_TABLE || statement->kind == AST_REPAIR_TABLE)
-            status = rebuild_table(session, &what, &maintain->tables.items[i]);
+            status = rebuild_table(session, &tables[i], &maintain->tables.items[i]);
     if (status != STATUS_OK) return status;
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
-        status = maintain_row(session, &what, &maintain->tables.items[i]);
+        status = maintain_row(session, &tables[i], &maintain->tables.items[i]);
     if (what.counts) plan_cache_clear(session->server->plans);
     return status;
 }
