@@ -180,6 +180,9 @@ struct inspect_loss {
     uint16_t shard;
     uint32_t table_id;
     struct slice lower, upper;
+    uint64_t position_min, position_max; /* as in struct row_summary */
+    uint64_t written;                    /* as in struct lsm_loss */
+    bool has_tombstones;
 };
 struct inspect_losses {
     struct inspect_loss *list;

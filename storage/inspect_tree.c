@@ -246,7 +246,7 @@ void inspect_verify_files(struct store *store) {
     if (store->common.is_recovered) lsm_verify_all(store->common.lsm);
 }
 
-static void file_add_losses(const struct shard *shard, const struct sorted_file *file,
+static void file_add_losses(const struct shard *shard, struct sorted_file *file,
                             struct task_disk *disk, struct arena *arena,
                             struct inspect_losses *losses) {
     struct verify_task survey = {.file = file};
@@ -254,12 +254,17 @@ static void file_add_losses(const struct shard *shard, const struct sorted_file 
     const enum status status = survey_task_run(&survey.task, disk, &result);
     CHECK(status == STATUS_OK);
     for (struct reader blocks = reader_of(buffer_slice(&result)); reader_left(&blocks) > 0;) {
-        (void)reader_varint(&blocks);
-        const struct slice lower = reader_slice(&blocks), upper = reader_slice(&blocks);
+        const struct file_hole block = survey_result_next(&blocks);
+        const struct slice lower = block.lower, upper = block.upper;
         for (uint64_t space = full_key_space(lower); space <= full_key_space(upper); space++) {
             const struct space_use use = fragments_find_space(shard->fragments, space);
             if (use.index > 0 || sorted_file_space(file, space).entry_count == 0) continue;
-            struct inspect_loss loss = {.shard = shard->id, .table_id = use.table_id};
+            struct inspect_loss loss = {.shard = shard->id,
+                                        .table_id = use.table_id,
+                                        .position_min = block.rows.position_min,
+                                        .position_max = block.rows.position_max,
+                                        .written = lsm_inspect_written(file),
+                                        .has_tombstones = block.rows.has_tombstones};
             if (space == full_key_space(lower))
                 loss.lower = slice_part(lower, FULL_KEY_SPACE_BYTES, lower.size);
             if (space == full_key_space(upper))

@@ -101,13 +101,15 @@
 
 /* REPAIR_READ: replica -> any other replica. It asks for the rows of a table from the primary key
  * `lower` to just before `upper`, which is empty for the table's end (R13). They must include all
- * changes up to the log position `position`.
+ * changes up to the log position `position`. The sender still has all tombstones after that, and
+ * all other versions after `kept_after`.
  *
  * The reply, REPAIR_ROWS, has the status BUSY if the replica cannot tell them now. Otherwise it
  * repeats the request, but may have a lower `upper`.
  *
  *     reach, reach_term  The rows have no change from after this record.
- *     lost_timestamp     Unless it is 0, rows are missing whose timestamps are at most this.
+ *     lost_position      Unless it is 0, rows are missing whose log positions are at most this.
+ *     lost_written       The rows then include all tombstones from after this position.
  *     history_start      Snapshots below it may need versions that are missing.
  *     complete_below     So may the snapshots that had ended at this GC horizon (V1).
  *     rows               They are encoded as in storage/rows/fragment_repair.h.
@@ -115,14 +117,18 @@
 #define REPAIR_READ_FIELDS(F)                                                                      \
     F(u32, table_id, FORMAT_LEVEL_0_10)                                                            \
     F(u64, position, FORMAT_LEVEL_0_10)                                                            \
+    F(u64, kept_after, FORMAT_LEVEL_0_10)                                                          \
     F(bytes, lower, FORMAT_LEVEL_0_10) F(bytes, upper, FORMAT_LEVEL_0_10)
 #define REPAIR_ROWS_FIELDS(F)                                                                      \
     REPAIR_READ_FIELDS(F)                                                                          \
     F(u8, status, FORMAT_LEVEL_0_10)                                                               \
     F(u64, reach, FORMAT_LEVEL_0_10)                                                               \
-    F(u32, reach_term, FORMAT_LEVEL_0_10) F(u32, ownership_version, FORMAT_LEVEL_0_10)             \
-        F(u64, lost_timestamp, FORMAT_LEVEL_0_10) F(u64, history_start, FORMAT_LEVEL_0_10)         \
-            F(u64, complete_below, FORMAT_LEVEL_0_10) F(bytes, rows, FORMAT_LEVEL_0_10)
+    F(u32, reach_term, FORMAT_LEVEL_0_10)                                                          \
+    F(u32, ownership_version, FORMAT_LEVEL_0_10)                                                   \
+    F(u64, lost_position, FORMAT_LEVEL_0_10)                                                       \
+    F(u64, lost_written, FORMAT_LEVEL_0_10)                                                        \
+    F(u64, history_start, FORMAT_LEVEL_0_10)                                                       \
+    F(u64, complete_below, FORMAT_LEVEL_0_10) F(bytes, rows, FORMAT_LEVEL_0_10)
 
 /* How little space is left on the disk of a storage daemon (D6). Each level refuses what the
  * previous one refuses. Schema changes are never refused, because DROP and TRUNCATE free space. */

@@ -4,6 +4,8 @@
  *       before or during the repair. Unless a transaction's blocks are hit, none is rebuilt.
  *   (FILE-DAMAGE-2) If all disks return wrong bits, a replica of each shard keeps its files. The
  *       disks then heal, so the audit must find every row.
+ *   (FILE-DAMAGE-3) If the replicas may have lost the same rows, they need not heal, but must not
+ *       guess. The disks heal later, so a hole that was filled wrongly shows in the checks.
  */
 #include "sim/fault/file_damage.h"
 
@@ -81,24 +83,37 @@ static bool begins_before_end(const struct inspect_loss *a, const struct inspect
     return b->upper.size == 0 || slice_compare(a->lower, b->upper) < 0;
 }
 
-/* Returns whether a replica has lost none of these keys. `losses` has a list for each store. */
+/* Returns whether it is provable that `older` has cost none of the changes in `newer`. */
+static bool precedes(const struct inspect_loss *older, const struct inspect_loss *newer) {
+    return (newer->has_tombstones ? older->written : older->position_max) < newer->position_min;
+}
+
+/* Returns whether a replica has lost none of these keys, or all others have lost only changes of
+ * another age. `losses` has a list for each store. */
 static bool has_intact_copy(const struct sim_cluster_options *options,
-                            const struct inspect_losses *losses, const struct inspect_loss *loss) {
+                            const struct inspect_losses *losses, uint32_t own,
+                            const struct inspect_loss *loss) {
     uint32_t damaged_count = 0;
+    bool is_ordered = options->replica_count > 1;
     for (uint32_t store = 0; store < options->store_count; store++) {
         bool overlaps = false;
         for (uint32_t i = 0; i < losses[store].count; i++) {
             const struct inspect_loss *other = &losses[store].list[i];
-            overlaps |= other->shard == loss->shard && other->table_id == loss->table_id &&
-                        begins_before_end(other, loss) && begins_before_end(loss, other);
+            if (other->shard != loss->shard || other->table_id != loss->table_id ||
+                !begins_before_end(other, loss) || !begins_before_end(loss, other))
+                continue;
+            overlaps = true;
+            is_ordered &= store == own || precedes(other, loss) || precedes(loss, other);
         }
         damaged_count += overlaps;
     }
-    return loss->table_id != 0 && damaged_count < options->replica_count;
+    return is_ordered || damaged_count < options->replica_count;
 }
 
-/* Flips bits on all disks at one instant, but takes back those that would cost a row. */
-static void flip_apart(struct sim_cluster *sim_cluster, struct random *random) {
+/* Flips bits on all disks at one instant. It takes back those that may cost a row, apart from the
+ * first risk_count. Returns whether each row has an intact copy. */
+static bool flip_bits(struct sim_cluster *sim_cluster, struct random *random, uint64_t risk_count) {
+    uint64_t risked_count = 0;
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
@@ -114,23 +129,53 @@ static void flip_apart(struct sim_cluster *sim_cluster, struct random *random) {
         if (number == 0) continue;
         bool is_kept = inspect_add_losses(store_of(sim_cluster, store), number,
                                           sim_disk_task_disk(disk), &arena, &losses[store]);
-        for (uint32_t i = before; i < losses[store].count && is_kept; i++)
-            is_kept = has_intact_copy(options, losses, &losses[store].list[i]);
-        if (is_kept) continue;
+        bool is_risky = false;
+        for (uint32_t i = before; i < losses[store].count && is_kept; i++) {
+            is_kept = losses[store].list[i].table_id != 0;
+            is_risky |= !has_intact_copy(options, losses, store, &losses[store].list[i]);
+        }
+        if (is_kept && risked_count + is_risky <= risk_count) {
+            risked_count += is_risky;
+            continue;
+        }
         losses[store].count = before;
         sim_disk_heal(disk, number);
     }
     arena_close(&arena);
+    return risked_count == 0;
 }
 
-static void damage_apart(struct sim_cluster *sim_cluster, struct random *random) {
+static void heal_disks(struct sim_cluster *sim_cluster) {
+    outage_kill_controller_and_stores(sim_cluster);
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        sim_disk_heal(disk_of(sim_cluster, i), 0);
+    outage_start_all(sim_cluster);
+    await_repair(sim_cluster);
+}
+
+/* FILE-DAMAGE-3 */
+static void endure_losses(struct sim_cluster *sim_cluster) {
+    for (uint32_t waited_us = 0; waited_us < 2 * ENDURE_US; waited_us += NOTICE_US) {
+        for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+            if (!is_damaged(sim_cluster, i)) sim_cluster_check_trees(sim_cluster, i);
+        sim_run_for(sim_cluster_sim(sim_cluster), NOTICE_US);
+    }
+    heal_disks(sim_cluster);
+}
+
+static void damage_blocks(struct sim_cluster *sim_cluster, struct random *random) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     const uint64_t wipes = sim_counts(sim)->wipes;
-    flip_apart(sim_cluster, random);
+    const uint64_t risk_count = random_chance(random, 0.4) ? BIT(random_below(random, 8)) : 0;
+    const bool must_heal = flip_bits(sim_cluster, random, risk_count);
     if (random_chance(random, 0.6)) {
         if (random_chance(random, 0.5)) sim_run_for(sim, random_below(random, NOTICE_US));
         outage_kill_controller_and_stores(sim_cluster);
         outage_start_all(sim_cluster);
+    }
+    if (!must_heal) {
+        endure_losses(sim_cluster);
+        return;
     }
     await_repair(sim_cluster);
     if (sim_counts(sim)->wipes != wipes)
@@ -149,10 +194,7 @@ static void damage_all(struct sim_cluster *sim_cluster) {
                           "the only replica of a shard has discarded its files");
         return;
     }
-    outage_kill_controller_and_stores(sim_cluster);
-    for (uint32_t i = 0; i < options->store_count; i++) sim_disk_heal(disk_of(sim_cluster, i), 0);
-    outage_start_all(sim_cluster);
-    await_repair(sim_cluster);
+    heal_disks(sim_cluster);
 }
 
 void file_damage_run(struct sim_cluster *sim_cluster, uint64_t seed) {
@@ -160,7 +202,7 @@ void file_damage_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     if (!outage_await_in_sync(sim_cluster)) return;
     const bool has_peers = sim_cluster_options(sim_cluster)->replica_count > 1;
     if (random_chance(&random, has_peers ? 0.6 : 0.3))
-        damage_apart(sim_cluster, &random);
+        damage_blocks(sim_cluster, &random);
     else if (has_peers && random_chance(&random, 0.5))
         damage_one(sim_cluster, &random);
     else

@@ -159,8 +159,23 @@ struct survey {
     struct buffer *holes;
 };
 
-static void survey_add_hole(struct survey *survey, uint64_t offset, struct slice separator) {
+struct file_hole survey_result_next(struct reader *result) {
+    struct file_hole block = {.offset = reader_varint(result)};
+    block.rows.position_min = reader_varint(result);
+    block.rows.position_max = reader_varint(result);
+    block.rows.has_tombstones = reader_u8(result) != 0;
+    block.lower = reader_slice(result);
+    block.upper = reader_slice(result);
+    return block;
+}
+
+static void survey_add_hole(struct survey *survey, uint64_t offset, struct slice separator,
+                            struct row_summary rows) {
+    if (rows.position_max == 0) rows = (struct row_summary){0, UINT64_MAX, true};
     buffer_append_varint(survey->holes, offset);
+    buffer_append_varint(survey->holes, rows.position_min);
+    buffer_append_varint(survey->holes, rows.position_max);
+    buffer_append_byte(survey->holes, rows.has_tombstones);
     buffer_append_sized(survey->holes, buffer_slice(&survey->lower));
     buffer_replace(&survey->lower, separator);
     buffer_append_byte(&survey->lower, 0);
@@ -170,9 +185,13 @@ static void survey_add_hole(struct survey *survey, uint64_t offset, struct slice
 
 /* Reads a block and all blocks below it. None of their keys is above the separator. */
 static enum status survey_block(struct survey *survey, const struct block_reference *reference,
-                                enum block_depth depth, struct slice separator) {
-    enum status status = block_load(&survey->reader, reference, depth);
-    if (status == STATUS_DAMAGED) survey_add_hole(survey, reference->offset, separator);
+                                enum block_depth depth, struct slice separator,
+                                struct row_summary rows) {
+    const struct sorted_file *file = survey->reader.file;
+    enum status status = STATUS_DAMAGED;
+    if (sorted_file_hole_at(file, reference->offset) == file->hole_count)
+        status = block_load(&survey->reader, reference, depth);
+    if (status == STATUS_DAMAGED) survey_add_hole(survey, reference->offset, separator, rows);
     if (status != STATUS_OK) return status == STATUS_DAMAGED ? STATUS_OK : status;
     const struct sorted_block *block = survey->reader.path[depth].block;
     struct file_entry entry;
@@ -186,7 +205,11 @@ static enum status survey_block(struct survey *survey, const struct block_refere
     for (uint32_t i = 0; i < block->count && status == STATUS_OK; i++) {
         const struct block_reference child = sorted_block_child(block, i);
         sorted_block_entry(block, i, &survey->keys[depth], &entry);
-        status = survey_block(survey, &child, depth + 1, entry.full_key);
+        rows = (struct row_summary){entry.version.timestamp, entry.version.position,
+                                    entry.version.is_tombstone};
+        if (depth == DEPTH_INDEX && sorted_block_repeated(block, i, &survey->keys[depth], &entry))
+            rows.position_min = rows.position_max;
+        status = survey_block(survey, &child, depth + 1, entry.full_key, rows);
     }
     return status;
 }
@@ -198,13 +221,14 @@ enum status survey_task_run(struct disk_task *task, struct task_disk *disk, stru
     struct survey survey = {file_reader_of(file, disk), buffer_of(&arena), .holes = result};
     for (int depth = 0; depth < DEPTH_COUNT; depth++) survey.keys[depth] = buffer_of(&arena);
     buffer_append(&survey.lower, file->first_key);
-    const enum status status = survey_block(&survey, &file->root, DEPTH_ROOT, file->last_key);
+    const enum status status =
+        survey_block(&survey, &file->root, DEPTH_ROOT, file->last_key, file->rows);
     file_reader_close(&survey.reader);
     /* If the checksums match but the entries are out of order, none of them can be trusted. */
     if (status == STATUS_OK && result->size == 0 &&
         verify_entries(&survey.reader, &arena) == STATUS_DAMAGED) {
         buffer_replace(&survey.lower, file->first_key);
-        survey_add_hole(&survey, file->root.offset, file->last_key);
+        survey_add_hole(&survey, file->root.offset, file->last_key, file->rows);
     }
     file_reader_close(&survey.reader);
     arena_close(&arena);

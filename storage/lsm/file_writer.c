@@ -27,8 +27,9 @@ struct file_writer {
     struct buffer first_key, last_key;
     struct buffer unwritten, scratch;
     uint32_t untried_left, untried_next;
-    /* Whether the format allows SORTED-BLOCK-2, and whether it applies to the open data block. */
-    bool repeats_entries, is_repeated;
+    bool summarizes;
+    struct row_summary key_rows, block_rows, section_rows;
+    bool is_repeated; /* SORTED-BLOCK-2 applies to the open data block. */
     struct file_entry repeated;
     uint8_t head[LSM_HEAD_BYTES];
 };
@@ -45,7 +46,7 @@ struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_byte
     return writer;
 }
 
-void file_writer_repeat_entries(struct file_writer *writer) { writer->repeats_entries = true; }
+void file_writer_summarize(struct file_writer *writer) { writer->summarizes = true; }
 
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number) {
     writer->file = (struct sorted_file){
@@ -113,21 +114,42 @@ static struct block_reference put_filter(struct file_writer *writer) {
     return put_bytes(writer, slice_of(page, size), 0, BLOCK_PLAIN);
 }
 
+static struct row_summary summary_of(const struct lsm_version *version) {
+    /* A tombstone with the lowest timestamp erases a history (LSM-ENTRY-2). No log record has it,
+     * and it may stand for a deletion of any age. */
+    const bool erases = version->is_tombstone && version->timestamp <= 1;
+    return (struct row_summary){erases ? 0 : version->position, version->position,
+                                version->is_tombstone};
+}
+
+static void summary_add(struct row_summary *sum, const struct row_summary *part) {
+    if (part->position_max == 0) return; /* These are entries of secondary indexes. */
+    if (sum->position_max == 0 || part->position_min < sum->position_min)
+        sum->position_min = part->position_min;
+    sum->position_max = MAX(sum->position_max, part->position_max);
+    sum->has_tombstones |= part->has_tombstones;
+}
+
+/* Clears the summary for the next child. */
 static void add_child(struct block_builder *parent, struct slice separator,
-                      const struct buffer *references) {
+                      const struct buffer *references, struct row_summary *rows) {
     const struct file_entry entry = {.full_key = separator,
-                                     .version.value = buffer_slice(references)};
+                                     .version = {rows->position_min, rows->position_max,
+                                                 buffer_slice(references), rows->has_tombstones}};
     block_builder_add(parent, &entry);
+    *rows = (struct row_summary){0};
 }
 
 static void end_block(struct file_writer *writer, struct slice separator) {
     const struct block_reference data = put_data(writer);
     writer->scratch.size = 0;
     block_reference_append(&writer->scratch, &data);
+    summary_add(&writer->section_rows, &writer->block_rows);
     if (!writer->is_repeated) {
-        add_child(&writer->index, separator, &writer->scratch);
+        add_child(&writer->index, separator, &writer->scratch, &writer->block_rows);
         return;
     }
+    writer->block_rows = (struct row_summary){0}; /* The entry is its own summary. */
     buffer_append(&writer->scratch, slice_of(writer->head, LSM_HEAD_BYTES));
     writer->repeated.full_key = separator;
     writer->repeated.version.value = buffer_slice(&writer->scratch);
@@ -136,7 +158,7 @@ static void end_block(struct file_writer *writer, struct slice separator) {
 
 static void note_repeated(struct file_writer *writer, const struct file_entry *entry) {
     const struct slice value = entry->version.value;
-    writer->is_repeated = writer->data.count == 0 && writer->repeats_entries &&
+    writer->is_repeated = writer->data.count == 0 && writer->summarizes && !entry->has_newer &&
                           value.size >= LSM_HEAD_BYTES &&
                           entry->full_key.size <= MAX(value.size / 8, (size_t)REPEATED_KEY_BYTES);
     if (!writer->is_repeated) return;
@@ -150,7 +172,8 @@ static void end_section(struct file_writer *writer, struct slice separator) {
     writer->scratch.size = 0;
     block_reference_append(&writer->scratch, &index);
     block_reference_append(&writer->scratch, &filter);
-    add_child(&writer->root, separator, &writer->scratch);
+    summary_add(&writer->file.rows, &writer->section_rows);
+    add_child(&writer->root, separator, &writer->scratch, &writer->section_rows);
 }
 
 static bool section_is_full(const struct file_writer *writer) {
@@ -190,6 +213,7 @@ static void note_key(struct file_writer *writer, const struct file_entry *entry)
     else if (full_key_space(key) != writer->space.space)
         end_space(writer);
     writer->space.space = full_key_space(key);
+    if (writer->summarizes) writer->key_rows = summary_of(&entry->version);
     writer->last_key.size = 0;
     buffer_append(&writer->last_key, key);
 
@@ -202,6 +226,7 @@ static void note_key(struct file_writer *writer, const struct file_entry *entry)
 static void note_version(struct file_writer *writer, const struct lsm_version *version,
                          size_t plain_bytes) {
     struct sorted_file *file = &writer->file;
+    summary_add(&writer->block_rows, &writer->key_rows); /* in each of its blocks (LSM-HOLE-1) */
     file->entry_count++;
     file->tombstone_count += version->is_tombstone;
     file->timestamp_min = MIN(file->timestamp_min, version->timestamp);

@@ -9,8 +9,9 @@ struct task_disk;
 
 struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_bytes,
                                      struct arena *arena);
-/* Lets the index pages repeat entries (SORTED-BLOCK-2). */
-void file_writer_repeat_entries(struct file_writer *writer);
+/* Makes the index pages have a row_summary for each block, or repeat its only entry
+ * (SORTED-BLOCK-2). That needs FORMAT_LEVEL_0_10. */
+void file_writer_summarize(struct file_writer *writer);
 /* Begins a file. Returns its growing description. */
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number);
 /* Adds the next entry in the order of SORTED-FILE-2. The caller sets has_newer, but not has_older.

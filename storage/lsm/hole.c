@@ -111,17 +111,9 @@ static void survey_take(struct lsm_tree *tree, struct lsm_file *file, struct sli
     arena_open(file->hole_arena, tree->lsm->options.source, 0);
     uint32_t capacity = 0;
     for (struct reader blocks = reader_of(arena_copy(file->hole_arena, result));
-         reader_left(&blocks) > 0;) {
-        struct file_hole block = {.offset = reader_varint(&blocks)};
-        block.lower = reader_slice(&blocks);
-        block.upper = reader_slice(&blocks);
-        block_add(tree, file, block, &capacity);
-    }
+         reader_left(&blocks) > 0;)
+        block_add(tree, file, survey_result_next(&blocks), &capacity);
     file->sorted.is_surveyed = true;
-    tree->hole_position = 0;
-    for (struct damage_walk walk = {0}; walk_next(tree, &walk);)
-        if (walk.file->hole_count > 0)
-            tree->hole_position = MAX(tree->hole_position, lsm_file_of(walk.file)->position);
     tree->survey_count++;
 }
 
@@ -156,9 +148,14 @@ static bool hole_is_live(const struct lsm_tree *tree, const struct file_hole *ho
     return id_set_has(&tree->spaces, full_key_space(hole->lower));
 }
 
+static bool hole_is_flushed(const struct lsm_tree *tree, const struct file_hole *hole) {
+    return hole->state == HOLE_COPIED && hole->generation <= tree->flushed_generation;
+}
+
 static bool may_have_tombstones(const struct sorted_file *file, const struct file_hole *hole) {
     const struct listed_space part = sorted_file_space(file, full_key_space(hole->lower));
-    return (part.space != 0 ? part.tombstone_count : file->tombstone_count) > 0;
+    return hole->rows.has_tombstones &&
+           (part.space != 0 ? part.tombstone_count : file->tombstone_count) > 0;
 }
 
 /* Returns whether the hole has to wait for an older one whose state is at most `state_max`. */
@@ -183,9 +180,8 @@ static bool holes_settle(struct lsm_tree *tree, const struct damage_walk *walk) 
     bool are_removable = true;
     for (uint32_t i = 0; i < walk->file->hole_count; i++) {
         struct file_hole *hole = &walk->file->holes[i];
-        const bool is_flushed =
-            hole->state == HOLE_COPIED && hole->generation <= tree->flushed_generation;
-        if (hole->state != HOLE_FILLED && (is_flushed || !hole_is_live(tree, hole)) &&
+        if (hole->state != HOLE_FILLED &&
+            (hole_is_flushed(tree, hole) || !hole_is_live(tree, hole)) &&
             !awaits_older(tree, walk, hole, HOLE_COPIED))
             hole->state = HOLE_FILLED;
         are_removable = are_removable && hole->state == HOLE_FILLED &&
@@ -229,10 +225,9 @@ bool lsm_hole_next(const struct lsm_tree *tree, struct lsm_hole *hole_io) {
                                  .index = index,
                                  .space = full_key_space(hole->lower),
                                  .keys = {key_of(hole->lower), key_of(hole->upper)},
-                                 .timestamp_min = file->timestamp_min,
+                                 .position_min = hole->rows.position_min,
                                  .may_have_tombstones = may_have_tombstones(file, hole),
                                  .is_lost = hole->state == HOLE_LOST,
-                                 .position = tree->hole_position,
                                  .survey_count = tree->survey_count};
     return true;
 }
@@ -249,11 +244,15 @@ bool lsm_hole_is_current(const struct lsm_tree *tree, const struct lsm_hole *hol
     return found != NULL && found->state < HOLE_COPIED && hole_is_live(tree, found);
 }
 
+static void hole_set_copied(struct lsm_tree *tree, struct file_hole *hole) {
+    hole->state = HOLE_COPIED;
+    hole->generation = PLANTED(FILL_UNFLUSHED) ? 0 : lsm_want_flush(tree);
+}
+
 void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole) {
     struct file_hole *found = hole_find(tree, hole);
     CHECK(found != NULL);
-    found->state = HOLE_COPIED;
-    found->generation = PLANTED(FILL_UNFLUSHED) ? 0 : lsm_want_flush(tree);
+    hole_set_copied(tree, found);
 }
 
 void lsm_hole_set_lost(struct lsm_tree *tree, const struct lsm_hole *hole) {
@@ -262,9 +261,48 @@ void lsm_hole_set_lost(struct lsm_tree *tree, const struct lsm_hole *hole) {
     found->state = HOLE_LOST;
 }
 
-/* Does lsm_interval_cut for one file. Returns whether a hole has the first key. */
-static bool span_cut(const struct sorted_file *file, struct lsm_span *span_io) {
-    bool is_in_hole = false;
+uint64_t lsm_space_set_copied(struct lsm_tree *tree, uint64_t space) {
+    uint64_t timestamp = 0;
+    for (struct damage_walk walk = {0}; walk_next(tree, &walk);) {
+        for (uint32_t i = 0; i < walk.file->hole_count; i++) {
+            struct file_hole *hole = &walk.file->holes[i];
+            if (hole->state >= HOLE_COPIED || full_key_space(hole->lower) != space) continue;
+            hole_set_copied(tree, hole);
+            timestamp = MAX(timestamp, walk.file->timestamp_max);
+        }
+    }
+    return timestamp;
+}
+
+/* Returns the lowest live key space from `from` on that has a hole in this state, or 0. */
+static uint64_t space_next(const struct lsm_tree *tree, uint64_t from, enum hole_state state) {
+    uint64_t found = 0;
+    if (lsm_damaged_file(tree->lsm) == 0) return 0;
+    for (struct damage_walk walk = {0}; walk_next(tree, &walk);) {
+        for (uint32_t i = 0; i < walk.file->hole_count; i++) {
+            const struct file_hole *hole = &walk.file->holes[i];
+            const uint64_t space = full_key_space(hole->lower);
+            if (hole->state == state && space >= from && (found == 0 || space < found) &&
+                hole_is_live(tree, hole))
+                found = space;
+        }
+    }
+    return found;
+}
+
+uint64_t lsm_space_next_lost(const struct lsm_tree *tree, uint64_t space) {
+    return space_next(tree, space, HOLE_LOST);
+}
+
+bool lsm_tree_has_filled_hole(const struct lsm_tree *tree) {
+    return space_next(tree, 0, HOLE_FILLED) != 0;
+}
+
+/* Does lsm_interval_cut for one file. */
+static void span_cut(const struct lsm_tree *tree, struct sorted_file *file,
+                     struct lsm_span *span_io, const struct lsm_loss *peer,
+                     struct lsm_loss *loss_io) {
+    const uint64_t written = MAX(lsm_file_of(file)->position, (uint64_t)1);
     for (uint32_t i = sorted_file_hole_from(file, span_io->first);
          i < file->hole_count && slice_compare(file->holes[i].lower, span_io->last) < 0; i++) {
         const struct file_hole *hole = &file->holes[i];
@@ -272,23 +310,31 @@ static bool span_cut(const struct sorted_file *file, struct lsm_span *span_io) {
         const bool has_first = slice_compare(hole->lower, span_io->first) <= 0;
         const struct slice border = has_first ? hole->upper : hole->lower;
         if (slice_compare(border, span_io->last) < 0) span_io->last = border;
-        is_in_hole |= has_first;
+        if (!has_first) continue;
+        if (peer != NULL && !hole_is_flushed(tree, hole) &&
+            hole->rows.position_min >
+                (may_have_tombstones(file, hole) ? peer->written : peer->position)) {
+            loss_io->ignored_timestamp = MAX(loss_io->ignored_timestamp, file->timestamp_max);
+            continue;
+        }
+        loss_io->written = MAX(loss_io->written, written);
+        /* It may wait for an older hole (LSM-HOLE-3), whose source waits for this one. */
+        if (!hole_is_flushed(tree, hole))
+            loss_io->position = MAX(loss_io->position, MIN(hole->rows.position_max, written));
     }
-    return is_in_hole;
 }
 
-uint64_t lsm_interval_cut(const struct lsm_tree *tree, uint64_t space, struct lsm_interval *keys_io,
-                          struct arena *arena) {
-    if (lsm_damaged_file(tree->lsm) == 0) return 0;
+struct lsm_loss lsm_interval_cut(const struct lsm_tree *tree, uint64_t space,
+                                 struct lsm_interval *keys_io, const struct lsm_loss *peer,
+                                 struct arena *arena) {
+    struct lsm_loss loss = {0};
+    if (lsm_damaged_file(tree->lsm) == 0) return loss;
     struct lsm_span span = {full_key_of(space, keys_io->lower, arena),
                             full_key_of(space + (keys_io->upper.size == 0), keys_io->upper, arena)};
-    uint64_t timestamp = 0;
     for (uint32_t height = 0; height < tree->run_count; height++) {
         const struct sorted_run run = tree_overlap(tree, height, span);
-        for (uint32_t i = 0; i < run.count; i++)
-            if (span_cut(run.files[i], &span))
-                timestamp = MAX(timestamp, MAX(run.files[i]->timestamp_max, (uint64_t)1));
+        for (uint32_t i = 0; i < run.count; i++) span_cut(tree, run.files[i], &span, peer, &loss);
     }
     keys_io->upper = arena_copy(arena, key_of(span.last));
-    return timestamp;
+    return loss;
 }

@@ -42,10 +42,8 @@ struct lsm_hole {
     uint32_t index;
     uint64_t space;
     struct lsm_interval keys; /* They are valid while lsm_hole_is_current. */
-    uint64_t timestamp_min;
+    uint64_t position_min;    /* No row of the block had its newest version before this. */
     bool may_have_tombstones, is_lost;
-    /* No hole of the tree had a change from after this log position. */
-    uint64_t position;
     uint64_t survey_count;
 };
 /* Moves on to the next hole that is OPEN or LOST. A zeroed struct precedes the first. */
@@ -57,9 +55,23 @@ void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole);
 void lsm_hole_set_lost(struct lsm_tree *tree, const struct lsm_hole *hole);
 uint64_t lsm_survey_count(const struct lsm_tree *tree);
 
-/* Shortens an interval so that no unfilled hole begins or ends within it. Returns a bound for the
- * timestamps that those around it have lost, or 0 if there are none. */
-uint64_t lsm_interval_cut(const struct lsm_tree *tree, uint64_t space, struct lsm_interval *keys_io,
-                          struct arena *arena);
+/* Does lsm_hole_set_copied for all holes of a key space. Returns a bound for their timestamps. */
+uint64_t lsm_space_set_copied(struct lsm_tree *tree, uint64_t space);
+/* Returns the lowest key space from `space` on that has a LOST hole, or 0. */
+uint64_t lsm_space_next_lost(const struct lsm_tree *tree, uint64_t space);
+/* Returns whether readers pass a hole of a live key space, which a restart would undo. */
+bool lsm_tree_has_filled_hole(const struct lsm_tree *tree);
+
+/* The unfilled holes around some keys. Both positions are 0 if there are none. */
+struct lsm_loss {
+    uint64_t position; /* No later version is missing. It is 0 if the files have all patches. */
+    uint64_t written;  /* The tree has dropped no later tombstone of these keys (L6). */
+    uint64_t ignored_timestamp; /* A bound for the holes that do not count, or 0. */
+};
+/* Shortens an interval so that no unfilled hole begins or ends within it. Unless `peer` is NULL, a
+ * hole does not count if a replica with that loss has the newest versions of all its rows. */
+struct lsm_loss lsm_interval_cut(const struct lsm_tree *tree, uint64_t space,
+                                 struct lsm_interval *keys_io, const struct lsm_loss *peer,
+                                 struct arena *arena);
 
 #endif

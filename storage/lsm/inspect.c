@@ -92,3 +92,5 @@ enum status lsm_inspect_files(const struct lsm_tree *tree, uint64_t space, struc
                               struct arena *arena, struct lsm_histories *histories_out) {
     return space_read(tree, &(struct space_read){.space = space}, disk, arena, histories_out);
 }
+
+uint64_t lsm_inspect_written(struct sorted_file *file) { return lsm_file_of(file)->position; }

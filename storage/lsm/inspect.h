@@ -21,4 +21,8 @@ MUST_USE enum status lsm_inspect_files(const struct lsm_tree *tree, uint64_t spa
                                        struct task_disk *disk, struct arena *arena,
                                        struct lsm_histories *histories_out);
 
+struct sorted_file;
+/* Returns the log position at which a file has entered its tree. */
+uint64_t lsm_inspect_written(struct sorted_file *file);
+
 #endif

@@ -9,7 +9,6 @@ struct lsm_job *job_of_tree(struct lsm_tree *tree) {
     job->tree = tree;
     job->spaces.source = job->stale_spaces.source = lsm->options.source;
     job->merge.block_bytes = lsm->options.block_bytes;
-    job->merge.repeats_entries = lsm->files.may_repair; /* Both need FORMAT_LEVEL_0_10. */
     job->merge.file_bytes = lsm->file_bytes;
     job->merge.large_space_bytes = lsm->small_file_bytes;
     arena_open(&job->task_arena, lsm->options.source, 0);
@@ -89,6 +88,7 @@ void job_start(struct lsm_job *job, enum task_queue queue, uint64_t input_bytes,
     uint64_t large_spaces = MIN(input_bytes / lsm->small_file_bytes, merge->space_count);
     merge->number_count =
         (uint32_t)(2 * (input_bytes / lsm->file_bytes + large_spaces)) + OUTPUTS_EXTRA;
+    merge->summarizes = lsm->files.may_repair; /* E7 */
     job->input_bytes = input_bytes;
     merge->first_number = lsm->files.next_number;
     lsm->files.next_number += merge->number_count;

@@ -231,7 +231,7 @@ enum status merge_task_run(struct disk_task *task, struct task_disk *disk, struc
     arena_open(&merge.row_arena, disk->source, 0);
     merge.input = merge_input_open(merge.task, disk, &merge.arena);
     merge.writer = file_writer_open(disk, merge.task->block_bytes, &merge.arena);
-    if (merge.task->repeats_entries) file_writer_repeat_entries(merge.writer);
+    if (merge.task->summarizes) file_writer_summarize(merge.writer);
     const enum status status = merge_all(&merge, disk);
     if (status != STATUS_OK) {
         result->size = 0;

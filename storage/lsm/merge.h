@@ -25,7 +25,7 @@ struct merge_task {
     uint32_t older_count;
     bool keeps_tombstones; /* `older` is incomplete. */
     bool omits_holes;      /* The input is a damaged file whose holes are all filled (hole.h). */
-    bool repeats_entries;  /* The format level allows SORTED-BLOCK-2. */
+    bool summarizes;       /* See file_writer_summarize. */
     struct lsm_horizon horizon;
     const struct merge_space *spaces; /* They ascend. All other key spaces are omitted. */
     uint32_t space_count;
@@ -58,9 +58,11 @@ struct verify_task {
 /* Checks every byte of a published file against its description. Returns DAMAGED or CANCELLED. */
 MUST_USE enum status verify_task_run(struct disk_task *task, struct task_disk *disk,
                                      struct buffer *result);
-/* Runs a verify_task that goes on after damage. For each unreadable block other than a filter, its
- * result has the offset as a varint, and two sized keys as in struct file_hole. */
+/* Runs a verify_task that goes on after damage. Its result lists the unreadable blocks other than
+ * filters. It includes those that are holes already, because readers may have passed them. */
 MUST_USE enum status survey_task_run(struct disk_task *task, struct task_disk *disk,
                                      struct buffer *result);
+/* Reads the next block of that result. Its keys may span key spaces. */
+struct file_hole survey_result_next(struct reader *result);
 
 #endif

@@ -154,7 +154,7 @@ struct lsm_tree {
     uint64_t removal_count; /* It rises whenever files leave a run. */
     struct list manifests;  /* Those that wait for a flush. */
     struct lsm_sweep sweep;
-    uint64_t hole_position, survey_count; /* See struct lsm_hole. */
+    uint64_t survey_count; /* See struct lsm_hole. */
 };
 
 /* The backoff after a job has found the disk full. */

@@ -20,6 +20,9 @@ void sorted_file_encode(const struct sorted_file *file, struct buffer *out) {
         buffer_append_varint(out, file->listed[i].expiry.slot_number);
         buffer_append_varint(out, (uint64_t)file->listed[i].expiry.value);
     }
+    if (file->rows.position_max == 0) return;
+    buffer_append_varint(out, file->rows.position_min);
+    buffer_append_varint(out, file->rows.position_max);
 }
 
 static bool key_is_legal(struct slice key) {
@@ -65,6 +68,11 @@ enum status sorted_file_open(struct slice description, struct chunk_source *sour
         listed[i].tombstone_count = reader_varint(&reader);
         listed[i].expiry.slot_number = (uint16_t)reader_varint(&reader);
         listed[i].expiry.value = (int64_t)reader_varint(&reader);
+    }
+    if (reader_left(&reader) > 0) {
+        file.rows.position_min = reader_varint(&reader);
+        file.rows.position_max = reader_varint(&reader);
+        file.rows.has_tombstones = file.tombstone_count > 0;
     }
     if (reader.failed || reader_left(&reader) > 0 || !file_is_legal(&file)) return STATUS_CORRUPT;
 

@@ -38,10 +38,18 @@ struct listed_space {
     struct lsm_expiry expiry; /* The earliest among the newest versions. */
 };
 
+/* Describes the newest version of each row in a block or a file, so that replicas can tell what
+ * its loss means (R13). Nothing is known if position_max is 0. */
+struct row_summary {
+    uint64_t position_min, position_max;
+    bool has_tombstones;
+};
+
 /* The keys of one key space that an unreadable block may have had (hole.h). */
 struct file_hole {
     uint64_t offset;           /* That of the block. */
     struct slice lower, upper; /* Full keys. The hole includes `lower` and excludes `upper`. */
+    struct row_summary rows;
     enum hole_state { HOLE_OPEN, HOLE_LOST, HOLE_COPIED, HOLE_FILLED } state;
     uint64_t generation; /* The write buffer that ends HOLE_COPIED. */
 };
@@ -54,6 +62,7 @@ struct sorted_file {
     uint64_t key_count;   /* It is below entry_count if the file has old versions. */
     uint64_t plain_bytes; /* The size of the data blocks before compression. */
     uint64_t timestamp_min, timestamp_max;
+    struct row_summary rows;
     uint64_t space_count;
     struct listed_space *listed; /* The largest key spaces, in no order. */
     uint32_t listed_count;

@@ -13,8 +13,11 @@
  *   (PURGE-3) A bucket stays stale until the sorted files have the tombstones of its rows.
  *   (PURGE-4) The tombstone of a cold row stays in memory until it is flushed. The purge waits for
  *       a flush whenever those take about 1% of the memory, so that they displace no hot rows.
+ *   (PURGE-5) The purge passes no filled hole (R13). After a restart, the block may be readable
+ *       again, and its rows would have no tombstones.
  */
 #include "base/planted.h"
+#include "storage/lsm/hole.h"
 #include "storage/move/private.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/rows/fragment_cache.h"
@@ -96,6 +99,7 @@ static enum status purge_walk(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     struct fragment *fragment;
     enum status status;
+    if (lsm_tree_has_filled_hole(shard->tree)) return STATUS_DAMAGED; /* PURGE-5 */
     while ((status = walk_fragment(shard, &purge->walk, &fragment)) == STATUS_OK) {
         const uint64_t before = fragment_resident_count(fragment);
         status = fragment_purge(fragment, &purge->passing, shard->log.applied, &purge->walk.rows);

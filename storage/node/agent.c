@@ -132,8 +132,10 @@ static void agent_on_rebuild(struct store *store, const struct registered *regis
     }
     struct registered wait = *registered;
     wait.action = NODE_ACTION_WAIT;
-    wait.reason = SLICE_LITERAL("the directory is damaged. The daemon is rebuilt once another "
-                                "replica has checked its files and found them intact.");
+    wait.reason = SLICE_LITERAL(
+        "the directory is damaged. The daemon is rebuilt once another "
+        "replica has checked its files and found them intact. If that replica has rows without an "
+        "intact copy, restore them or give them up: see docs/operating/disks.md.");
     agent_on_action(store, &wait, out);
 }
 

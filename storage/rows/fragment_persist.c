@@ -157,13 +157,14 @@ static inline void row_count_change(const struct committed_change *change,
 static inline bool reindex_has_passed(const struct fragment *fragment, struct slice key) {
     const struct fragment_reindex *reindex = fragment->owner->reindex;
     return reindex != NULL && reindex->table_id == fragment->table_id &&
-           reindex->index_count == fragment->index_count &&
+           reindex->work != RECOUNT_CHECKS && reindex->index_count == fragment->index_count &&
            (reindex->generation != 0 || slice_compare(key, buffer_slice(&reindex->resume)) <= 0);
 }
 
 void fragment_persist_anew(struct fragment *fragment, const struct committed_change *change) {
     struct fragment_reindex *reindex = fragment->owner->reindex;
     row_count_change(change, &reindex->indexes[0], &reindex->row_count);
+    if (reindex->work != REINDEX_BUILDS) return;
     for (uint32_t i = 1; i < fragment->index_count; i++)
         index_count(&reindex->indexes[i], index_append(fragment, i, &reindex->indexes[i], change));
 }
@@ -199,7 +200,8 @@ static struct entry_bytes index_append_unlogged(struct fragment *fragment, uint3
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change) {
     index_append_unlogged(fragment, index, change);
-    if (reindex_has_passed(fragment, change->key))
+    if (reindex_has_passed(fragment, change->key) &&
+        fragment->owner->reindex->work == REINDEX_BUILDS)
         index_append(fragment, index, &fragment->owner->reindex->indexes[index], change);
 }
 

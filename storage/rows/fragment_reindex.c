@@ -1,9 +1,10 @@
 /* fragment_reindex.c: the pass that computes a fragment's secondary indexes and counts anew. */
 #include "storage/rows/fragment_reindex.h"
 
-#include "storage/lsm/hole.h"
+#include "base/planted.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_repair.h"
 #include "storage/rows/merge_cursor.h"
 
 enum index_health fragment_index_health(const struct fragment *fragment) {
@@ -40,21 +41,33 @@ uint32_t fragments_next_unsound(struct fragments *fragments, uint32_t table_id) 
     return 0;
 }
 
-bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
+static bool pass_begin(struct fragment *fragment, enum reindex_work work,
+                       struct fragment_reindex *reindex_out) {
     struct fragments *owner = fragment->owner;
     struct arena *arena = &reindex_out->arena;
     CHECK(owner->reindex == NULL);
     if (fragment->residency == RESIDENCY_BULK) return false;
-    *reindex_out = (struct fragment_reindex){.table_id = fragment->table_id,
-                                             .index_count = fragment->index_count};
+    *reindex_out = (struct fragment_reindex){
+        .work = work, .table_id = fragment->table_id, .index_count = fragment->index_count};
     arena_open(arena, owner->arena->source, 0);
     reindex_out->resume = buffer_of(arena);
     reindex_out->indexes = arena_array(arena, struct fragment_index, fragment->index_count);
     for (uint32_t i = 0; i < fragment->index_count; i++)
         reindex_out->indexes[i].id = fragment->indexes[i].id;
     owner->reindex = reindex_out;
+    return true;
+}
+
+bool fragment_recount_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
+    return pass_begin(fragment, RECOUNT_CHECKS, reindex_out);
+}
+
+bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
+    struct fragments *owner = fragment->owner;
+    if (!pass_begin(fragment, REINDEX_BUILDS, reindex_out)) return false;
     struct lsm_interval all = {0};
-    if (lsm_interval_cut(owner->tree, fragment->indexes[0].space, &all, arena) != 0 ||
+    if (lsm_interval_cut(owner->tree, fragment->indexes[0].space, &all, NULL, &reindex_out->arena)
+                .written != 0 ||
         all.upper.size > 0)
         fragments_end_reindex(owner);
     return owner->reindex != NULL;
@@ -76,6 +89,8 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
     struct merge_cursor cursor;
     merge_cursor_open_pass(&cursor, fragment, buffer_slice(&owner->reindex->resume), scratch);
+    const bool is_recount = owner->reindex->work == RECOUNT_COUNTS;
+    if (is_recount) cursor.range.passing = LSM_PASS_ALL;
     const uint64_t work_end = owner->appended_entry_count + budget;
     for (uint64_t work = 0; work + owner->appended_entry_count < work_end; work++) {
         enum status status = merge_cursor_next(&cursor);
@@ -83,6 +98,8 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
         if (status == STATUS_OK && cursor.row != MEMORY_NONE)
             history = row_committed_history(fragment, cursor.row, scratch);
         if (status != STATUS_OK) return status;
+        if (is_recount && cursor.row != MEMORY_NONE)
+            fragment_rescue_row(fragment, &history, scratch);
         struct committed_change change = {.key = buffer_slice(&cursor.key)};
         for (uint32_t i = history_needed_count(&history, &horizon); i-- > 0;) {
             change.before = change.after;
@@ -94,6 +111,27 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
         buffer_replace(&owner->reindex->resume, change.key);
     }
     return STATUS_OK;
+}
+
+/* FRAGMENT-REINDEX-3 */
+static enum status recount_continue(struct fragment *fragment, uint32_t budget,
+                                    struct arena *scratch) {
+    struct fragment_reindex *recount = fragment->owner->reindex;
+    if (recount->work == RECOUNT_CHECKS) {
+        const enum status status =
+            fragment_check_doubts(fragment, &recount->resume, budget, scratch);
+        if (status != STATUS_END) return status;
+        recount->work = RECOUNT_COUNTS;
+        recount->resume.size = 0;
+        return STATUS_OK;
+    }
+    const enum status status = rows_pass(fragment, budget, scratch);
+    if (status != STATUS_END || PLANTED(TRUST_RECOUNT)) return status;
+    /* Only the bytes include the parts of long values. */
+    return recount->row_count == fragment->stored_count &&
+                   recount->indexes[0].stored_bytes == fragment->indexes[0].stored_bytes
+               ? STATUS_END
+               : STATUS_DAMAGED;
 }
 
 static void reindex_install(struct fragment *fragment, struct fragment_reindex *reindex) {
@@ -122,9 +160,11 @@ enum status fragment_reindex_continue(struct fragment *fragment, uint32_t budget
         if (fragments_await_room(owner, LSM_PRESSED) != STATUS_OK) return STATUS_NOT_CACHED;
         struct arena scratch;
         arena_open(&scratch, owner->arena->source, 0);
-        const enum status status = rows_pass(fragment, budget, &scratch);
+        const enum status status = reindex->work == REINDEX_BUILDS
+                                       ? rows_pass(fragment, budget, &scratch)
+                                       : recount_continue(fragment, budget, &scratch);
         arena_close(&scratch);
-        if (status != STATUS_END) return status;
+        if (status != STATUS_END || reindex->work != REINDEX_BUILDS) return status;
     }
     if (fragments_await_flush(owner, &reindex->generation) != STATUS_OK) return STATUS_NOT_CACHED;
     reindex_install(fragment, reindex);

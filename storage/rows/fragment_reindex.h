@@ -4,6 +4,8 @@
  *   (FRAGMENT-REINDEX-1) The pass fills new key spaces while the old ones serve. No checkpoint
  *       names the new ones before they replace the old, so a restart just begins again.
  *   (FRAGMENT-REINDEX-2) The change of a row that the pass has left behind goes to both.
+ *   (FRAGMENT-REINDEX-3) A recount is such a pass that skips holes and only counts. It first checks
+ *       that each readable row is current, so equal counts prove that the holes had no other.
  */
 #ifndef STORAGE_ROWS_FRAGMENT_REINDEX_H
 #define STORAGE_ROWS_FRAGMENT_REINDEX_H
@@ -27,7 +29,9 @@ MUST_USE enum status fragment_backfill_around_damage(struct fragment *fragment);
 /* Returns the lowest table id above `table_id` whose indexes are not sound, or 0. */
 uint32_t fragments_next_unsound(struct fragments *fragments, uint32_t table_id);
 
+enum reindex_work { REINDEX_BUILDS, RECOUNT_CHECKS, RECOUNT_COUNTS };
 struct fragment_reindex {
+    enum reindex_work work;
     uint32_t table_id, index_count;
     struct arena arena;
     struct fragment_index *indexes; /* Only their ids, key spaces and bytes are used. */
@@ -38,6 +42,8 @@ struct fragment_reindex {
 };
 /* Begins a shard's only reindex. Returns false if some rows are in holes. */
 bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out);
+/* Begins a recount in its place, which ends with END if no row is missing, or with DAMAGED. */
+bool fragment_recount_begin(struct fragment *fragment, struct fragment_reindex *reindex_out);
 /* Returns OK after about `budget` rows, NOT_CACHED if it waits for the tree, and END when the
  * indexes are sound. Any other status is a failure. The definition must not have changed. */
 MUST_USE enum status fragment_reindex_continue(struct fragment *fragment, uint32_t budget);

@@ -7,7 +7,8 @@
  *     The patch knows the key.        The files have those that are newer than all holes, and the
  *                                     patch has the others.
  *
- * A patch without losses also knows the keys that it lacks, which have no row.
+ * A patch without losses also knows the keys that it lacks, which have no row. One with losses
+ * knows that only of the rows that are newer than those losses.
  */
 #include "storage/rows/fragment_repair.h"
 
@@ -106,6 +107,15 @@ static uint64_t oldest_snapshot(const struct fragment *fragment) {
                                        : MIN(horizon.snapshots[0], horizon.complete_below);
 }
 
+struct lsm_loss fragment_loss_of(const struct fragment *fragment, struct lsm_interval *keys_io,
+                                 const struct lsm_loss *peer, struct arena *arena) {
+    struct lsm_loss loss =
+        lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, keys_io, peer, arena);
+    /* A row that a repair took from memory has only the low bits of its position (VERSION-5). */
+    if (loss.position != 0 && loss.written > POSITION_MASK) loss.position = loss.written;
+    return loss;
+}
+
 /* ---- reading a patch ---- */
 
 static void history_encode(const struct fragment *fragment, const struct lsm_history *history,
@@ -126,36 +136,61 @@ static void history_encode(const struct fragment *fragment, const struct lsm_his
     }
 }
 
+/* Replaces the readable versions of a cold row in a hole by the certain ones. Returns DAMAGED if
+ * there are none. */
+static enum status history_confirm(const struct fragment *fragment, struct fragment_patch *patch,
+                                   struct arena *arena, struct lsm_history *history_io) {
+    const struct slice key = history_io->key.bytes;
+    const uint64_t oldest = oldest_snapshot(fragment);
+    enum status status = cold_row_get(fragment, key, oldest, arena, history_io);
+    if (status != STATUS_DAMAGED) return status;
+    if (history_io->versions[0].position <= patch->loss.position) {
+        status = cold_row_get(fragment, key, TIMESTAMP_MAX, arena, history_io);
+        if (status != STATUS_OK) return status;
+    }
+    const struct lsm_version *newest = &history_io->versions[0];
+    history_io->version_count = 1;
+    if (newest->timestamp <= oldest) return STATUS_OK;
+    if (!patch->may_shorten) {
+        patch->loss.position = MAX(patch->loss.position, newest->position);
+        return STATUS_DAMAGED;
+    }
+    patch->history_start = MAX(patch->history_start, newest->timestamp);
+    return STATUS_OK;
+}
+
 /* Adds the cursor's row to the patch, unless it is uncertain. */
 static enum status patch_add_row(struct fragment *fragment, const struct merge_cursor *cursor,
                                  struct buffer *rows, struct fragment_patch *patch) {
     struct lsm_history history = cursor->history;
     enum status status = STATUS_OK;
-    if (cursor->row != MEMORY_NONE) {
+    if (cursor->row != MEMORY_NONE)
         history = row_committed_history(fragment, cursor->row, rows->arena);
-    } else if (patch->lost_timestamp != 0) {
-        status = cold_row_get(fragment, buffer_slice(&cursor->key), oldest_snapshot(fragment),
-                              rows->arena, &history);
-        if (status == STATUS_DAMAGED) {
-            patch->lost_timestamp =
-                MAX(patch->lost_timestamp, cursor->history.versions[0].timestamp);
-            return STATUS_OK;
-        }
-    }
+    else if (patch->loss.position != 0)
+        status = history_confirm(fragment, patch, rows->arena, &history);
     if (status == STATUS_OK) history_encode(fragment, &history, rows, patch);
-    return status;
+    return status == STATUS_DAMAGED ? STATUS_OK : status;
+}
+
+static bool loss_has_holes(const struct lsm_loss *loss) {
+    return loss->written != 0 || loss->ignored_timestamp != 0;
 }
 
 static enum status patch_fill(struct fragment *fragment, uint32_t budget, struct arena *arena,
                               struct fragment_patch *patch) {
     const struct lsm_range range = range_of(
-        fragment, patch->keys, patch->lost_timestamp != 0 ? LSM_PASS_ALL : LSM_PASS_FILLED);
+        fragment, patch->keys, loss_has_holes(&patch->loss) ? LSM_PASS_ALL : LSM_PASS_FILLED);
     struct merge_cursor cursor;
     merge_cursor_open(&cursor, fragment, 0, &range, arena);
     struct buffer rows = buffer_of(arena), last = buffer_of(arena);
     enum status status = STATUS_OK;
     for (; status == STATUS_OK && budget > 0 && rows.size < PATCH_BYTES; budget--) {
         status = merge_cursor_next(&cursor);
+        /* A patch with losses needs all tombstones, which the cursor skips outside the gaps. */
+        if (patch->loss.position != 0 && !cursor.is_in_gap && last.size > 0) {
+            status = STATUS_OK;
+            break;
+        }
         if (status == STATUS_OK) status = patch_add_row(fragment, &cursor, &rows, patch);
         if (status == STATUS_OK) buffer_replace(&last, buffer_slice(&cursor.key));
     }
@@ -168,14 +203,15 @@ static enum status patch_fill(struct fragment *fragment, uint32_t budget, struct
 enum status fragment_read_patch(struct fragment *fragment, uint32_t budget, struct arena *arena,
                                 struct fragment_patch *patch_io) {
     if (fragment->residency == RESIDENCY_BULK) return STATUS_BUSY;
-    const uint64_t lost_timestamp =
-        lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, &patch_io->keys, arena);
+    const struct lsm_loss loss =
+        fragment_loss_of(fragment, &patch_io->keys, &patch_io->wanted, arena);
     /* Even in a hole, the rows may be resident, or the block may be readable again. */
     enum status status = patch_fill(fragment, budget, arena, patch_io);
-    if (status != STATUS_DAMAGED || lost_timestamp == 0) return status;
-    patch_io->lost_timestamp = lost_timestamp;
+    if (status != STATUS_DAMAGED || !loss_has_holes(&loss)) return status;
+    patch_io->history_start = MAX(patch_io->history_start, loss.ignored_timestamp);
+    patch_io->loss = loss;
     status = patch_fill(fragment, budget, arena, patch_io);
-    if (PLANTED(HIDE_LOST_ROWS)) patch_io->lost_timestamp = 0;
+    if (PLANTED(HIDE_LOST_ROWS)) patch_io->loss.position = 0;
     return status;
 }
 
@@ -198,8 +234,9 @@ bool fragment_patch_is_valid(const struct fragment_patch *patch) {
 
 static bool is_newer_than_holes(const struct fragment_patching *patching,
                                 const struct lsm_version *version) {
-    const uint64_t distance = (version->position - patching->hole->position) & POSITION_MASK;
-    return distance != 0 && distance <= patching->position - patching->hole->position;
+    const uint64_t lost = patching->patch.wanted.position;
+    const uint64_t distance = (version->position - lost) & POSITION_MASK;
+    return distance != 0 && distance <= patching->position - lost;
 }
 
 /* Returns whether all live snapshots see the same in both histories. */
@@ -215,12 +252,12 @@ static bool histories_agree(const struct lsm_history *a, const struct lsm_histor
 }
 
 /* Replaces the history of a key by the first `count` versions of `truth`. */
-static void history_replace(struct fragment *fragment, const struct fragment_patching *patching,
+static void history_replace(struct fragment *fragment, uint64_t position,
                             const struct lsm_history *truth, uint32_t count) {
     const struct slice key = truth->key.bytes;
     struct lsm_entry entry = {
-        {patching->hole->space, key, (uint16_t)key.size},
-        {.timestamp = TIMESTAMP_LOWEST, .position = patching->position, .is_tombstone = true}};
+        {fragment->indexes[0].space, key, (uint16_t)key.size},
+        {.timestamp = TIMESTAMP_LOWEST, .position = position, .is_tombstone = true}};
     if (!PLANTED(REVIVE_DELETED)) lsm_append(fragment->owner->tree, &entry); /* LSM-ENTRY-2 */
     for (uint32_t i = count; i-- > 0;) {
         entry.version = truth->versions[i];
@@ -237,6 +274,18 @@ static bool key_may_have_row(const struct fragment *fragment,
             bucket_set_has(patching->buckets, fragment_bucket_of(fragment->schema, key)));
 }
 
+/* Handles a readable row that the source may have lost, or may have deleted without a trace. */
+static enum status tombstone_rule_out(const struct fragment *fragment,
+                                      struct fragment_patching *patching, struct slice key,
+                                      struct arena *scratch) {
+    if (!patching->is_sufficient || !patching->hole->may_have_tombstones ||
+        patching->patch.loss.written < patching->hole->position_min)
+        return STATUS_OK;
+    const enum status status = key_check(fragment, key, oldest_snapshot(fragment), scratch);
+    patching->is_sufficient = status != STATUS_DAMAGED;
+    return status == STATUS_DAMAGED ? STATUS_OK : status;
+}
+
 /* Restores one key. `patched` is NULL if the patch lacks it. */
 static enum status key_restore(struct fragment *fragment, struct fragment_patching *patching,
                                const struct lsm_history *stored, const struct version_list *patched,
@@ -248,16 +297,15 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
     if (row != MEMORY_NONE) {
         truth = row_committed_history(fragment, row, scratch);
     } else if (key_may_have_row(fragment, patching, key)) {
-        if (patched == NULL && patching->patch.lost_timestamp != 0) {
-            /* The source may have lost the row, or may have deleted it without a trace. */
-            if (!patching->is_sufficient || !patching->hole->may_have_tombstones) return STATUS_OK;
-            const enum status status = key_check(fragment, key, oldest_snapshot(fragment), scratch);
-            patching->is_sufficient = status != STATUS_DAMAGED;
-            return status == STATUS_DAMAGED ? STATUS_OK : status;
-        }
         for (uint32_t i = 0;
              i < stored->version_count && is_newer_than_holes(patching, &stored->versions[i]); i++)
             versions_add(&list, stored->versions[i]);
+        const uint64_t lost = patching->patch.loss.position;
+        if (patched == NULL && lost != 0) {
+            if (list.count == stored->version_count) return STATUS_OK;
+            if (stored->versions[list.count].position <= lost)
+                return tombstone_rule_out(fragment, patching, key, scratch);
+        }
         for (uint32_t i = 0; patched != NULL && i < patched->count; i++)
             versions_add(&list, patched->items[i]);
         truth = history_of(key, &list);
@@ -270,7 +318,8 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
         const enum status status = key_check(fragment, key, oldest_snapshot(fragment), scratch);
         if (status != STATUS_DAMAGED) return status;
     }
-    history_replace(fragment, patching, &truth, history_needed_count(&truth, &horizon));
+    patching->has_restored |= row == MEMORY_NONE && !is_erased;
+    history_replace(fragment, patching->position, &truth, history_needed_count(&truth, &horizon));
     return STATUS_OK;
 }
 
@@ -278,8 +327,9 @@ enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patc
                                  uint32_t budget, struct arena *scratch) {
     if (fragment->residency == RESIDENCY_BULK) return STATUS_BUSY;
     /* A source that has lost only older versions than the hole had still knows all of those. */
-    patching->is_sufficient &= patching->patch.lost_timestamp == 0 ||
-                               patching->patch.lost_timestamp < patching->hole->timestamp_min;
+    patching->is_sufficient &= patching->patch.loss.position == 0 ||
+                               patching->patch.loss.position < patching->hole->position_min ||
+                               PLANTED(IGNORE_LOST_POSITIONS);
     const struct lsm_range range =
         merge_range_after(range_of(fragment, patching->patch.keys, LSM_PASS_ALL),
                           arena_copy(scratch, buffer_slice(&patching->resume)));
@@ -308,6 +358,54 @@ enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patc
     return STATUS_OK;
 }
 
+/* ---- the recount ---- */
+
+static bool key_is_in_hole(const struct fragment *fragment, struct slice key, struct arena *arena) {
+    struct lsm_interval keys = {key, key_after(key, arena)};
+    return fragment_loss_of(fragment, &keys, NULL, arena).written != 0;
+}
+
+static enum status doubt_check(const struct fragment *fragment, const struct lsm_history *readable,
+                               uint64_t lost_position, struct arena *scratch) {
+    const struct lsm_version *newest = &readable->versions[0];
+    if (newest->is_tombstone || newest->position > lost_position) return STATUS_OK;
+    struct lsm_history found;
+    const enum status status =
+        cold_row_get(fragment, readable->key.bytes, TIMESTAMP_MAX, scratch, &found);
+    if (status != STATUS_OK) return status;
+    /* The lookup may have read an entry that goes away with the hole (LSM-HOLE-1). */
+    return found.versions[0].position == newest->position &&
+                   slice_equal(found.versions[0].value, newest->value)
+               ? STATUS_OK
+               : STATUS_DAMAGED;
+}
+
+enum status fragment_check_doubts(const struct fragment *fragment, struct buffer *lower_io,
+                                  uint32_t budget, struct arena *scratch) {
+    struct lsm_interval keys = {.lower = arena_copy(scratch, buffer_slice(lower_io))};
+    const struct lsm_loss loss = fragment_loss_of(fragment, &keys, NULL, scratch);
+    const struct lsm_range range = range_of(fragment, keys, LSM_PASS_ALL);
+    struct lsm_cursor *cursor = lsm_cursor_open(fragment->owner->tree, &range, scratch);
+    enum status status = loss.position == 0 ? STATUS_END : STATUS_OK;
+    for (; status == STATUS_OK && budget > 0; budget--) {
+        struct lsm_history readable;
+        status = lsm_cursor_next(cursor, &readable);
+        if (status == STATUS_OK) status = doubt_check(fragment, &readable, loss.position, scratch);
+        if (status == STATUS_OK) buffer_replace(lower_io, key_after(readable.key.bytes, scratch));
+    }
+    if (status != STATUS_END) return status;
+    buffer_replace(lower_io, keys.upper);
+    return keys.upper.size == 0 ? STATUS_END : STATUS_OK;
+}
+
+void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,
+                         struct arena *scratch) {
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    const uint32_t count = history_needed_count(row, &horizon);
+    if (count > 0 && key_is_in_hole(fragment, row->key.bytes, scratch))
+        history_replace(fragment, row->versions[0].position, row, count);
+}
+
 /* ---- lost rows ---- */
 
 /* Returns DAMAGED if the key lies in damage that may yet be repaired, or else OK or NOT_CACHED. */
@@ -331,13 +429,16 @@ enum status fragment_check_lost(const struct fragment *fragment, struct slice ke
     return status;
 }
 
+enum status fragment_refuse(const struct fragment *fragment) {
+    return lsm_fail_space(lsm_of_tree(fragment->owner->tree), fragment->indexes[0].space);
+}
+
 /* Returns NOT_FOUND if the row or part is lost. */
 static enum status record_check(const struct fragment_scan *scan, struct slice key,
                                 struct arena *arena) {
     const struct fragment *fragment = scan->fragment;
-    struct lsm_interval keys = {key, key_after(key, arena)};
     if (fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE ||
-        lsm_interval_cut(fragment->owner->tree, fragment->indexes[0].space, &keys, arena) == 0)
+        !key_is_in_hole(fragment, key, arena))
         return STATUS_OK;
     enum status status = key_check(fragment, key, scan->view.snapshot, arena);
     if (status != STATUS_DAMAGED) return status;

@@ -19,12 +19,17 @@ struct space_use {
 };
 struct space_use fragments_find_space(const struct fragments *fragments, uint64_t space);
 
+/* Does lsm_interval_cut for the rows of a fragment. */
+struct lsm_loss fragment_loss_of(const struct fragment *fragment, struct lsm_interval *keys_io,
+                                 const struct lsm_loss *peer, struct arena *arena);
+
 struct fragment_patch {
+    struct lsm_loss wanted; /* That of the receiver. */
     struct lsm_interval keys;
     struct slice rows;
-    uint64_t
-        lost_timestamp; /* Unless it is 0, rows are missing whose timestamps are at most this. */
-    uint64_t history_start; /* Older snapshots may need versions that did not fit. */
+    struct lsm_loss loss;   /* Rows may be missing unless its position is 0. */
+    bool may_shorten;       /* A row whose older versions are lost is sent without them. */
+    uint64_t history_start; /* Older snapshots may need versions that are omitted. */
 };
 /* Reads about `budget` rows from the start of patch_io->keys, and shortens those to what it has
  * covered. Returns OK, NOT_CACHED, or another status if the rows cannot be told now. */
@@ -41,6 +46,7 @@ struct fragment_patching {
     const struct bucket_set *buckets; /* The rows of all others are erased, unless it is NULL. */
     /* The hole is likely to stay, so even unchanged rows are appended if it puts them in doubt. */
     bool rescues;
+    bool has_restored;  /* It is set when a cold row is appended. */
     bool is_sufficient; /* It is cleared if the hole may have had more than the patch tells. */
 };
 /* Appends the rows that the tree needs to be right without the hole. Returns END after the last, OK
@@ -49,7 +55,18 @@ MUST_USE enum status fragment_apply_patch(struct fragment *fragment,
                                           struct fragment_patching *patching, uint32_t budget,
                                           struct arena *scratch);
 
+/* A recount (fragment_reindex.h) counts the rows that the files have without their holes. The first
+ * function examines about `budget` keys from *lower_io on. It returns DAMAGED if a hole may have
+ * changed one of those rows, END after the last, OK or NOT_CACHED. */
+MUST_USE enum status fragment_check_doubts(const struct fragment *fragment, struct buffer *lower_io,
+                                           uint32_t budget, struct arena *scratch);
+/* Appends a resident row if it lies in a hole, because only memory may have it. */
+void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,
+                         struct arena *scratch);
+
 /* Returns OK if only lost holes keep a key from loading, and otherwise NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_check_lost(const struct fragment *fragment, struct slice key);
+/* Returns DAMAGED, and notes the table for the error message. */
+MUST_USE enum status fragment_refuse(const struct fragment *fragment);
 
 #endif

@@ -25,6 +25,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_reindex.h"
+#include "storage/rows/fragment_repair.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
@@ -191,7 +192,7 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
     if (table == NULL) return STATUS_OLD_SCHEMA; /* dropped, or truncated under a new id */
     if (version != 0 && version < MAX(table->previous, table->columns_version))
         return STATUS_OLD_SCHEMA;
-    return STATUS_OK;
+    return table->lost_count == 0 ? STATUS_OK : fragment_refuse(table->fragment);
 }
 
 /* Returns OK if a request planned with schema `version` may read the index. That includes an index

@@ -50,6 +50,7 @@ struct shard_table {
     /* The last version that moved or dropped columns, or 0 (ROWS-SCHEMA-6). */
     uint32_t columns_version;
     uint32_t use_count;    /* open transactions that have written to the table */
+    uint32_t lost_count;   /* prepared ones whose writes are deferred (txn/lost_write.h) */
     uint64_t branch_bytes; /* the rows of prepared XA branches; only a primary counts them */
     bool is_closing; /* a schema change waits for use_count to reach 0; new writers are refused */
     bool is_dropped; /* hidden from lookups; schema_work frees the fragment */
@@ -109,7 +110,7 @@ struct slice schema_definition_of(const struct shard_schema *schema,
                                   const struct shard_table *table);
 /* Finds the table for a request that was planned with schema `version`. Returns OLD_SCHEMA if the
  * table is gone or that version is no longer valid (ROWS-SCHEMA-1). Version 0 skips the version
- * check. */
+ * check. Returns DAMAGED while the table has a lost_count. */
 MUST_USE enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t version,
                                 struct shard_table **table_out);
 /* Finds the position of an index in the table definition from its id. Returns INVALID if there is

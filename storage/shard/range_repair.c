@@ -1,5 +1,5 @@
 /* range_repair.c: fills the holes of a replica with patches, supplies patches to its peers, and
- * runs the reindexes.
+ * runs the reindexes and recounts.
  *
  *        idle -> choosing -> reading -> asking -> applying -> flushing
  *        ^---------'  ^---------^--------------------'           |
@@ -27,7 +27,7 @@
 #include "storage/rows/fragment_repair.h"
 #include "storage/state/message.h"
 #include "storage/state/rows.h"
-#include "storage/txn/lost_write.h"
+#include "storage/txn/participant.h"
 
 #define BACKOFF_US_MIN 50000
 #define BACKOFF_US_MAX 60000000
@@ -64,8 +64,10 @@ struct range_repair {
     bool is_incomplete;         /* Some piece has got no sufficient patch. */
     bool may_complete;          /* An in-sync replica could not answer. */
     bool rescues;               /* RANGE-REPAIR-4 */
+    bool has_restored;          /* Some patch had news, so a recount may succeed now. */
     uint64_t generation;        /* The flush of the rescued rows. */
     struct buffer lower, upper; /* The piece. An insufficient patch shortens it. */
+    struct lsm_loss loss;       /* That of all holes around the piece. */
 
     struct arena reply_arena;
     struct repair_rows reply;
@@ -76,6 +78,8 @@ struct range_repair {
 
     struct fragment_reindex reindex;
     uint32_t reindex_version, reindexed_id;
+    uint64_t recount_from; /* The key spaces from this one on are due for a recount. */
+    uint64_t recount_space, recount_survey_count;
 };
 
 void range_repair_open(struct shard *shard) {
@@ -130,12 +134,16 @@ static struct repair_rows patch_read(struct shard *shard, const struct repair_re
     const struct shard_table *table = schema_find(&shard->schema, read->table_id);
     struct fragment_patch patch = {
         .keys = {arena_copy(arena, read->lower), arena_copy(arena, read->upper)},
+        .wanted = {.position = read->kept_after, .written = read->position},
+        /* A peer may have the versions that this replica cannot supply to itself. */
+        .may_shorten = shard->range_repair->request != NULL,
         .history_start = shard->times.history_start};
     enum status status = STATUS_BUSY;
     if (table != NULL && has_stamped(shard, read->position)) /* RANGE-REPAIR-1 */
         status = fragment_read_patch(table->fragment, budget, arena, &patch);
     return (struct repair_rows){.table_id = read->table_id,
                                 .position = read->position,
+                                .kept_after = read->kept_after,
                                 .lower = patch.keys.lower,
                                 .upper = patch.keys.upper,
                                 .status = status == STATUS_OK || status == STATUS_NOT_CACHED
@@ -144,7 +152,8 @@ static struct repair_rows patch_read(struct shard *shard, const struct repair_re
                                 .reach = reach_of(shard),
                                 .reach_term = shard_log_term(shard, reach_of(shard)),
                                 .ownership_version = shard->ownership.version,
-                                .lost_timestamp = patch.lost_timestamp,
+                                .lost_position = patch.loss.position,
+                                .lost_written = patch.loss.written,
                                 .history_start = patch.history_start,
                                 .complete_below = shard->horizon.complete_below,
                                 .rows = patch.rows};
@@ -170,15 +179,17 @@ void range_repair_on_read(struct shard *shard, const struct message *message, st
         shard_answer(shard, message, MESSAGE_REPAIR_ROWS, out)->repair_rows =
             (struct repair_rows){.table_id = read->table_id,
                                  .position = read->position,
+                                 .kept_after = read->kept_after,
                                  .lower = arena_copy(out->arena, read->lower),
                                  .status = STATUS_BUSY};
         return;
     }
     repair->request = arena_new(&repair->request_arena, struct message);
     repair->request->header = message->header;
-    repair->request->repair_read = (struct repair_read){
-        read->table_id, read->position, arena_copy(&repair->request_arena, read->lower),
-        arena_copy(&repair->request_arena, read->upper)};
+    repair->request->repair_read =
+        (struct repair_read){read->table_id, read->position, read->kept_after,
+                             arena_copy(&repair->request_arena, read->lower),
+                             arena_copy(&repair->request_arena, read->upper)};
     range_repair_work(shard, out);
 }
 
@@ -216,7 +227,7 @@ static void piece_begin(struct shard *shard, struct slice lower) {
 
 static void hole_begin(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
-    repair->is_incomplete = repair->may_complete = false;
+    repair->is_incomplete = repair->may_complete = repair->has_restored = false;
     repair->source = 0;
     piece_begin(shard, repair->hole.keys.lower);
 }
@@ -245,6 +256,7 @@ static enum status hole_lose(struct shard *shard, struct effects *out) {
     if (fragments_await_flush(shard->fragments, &repair->generation) != STATUS_OK)
         return STATUS_NOT_CACHED;
     lsm_hole_set_lost(shard->tree, &repair->hole);
+    repair->recount_from = 0;
     store_want_checkpoint(shard->store); /* It saves the rows that memory has supplied. */
     const char *text = arena_printf(
         out->arena,
@@ -264,10 +276,11 @@ static void piece_end(struct shard *shard) {
         return;
     }
     if (!repair->is_incomplete) {
-        if (!lost_write_exists(shard)) lsm_hole_set_copied(shard->tree, &repair->hole);
+        lsm_hole_set_copied(shard->tree, &repair->hole);
         /* A peer may have needed this hole to fill one of its own. */
         repair->backoff_us = BACKOFF_US_MIN;
-    } else if (!repair->may_complete && !repair->hole.is_lost) {
+        repair->recount_from = repair->generation = 0;
+    } else if (repair->hole.is_lost ? repair->has_restored : !repair->may_complete) {
         if (!repair->rescues) { /* RANGE-REPAIR-4 */
             repair->rescues = true;
             hole_begin(shard);
@@ -312,7 +325,8 @@ static void patch_take(struct shard *shard, const struct repair_rows *reply) {
     const struct fragment_patch patch = {
         .keys = {buffer_slice(&repair->lower), arena_copy(arena, reply->upper)},
         .rows = arena_copy(arena, reply->rows),
-        .lost_timestamp = reply->lost_timestamp};
+        .wanted = repair->loss,
+        .loss = {.position = reply->lost_position, .written = reply->lost_written}};
     const bool is_too_long =
         repair->upper.size > 0 && lsm_key_is_below(buffer_slice(&repair->upper), reply->upper);
     if (reply->status != STATUS_OK || is_too_long || !fragment_patch_is_valid(&patch) ||
@@ -333,9 +347,13 @@ static void patch_take(struct shard *shard, const struct repair_rows *reply) {
 
 static enum status patch_request(struct shard *shard, uint32_t budget, struct effects *out) {
     struct range_repair *repair = shard->range_repair;
-    const struct repair_read read = {repair->table_id, repair->hole.position,
-                                     arena_copy(out->arena, buffer_slice(&repair->lower)),
-                                     arena_copy(out->arena, buffer_slice(&repair->upper))};
+    struct lsm_interval keys = {arena_copy(out->arena, buffer_slice(&repair->lower)),
+                                arena_copy(out->arena, buffer_slice(&repair->upper))};
+    const struct shard_table *table = schema_peek(&shard->schema, repair->table_id);
+    repair->loss = fragment_loss_of(table->fragment, &keys, NULL, out->arena);
+    buffer_replace(&repair->upper, keys.upper);
+    const struct repair_read read = {repair->table_id, repair->loss.written, repair->loss.position,
+                                     keys.lower, keys.upper};
     if (repair->source > 0) {
         shard_message(shard, MESSAGE_REPAIR_READ, repair->sources[repair->source], shard->id, out)
             ->repair_read = read;
@@ -378,6 +396,7 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
     const enum status status =
         fragment_apply_patch(table->fragment, &repair->patching, budget, out->arena);
     repair->patching.buckets = NULL;
+    repair->has_restored |= repair->patching.has_restored;
     if (status == STATUS_OK || status == STATUS_NOT_CACHED) return status;
     buffer_replace(&repair->upper, repair->patching.patch.keys.upper);
     if (status != STATUS_END)
@@ -390,6 +409,30 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
 }
 
 /* ---- reindexes ---- */
+
+/* A recount reads a whole table, so it is repeated only after a round that has made progress. */
+static void recount_begin(struct shard *shard) {
+    struct range_repair *repair = shard->range_repair;
+    const uint64_t space = lsm_space_next_lost(shard->tree, repair->recount_from);
+    if (space == 0 || fragments_await_flush(shard->fragments, &repair->generation) != STATUS_OK)
+        return;
+    repair->recount_space = space;
+    repair->recount_from = space + 1;
+    repair->recount_survey_count = lsm_survey_count(shard->tree);
+    const struct shard_table *table =
+        schema_peek(&shard->schema, fragments_find_space(shard->fragments, space).table_id);
+    if (table != NULL && fragment_recount_begin(table->fragment, &repair->reindex))
+        repair->reindex_version = table->version;
+}
+
+static void recount_end(struct shard *shard, enum status status) {
+    struct range_repair *repair = shard->range_repair;
+    if (status == STATUS_ABORTED || repair->recount_survey_count != lsm_survey_count(shard->tree))
+        repair->recount_from = MIN(repair->recount_from, repair->recount_space);
+    else if (status == STATUS_END)
+        times_raise_history(&shard->times,
+                            lsm_space_set_copied(shard->tree, repair->recount_space));
+}
 
 /* The tables take turns, because some may have to wait for ever. */
 static void reindex_begin(struct shard *shard) {
@@ -409,6 +452,7 @@ static enum status reindex_continue(struct shard *shard, uint32_t budget) {
     if (table != NULL && table->version == repair->reindex_version && table->backfill_index_id == 0)
         status = fragment_reindex_continue(table->fragment, budget);
     if (status == STATUS_OK || status == STATUS_NOT_CACHED) return status;
+    if (repair->reindex.work != REINDEX_BUILDS) recount_end(shard, status);
     fragments_end_reindex(shard->fragments);
     if (status == STATUS_END) reindex_begin(shard);
     return STATUS_OK;
@@ -457,7 +501,8 @@ void range_repair_on_rows(struct shard *shard, const struct message *message, st
     const struct repair_rows *reply = &message->repair_rows;
     if (round_check(shard) == ASKING &&
         message->header.from_node == repair->sources[repair->source] &&
-        reply->table_id == repair->table_id && reply->position == repair->hole.position &&
+        reply->table_id == repair->table_id && reply->position == repair->loss.written &&
+        reply->kept_after == repair->loss.position &&
         slice_equal(reply->lower, buffer_slice(&repair->lower))) /* RANGE-REPAIR-3 */
         patch_take(shard, reply);
     range_repair_work(shard, out);
@@ -479,5 +524,6 @@ void range_repair_on_beat(struct shard *shard, struct effects *out) {
         source_give_up(shard);
     }
     if (repair->reindex.table_id == 0) reindex_begin(shard);
+    if (repair->reindex.table_id == 0 && state == IDLE) recount_begin(shard);
     range_repair_work(shard, out);
 }

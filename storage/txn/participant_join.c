@@ -152,6 +152,7 @@ static enum status search_open(struct participant_join *join, uint32_t place) {
     struct shard_table *table;
     enum status status =
         schema_use(&run->shard->schema, index->table_id, index->schema_version, &table);
+    if (status == STATUS_DAMAGED) request_explain_damage(run->shard, run->message, run->out);
     if (status != STATUS_OK) return status;
     *search = (struct index_search){.table = table, .key = buffer_of(run->out->arena)};
     status = table_index_ordinal(table, index->schema_version, index->index_id, &search->ordinal);

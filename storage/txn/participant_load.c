@@ -21,6 +21,7 @@
 #include "row/format/stub.h"
 #include "storage/lsm/cursor.h"
 #include "storage/lsm/hole.h"
+#include "storage/rows/fragment_repair.h"
 #include "storage/state/rows.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
@@ -93,10 +94,15 @@ void request_explain_damage(struct shard *shard, const struct message *request,
         remedy = shard->configured.replica_count > 1
                      ? "try again when another replica has taken over"
                      : "restore these rows from a backup, because no other replica is in sync";
+    const struct shard_table *failed =
+        schema_peek(&shard->schema,
+                    fragments_find_space(shard->fragments, lsm_failed_space(store->lsm)).table_id);
+    const bool is_deferred = failed != NULL && failed->lost_count > 0;
+    if (is_deferred) remedy = "end the prepared transaction that has changed it (XA RECOVER)";
     const char *text =
         arena_printf(out->arena, "Cannot read %s. %s of %s is damaged; check that disk, and %s",
                      table != NULL ? table : "a row",
-                     number == 0 ? "An index"
+                     number == 0 ? (is_deferred ? "A row" : "An index")
                                  : arena_printf(out->arena, "The file sorted/%020lu.sorted",
                                                 (unsigned long)number),
                      store->disks.own.description, remedy);

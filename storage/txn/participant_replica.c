@@ -18,6 +18,7 @@
 #include "base/deadline.h"
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
+#include "storage/rows/fragment_repair.h"
 #include "storage/rows/memory_compact.h"
 #include "storage/rows/range_lock.h"
 #include "storage/state/rows.h"
@@ -167,7 +168,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     txn_leave_account(shard, txn);
     txn->slot = WRITER_NONE;
     txn->restored_count = txn->restored_bytes = 0;
-    txn->lost_writes = NULL;
+    lost_write_end(shard, txn);
     branch_end_charges(shard, txn); /* The next attempt to restore it counts the rows again. */
 }
 
@@ -266,6 +267,18 @@ static enum status restore_range(struct shard *shard, struct shard_txn *txn,
     return range_lock(shard->locks, &range);
 }
 
+/* Handles a write whose row has failed to load. Returns DAMAGED if it may still be repaired. */
+static enum status restore_lost(struct shard *shard, struct shard_txn *txn,
+                                struct shard_table *table, struct slice key) {
+    const struct lock_request lock = {
+        .name.table_id = table->table_id, .owner = txn->slot, .mode = LOCK_EXCLUSIVE};
+    txn_note_intention(txn, table->table_id, LOCK_EXCLUSIVE);
+    enum status status = fragment_check_lost(table->fragment, key);
+    if (status == STATUS_OK) status = restore_colliding(shard, &lock);
+    if (status == STATUS_OK) lost_write_begin(txn, table);
+    return status;
+}
+
 static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                               const struct record_op *op) {
     /* This operation holds the XID of an XA branch, which participant_apply_prepare has already
@@ -282,13 +295,13 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     struct shard_table *table = schema_find(&shard->schema, op->table_id);
     if (table == NULL) return STATUS_OK; /* the table was dropped later in the log */
     txn_note_table(txn, table);
+    if (lost_write_has_begun(txn, op->table_id)) return STATUS_OK;
     struct fragment_key key = fragment_key_of(op->key);
     struct lock_name name = {op->table_id, key.hash};
     enum status status = fragment_load(table->fragment, &key, MEMORY_APPLY);
-    const bool is_lost = status == STATUS_DAMAGED;
-    if (is_lost) status = lost_write_keep(txn, table->fragment, op);
+    if (status == STATUS_DAMAGED) return restore_lost(shard, txn, table, op->key);
     if (status == STATUS_OK) status = restore_lock(shard, txn, name, LOCK_EXCLUSIVE);
-    if (status != STATUS_OK || is_lost) return status;
+    if (status != STATUS_OK) return status;
     const uint32_t writer = fragment_key_writer(table->fragment, &key);
     if (writer != WRITER_NONE && writer != txn->slot) return STATUS_CORRUPT;
     struct fragment_write write = {.key = key,

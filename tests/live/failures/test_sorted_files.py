@@ -1,5 +1,6 @@
 """Tests the copy of sorted files to a new replica, and the handling of damaged ones (R12, R13, R17)."""
 import hashlib
+import re
 import secrets
 import shutil
 
@@ -108,17 +109,30 @@ def test_two_replicas_repair_each_other_although_their_replays_need_the_blocks()
 def test_a_block_of_scattered_updates_is_repaired_across_an_older_hole_of_the_peer():
     with Directories("--shards", "1") as cluster:
         create_orders(cluster)
-        orders(cluster)  # Without a snapshot in between, both commits would have the same timestamp.
-        settle(cluster)
+        cluster.mysql("DELETE FROM d.orders WHERE id IN (101, 1001)")
         cluster.mysql("UPDATE d.orders SET b = CONCAT(RANDOM_BYTES(50), UNHEX(MD5(-id)), RANDOM_BYTES(50)) WHERE id IN (100, 1900)")
         settle(cluster)
         expected = orders(cluster)
         cluster.down_in_sync()
-        flip(cluster, "store1", -100)
+        for path, _ in files_with(cluster, "store1", -100):
+            flip_at(path, path.stat().st_size - 1)  # Without the root, no Bloom filter helps.
         flip(cluster, "store2", 1000)
         cluster.up()
         assert wait_until(lambda: has_repaired(cluster, "store1") and has_repaired(cluster, "store2"))
         check_each_replica(cluster, expected)
+
+
+def test_a_recount_shows_that_a_block_had_only_outdated_rows():
+    with Directories(*ALONE) as cluster:
+        create_orders(cluster)
+        cluster.mysql("UPDATE d.orders SET b = '' WHERE id BETWEEN 950 AND 1050; DELETE FROM d.orders WHERE id = 1001")
+        settle(cluster)
+        expected = orders(cluster)
+        cluster.tool("down")
+        flip(cluster, "store1", 1000)
+        cluster.up()
+        assert wait_until(lambda: has_repaired(cluster, "store1"))
+        assert orders(cluster) == expected
 
 
 def test_encrypted_files_are_repaired_whatever_they_have_lost(tmp_path):
@@ -155,9 +169,12 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         cluster.up()
         cluster.insert()
         with cluster.log_in("root") as connection:
-            for statement in ("SELECT SUM(LENGTH(b)) FROM d.orders", "SELECT b FROM d.orders WHERE id = 1000", "REPAIR TABLE d.orders"):
+            for statement in ("SELECT SUM(LENGTH(b)) FROM d.orders", "SELECT b FROM d.orders WHERE id = 1000"):
                 with pytest.raises(pymysql.Error, match=r"1024.*table 'd\.orders'.*sorted/\d+\.sorted of store1.*USE_FRM"):
                     run(connection, statement)
+        for verb in ("check", "repair"):
+            assert re.fullmatch(rf"d.orders\t{verb}\terror\t.*sorted of store1.*USE_FRM\nd.t\t{verb}\tstatus\tOK\n",
+                                cluster.mysql(f"{verb} TABLE d.orders, d.t", "-N"))
         assert cluster.mysql("SELECT k, id FROM d.orders WHERE k IN (-1, 7, 500) ORDER BY k", "-N").split() == ["-1", "500", "7", "7"]
         assert wait_until(lambda: "some rows have no intact copy" in cluster.tool("status"))
         assert "table 'd.orders'" in cluster.node("store1")["note"]
@@ -166,6 +183,7 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         with cluster.log_in("app") as connection, pytest.raises(pymysql.Error, match="1142.*ALTER"):
             run(connection, "REPAIR TABLE d.orders USE_FRM")
         assert "given up" in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
+        assert "given up" not in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
         lost = set(range(ROWS)) - {int(i) for i in cluster.mysql("SELECT id FROM d.orders", "-N").split()}
         assert {1000, 1001, 1500} < lost and 500 not in lost and len(lost) < 100
         cluster.mysql("INSERT INTO d.orders VALUES " + ",".join(f"({ROWS + i}, {i}, {i}, '')" for i in lost))
@@ -193,14 +211,15 @@ def test_a_lost_hole_costs_no_rows_that_a_peer_can_read():
 def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
     with Directories(*ALONE) as cluster:
         create_orders(cluster)
-        cluster.mysql("XA START 'x'; UPDATE d.orders SET k = -1 WHERE id = 500; XA END 'x'; XA PREPARE 'x'")
+        cluster.mysql("XA START 'x'; UPDATE d.orders SET k = -1 WHERE id = 500; UPDATE d.t SET b = 'x' WHERE id = 1;"
+                      "UPDATE d.orders SET b = REPEAT('x', 50000) WHERE id BETWEEN 501 AND 700; XA END 'x'; XA PREPARE 'x'")
         crash(cluster, "store1")
         saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", 500)}
         for path in saved:
             path.unlink()
         cluster.up()
         cluster.insert()
-        assert "1024" in cluster.mysql("SELECT k FROM d.orders WHERE id = 500", check=False)
+        assert "XA RECOVER" in cluster.mysql("SELECT k FROM d.orders WHERE id = 500", check=False)
         assert cluster.mysql("XA COMMIT 'x'; SELECT k FROM d.orders WHERE id = 500", "-N") == "-1\n"
         cluster.tool("down")
         for path, contents in saved.items():
@@ -208,6 +227,7 @@ def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
         cluster.up()
         assert wait_until(lambda: has_repaired(cluster, "store1"))
         assert f"\n{ROWS}\t{sum(range(ROWS)) - 501}\n" in orders(cluster)
+        assert cluster.mysql("SELECT COUNT(*) FROM d.orders WHERE LENGTH(b) = 50000; SELECT b FROM d.t WHERE id = 1", "-N") == "200\nx\n"
 
 
 def test_a_daemon_without_its_files_is_rebuilt_only_from_a_healthy_peer():
