@@ -7,8 +7,6 @@
 /* This covers the usual prefixes of indexes, such as 191 and 255. */
 #define KEPT_CHARS_MIN 255
 
-static_assert(INDEX_KEY_BYTES_MAX < LOCAL_INLINE_BYTES_MAX, "a cut value has a part");
-
 struct cut_list {
     struct stub_cut items[LOCAL_CUTS_MAX]; /* They ascend by slot, and so by `variable`. */
     uint32_t count;
@@ -67,15 +65,15 @@ uint32_t local_stub_kept_chars(const struct table_definition *table, uint32_t co
     return chars;
 }
 
-/* Returns the bytes that stay in the stub, or 0 if the value stays whole. DDL allows no index on
- * more than INDEX_KEY_BYTES_MAX of a value (STUB-1). */
+/* Returns the bytes that stay in the stub, or 0 if the value stays whole. They may exceed
+ * INDEX_KEY_BYTES_MAX, which limits the native size of text that is held as UTF-8 (STUB-1). */
 static uint16_t kept_bytes(const struct stub_options *options, uint32_t index, struct slice value) {
     const struct row_column *column = &options->layout->columns[index];
     if (value.size <= LOCAL_INLINE_BYTES_MAX || stub_is_key_list(options->table, index)) return 0;
     size_t size = local_stub_kept_chars(options->table, index);
     if (column->read == READ_STRING)
         size = charset_offset(collation_charset(column->collation)->id, value, size);
-    size = MIN(size, (size_t)INDEX_KEY_BYTES_MAX);
+    if (size > LOCAL_INLINE_BYTES_MAX) return 0;
     /* The encoder would omit such a prefix from an updated stub (ROW-1). */
     const struct value prefix = value_of_binary(slice_part(value, 0, size));
     return row_same_stored_bytes(column, &prefix, &column->absent_value) ? 0 : (uint16_t)size;

@@ -86,3 +86,17 @@ def test_a_later_index_has_its_whole_prefix(ann, length):
     run(ann, f"ALTER TABLE t ADD UNIQUE (b({length}))")
     assert error_of(ann, f"INSERT INTO t VALUES (4, {text(1)})") == 1062
     assert run(ann, "CHECK TABLE t")[0][3] == "OK"
+
+
+@pytest.mark.parametrize("kind", ["TEXT CHARSET gbk", "VARCHAR(4000) CHARSET ucs2"])
+@pytest.mark.parametrize("is_later", [False, True])
+def test_an_index_has_its_whole_prefix_of_text_that_is_held_as_utf8(ann, kind, is_later):
+    def text(number):
+        return f"'{'中' * 1535}{number}{'中' * 2000}'"
+
+    run(ann, f"CREATE TABLE t (id INT PRIMARY KEY, b {kind})")
+    steps = [f"INSERT INTO t VALUES (1, {text(1)}), (2, {text(2)})", "ALTER TABLE t ADD KEY k (b(1536))"]
+    for sql in steps if is_later else reversed(steps):
+        run(ann, sql)
+    for number in (1, 2):
+        assert list(run(ann, f"SELECT id FROM t FORCE INDEX (k) WHERE b = {text(number)}")) == [(number,)]
