@@ -74,8 +74,10 @@ static uint16_t kept_bytes(const struct stub_options *options, uint32_t index, s
     if (column->read == READ_STRING)
         size = charset_offset(collation_charset(column->collation)->id, value, size);
     if (size > LOCAL_INLINE_BYTES_MAX) return 0;
-    /* The encoder would omit such a prefix from an updated stub (ROW-1). */
+    /* The encoder must omit a value from an updated stub exactly as from the row (ROW-1). */
+    const struct value whole = value_of_binary(value);
     const struct value prefix = value_of_binary(slice_part(value, 0, size));
+    if (row_same_stored_bytes(column, &whole, &column->absent_value)) return 0;
     return row_same_stored_bytes(column, &prefix, &column->absent_value) ? 0 : (uint16_t)size;
 }
 

@@ -100,3 +100,10 @@ def test_an_index_has_its_whole_prefix_of_text_that_is_held_as_utf8(ann, kind, i
         run(ann, sql)
     for number in (1, 2):
         assert list(run(ann, f"SELECT id FROM t FORCE INDEX (k) WHERE b = {text(number)}")) == [(number,)]
+
+
+def test_a_value_that_equals_the_default_of_an_added_column_is_unchanged(ann):
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE)")
+    run(ann, f"ALTER TABLE t ADD b VARCHAR(9000) DEFAULT '{'x' * 9000}', ADD n INT")
+    run(ann, "INSERT INTO t (id, u, n) VALUES (1, 1, 1)")
+    assert [ann.query(f"UPDATE t SET {change}") for change in ("n = NULL", "u = 1", "b = b")] == [1, 0, 0]
