@@ -115,6 +115,8 @@ static struct version_view read_view_probe(const struct run *run) {
     view.writer = txn->slot;
     if (read->position_kind == POSITION_RANGES)
         view.statement_below = txn_statement_first(txn, read->statement_number);
+    /* It does not wait for a running undo, which removes parts before their stub (L13). */
+    if (txn->undo_from != 0) view.statement_below = MIN(view.statement_below, txn->undo_from);
     return view;
 }
 

@@ -107,3 +107,16 @@ def test_a_value_that_equals_the_default_of_an_added_column_is_unchanged(ann):
     run(ann, f"ALTER TABLE t ADD b VARCHAR(9000) DEFAULT '{'x' * 9000}', ADD n INT")
     run(ann, "INSERT INTO t (id, u, n) VALUES (1, 1, 1)")
     assert [ann.query(f"UPDATE t SET {change}") for change in ("n = NULL", "u = 1", "b = b")] == [1, 0, 0]
+
+
+def test_a_locking_scan_passes_the_rows_that_its_transaction_is_undoing():
+    columns = [f"b{i}" for i in range(12)]
+    rows = ",".join(f"({i}{', SPACE(8200)' * len(columns)})" for i in range(200))
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "2", "--memory", "2G") as cluster:
+        cluster.mysql(f"CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, {' TEXT, '.join(columns)} TEXT)")
+        with connect(cluster) as ann:
+            scan = "SELECT id FROM t WHERE b11 LIKE 'x%' ORDER BY id DESC LIMIT 1 FOR UPDATE"
+            run(ann, f"CREATE PROCEDURE p() BEGIN ROLLBACK TO s; {scan}; END")
+            for sql in ("BEGIN", "INSERT INTO t (id) VALUES (-1), (-2), (-3), (-4), (-5), (-6)", "SAVEPOINT s", f"INSERT INTO t VALUES {rows}"):
+                run(ann, sql)
+            assert not run(ann, "CALL p()")
