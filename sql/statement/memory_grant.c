@@ -11,6 +11,8 @@
  *   (MEMORY-GRANT-3) A holder may wait for a lock of a waiting session, which no deadlock detector
  *       sees. Sessions with locks therefore get a part of the memory for themselves, and pass
  *       holders that stand still.
+ *   (MEMORY-GRANT-4) An account can reserve more than its share, because grants grow and waits
+ *       end. An account that wants little therefore ignores the reservations of others.
  */
 #include "sql/statement/memory_grant.h"
 
@@ -24,6 +26,7 @@ enum {
     RESERVE_US = 10000000,
     STILL_US = 1000000, /* MEMORY-GRANT-3 */
     POLL_US = 100000,
+    LITTLE_SHARE = 8, /* MEMORY-GRANT-4 */
 };
 
 static struct session *session_of(struct list_link *link) {
@@ -96,12 +99,15 @@ static bool grant_try(struct session *session, uint64_t now_us) {
     const struct quotas *quotas = session->quota.quotas;
     const uint64_t own_limit =
         has_locks(session) ? account_limit(session) : limit_without_locks(session);
-    const bool is_admitted =
-        now_us >= grant->until_us ||
-        (grants_admit(&account->grants, session, account->used[QUOTA_MEMORY_BYTES], own_limit,
-                      now_us) &&
-         grants_admit(&quotas->grants, session, quotas->used[QUOTA_MEMORY_BYTES],
-                      daemon_limit(session), now_us));
+    struct quota_grants all = quotas->grants;
+    const uint64_t own_bytes = account->grants.reserved_bytes;
+    if (own_bytes + wanted_bytes(session) <= daemon_limit(session) / LITTLE_SHARE)
+        all.reserved_bytes = own_bytes; /* MEMORY-GRANT-4 */
+    const bool is_admitted = now_us >= grant->until_us ||
+                             (grants_admit(&account->grants, session,
+                                           account->used[QUOTA_MEMORY_BYTES], own_limit, now_us) &&
+                              grants_admit(&all, session, quotas->used[QUOTA_MEMORY_BYTES],
+                                           daemon_limit(session), now_us));
     if (!is_admitted) return false;
     grant_move(session, GRANT_RESERVED);
     grant->until_us = now_us + RESERVE_US;

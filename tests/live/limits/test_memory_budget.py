@@ -1,5 +1,7 @@
 """Tests that no daemon exceeds its memory budget, and that only the account that takes too much gets an error."""
 import concurrent.futures
+import contextlib
+import time
 import zlib
 
 import pymysql
@@ -78,6 +80,18 @@ def test_the_holder_of_a_lock_passes_the_memory_grants_of_its_waiters(cluster, c
     holder("BEGIN")
     holder("INSERT INTO t VALUES (0, '')")
     in_parallel([holder, waiter], work)
+
+
+def test_commands_that_never_arrive_delay_no_other_account(cluster, connect, timing):
+    root = connect("root")
+    with contextlib.ExitStack() as stack:
+        for _ in range(4):
+            idle = stack.enter_context(pymysql.connect(host="127.0.0.1", port=cluster.port, user="tenant"))
+            idle.query("SET innodb_lock_wait_timeout = 1")
+            idle._sock.sendall(b"\xff\xff\xff\x00\x03")
+        time.sleep(1.5)  # All have then stopped waiting, and have reservations for 10 seconds.
+        with timing.within("another account writes a long value", 5):
+            root("INSERT INTO t VALUES (0, REPEAT('x', 300000))")
 
 
 def test_a_row_that_is_larger_than_the_cache_can_be_changed(connect):
