@@ -164,6 +164,15 @@ static enum status alter_by_copy(struct ddl_alter *alter,
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
+static bool rebuild_may_load(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    /* The writers of the new key's parent would change the table during its load (MIRROR-5). */
+    if (alter->adds_foreign_key) return false;
+    /* A row id that is derived from a primary key can be used again, in any partition. The new
+     * image would not collide with the stale one there, so one key would have two images. */
+    return wanted->partitioning == NULL || table_row_id_column(wanted) < 0 ||
+           table_row_id_column(alter->old) >= 0;
+}
+
 /* Rebuilds the table while others write to it. The controller answers BUSY once the new table
  * may be filled. Returns UNSUPPORTED, without an error, if a row needs a blocking copy. */
 static enum status alter_by_online_rebuild(struct ddl_alter *alter,
@@ -174,9 +183,7 @@ static enum status alter_by_online_rebuild(struct ddl_alter *alter,
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, &request);
     change.copying = &copying;
     take_rename(alter, &change);
-    /* The writers of a new foreign key's parent would change the table during its load (MIRROR-5).
-     */
-    if (!alter->adds_foreign_key && wants_load(alter, definition))
+    if (rebuild_may_load(alter, definition) && wants_load(alter, definition))
         change.confirms = DDL_CONFIRMS_LOAD;
     enum status status = ddl_change_locked(session, DDL_LOCK_ONLINE, change.name, &change);
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);

@@ -369,8 +369,8 @@ def bulk_port(bulk_cluster):
     return bulk_cluster.sql_ports()[0]
 
 
-def alter_with_writes(port, change, writes, elements=", PRIMARY KEY (id)"):
-    """Makes the writes in a transaction that begins during the load, and that holds the catch-up back."""
+def alter_with_writes(port, change, writes, elements=", PRIMARY KEY (id)", late_writes=()):
+    """Makes the writes in a transaction that begins during the load, and that holds the catch-up back. The late ones are mirrored."""
     client, changer = Client(port), Client(port)
     for _ in range(20):  # The writer can come too late.
         make_table(client, elements)
@@ -386,6 +386,9 @@ def alter_with_writes(port, change, writes, elements=", PRIMARY KEY (id)"):
     else:
         pytest.fail("the ALTER never waited for the writer")
     on_both(client, *writes, "UPDATE {t} SET n = 0 WHERE id = 3999")
+    if late_writes:
+        alter.join(1)  # No state tells when the new table has become write-only.
+        on_both(client, *late_writes)
     client("COMMIT")
     alter.join(300)
     assert not alter.is_alive()
@@ -396,6 +399,14 @@ def alter_with_writes(port, change, writes, elements=", PRIMARY KEY (id)"):
                          [("MODIFY n BIGINT", ", body LONGTEXT DEFAULT (IF(id IN (1, 7, 3000), REPEAT('x', 2200000), '')), PRIMARY KEY (id)")])
 def test_the_writes_during_a_bulk_load_are_caught_up(bulk_port, change, elements):
     client, error = alter_with_writes(bulk_port, change, WRITES[:WRITES.index("BEGIN")], elements)
+    assert error is None
+    assert_like_model(client, change)
+
+
+def test_a_dropped_primary_key_may_return_in_another_partition(bulk_port):
+    change = "DROP PRIMARY KEY PARTITION BY HASH (n) PARTITIONS 4"
+    client, error = alter_with_writes(bulk_port, f"LOCK = NONE, {change}", ["DELETE FROM {t} WHERE id = 3999"],
+                                      late_writes=["INSERT INTO {t} VALUES (3999, 1, 0, NULL)"])
     assert error is None
     assert_like_model(client, change)
 
