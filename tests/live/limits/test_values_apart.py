@@ -38,6 +38,8 @@ def ann(cluster):
 @pytest.mark.parametrize("kind, size", [("MEDIUMBLOB", 400000), ("MEDIUMTEXT", 100000), ("JSON", 20000)])
 def test_a_statement_pays_only_for_the_values_that_it_uses(cluster, ann, kind, size):
     def cost_of(sql):
+        # A commit that has spilled goes on reading its rows after the client has had OK (L11).
+        assert wait_until(lambda: not any(shard["transactions"] for shard in store_of(cluster)["shards"]))
         before = store_of(cluster)
         run(ann, sql)
         after = store_of(cluster)
@@ -48,6 +50,7 @@ def test_a_statement_pays_only_for_the_values_that_it_uses(cluster, ann, kind, s
     run(ann, f"""SET @v = '"{base64.b64encode(os.urandom(size * 3 // 4)).decode()}"'""")
     run(ann, "INSERT INTO t VALUES " + ",".join(f"({i}, 0, {i}, @v, @v)" for i in range(count)))
     assert wait_until(lambda: store_of(cluster)["row_cache"]["evictions"] >= evictions + 4 * count)
+    cost_of("ANALYZE TABLE t")  # The planner samples the files once, which reads a few parts.
     for sql in ("SELECT id, views FROM t", "SELECT COUNT(*) FROM t WHERE a IS NOT NULL", "UPDATE t SET views = views + 1",
                 "SELECT SUM(x.views + y.views) FROM t x JOIN t y USING (id)"):
         assert max(cost_of(sql)) < TABLE_BYTES / 4, sql

@@ -162,9 +162,10 @@ def test_a_locked_account_does_not_confirm_its_password(cluster, root):
 def test_a_right_guess_does_not_overtake_the_wrong_ones(cluster, root, plugin):
     run(root, f"CREATE USER {plugin} IDENTIFIED WITH {plugin} BY 'pw' FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1")
     with contextlib.ExitStack() as stack:
-        *wrong, right = (stack.enter_context(Client(cluster.redis)) for _ in range(20))
-        assert right("AUTH", plugin, "pw") == "OK"
-        for guesser in wrong:
+        # A connection that has logged in gets its account's share of the time, so the owner does not guess.
+        owner, *wrong, right = (stack.enter_context(Client(cluster.redis)) for _ in range(21))
+        assert owner("AUTH", plugin, "pw") == "OK"
+        for guesser in right, *wrong:
             guesser("PING")
         for guesser in wrong:
             guesser.send([f"AUTH {plugin} x"])
