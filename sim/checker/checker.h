@@ -13,7 +13,7 @@
  *   (CHECKER-6) Superseded row versions never fill half of a node's memory for long, even if
  *       clients are idle or never read (V1). They may do so briefly, after an UPDATE of all rows or
  *       while a new primary of the system shard has not heard from all SQL daemons. The check is
- *       suspended while a network fault keeps the node from learning which snapshots are in use.
+ *       suspended while a fault keeps the node from learning which snapshots are in use.
  *       Versions that a live snapshot needs do not count, because eviction bounds them.
  *   (CHECKER-7) The background comparison of the replicas reports no difference (R11).
  *   (CHECKER-8) A replica discards confirmed records only after a power failure that may have cost

@@ -47,6 +47,11 @@ static void node_name(struct sim_cluster_node *node, struct sim_cluster *sim_clu
 static bool can_learn_gc_horizon(const struct sim_cluster *sim_cluster, uint16_t node) {
     uint16_t system_node = sim_cluster->checker.system_node;
     if (system_node == 0 || !sim_can_reach(sim_cluster->sim, system_node, node)) return false;
+    /* A primary holds the daemons' reports back while it waits for the decision on a hand-over. */
+    const struct store *system = sim_machine_of(sim_cluster->sim, system_node);
+    if (sim_state(sim_cluster->sim, 0) == SIM_PAUSED && system != NULL &&
+        inspect_hand_over_of(system).paused_us > 0)
+        return false;
     for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
         uint16_t sql_node = sim_cluster->sql_nodes[i].node;
         if (!sim_can_reach(sim_cluster->sim, sql_node, system_node)) return false;
