@@ -21,7 +21,7 @@
  *       become a backup.
  *   (FOLLOWER-READ-7) A read waits for blocks as on a primary (L7). If the disk is slow or memory
  *       is lacking, it is refused, because the primary can serve it too. Nor does it wait for
- *       a large commit that the backup applies in quanta.
+ *       a large commit that the backup applies in quanta, or for the backlog after a restart.
  */
 #include "storage/txn/follower_read.h"
 
@@ -40,6 +40,7 @@
 #define DISK_PATIENCE_US  400000 /* the same for a read that waits for blocks */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
+#define BACKLOG_RECORDS   64 /* No read waits for more confirmed records than this. */
 
 enum { NONE, ASKED, APPLYING };
 
@@ -324,6 +325,7 @@ static const struct shard_txn *batch_awaited_branch(const struct shard *shard) {
 static bool batch_awaits_long_commit(const struct shard *shard) {
     const struct follower_reads *reads = shard->follower_reads;
     if (shard->jobs[JOB_APPLY].queue != NULL) return true;
+    if (shard->log.confirmed > shard->log.applied + BACKLOG_RECORDS) return true;
     if (reads->machine.state != APPLYING || !scheduler_is_contended(&shard->store->scheduler))
         return false;
     const struct shard_txn *oldest = undecided_up_to(shard, reads->position);
