@@ -10,7 +10,8 @@
  *       polls them at each login, and at a statement if their report is older than OTHERS_OLD_US.
  *       An account can therefore exceed a limit by what it does elsewhere between two polls.
  *   (LIMIT-3) Only consecutive failures count. A correct password on any daemon resets the failures
- *       on all of them.
+ *       on all of them, and so does the end of a lock. A daemon learns of a reset only at its next
+ *       poll, so each report's failures count only if they are newer than the newest reset.
  */
 #include "sql/catalog/limit.h"
 #include "cluster/rpc/sql_peer.h"
@@ -37,8 +38,8 @@ enum use_number {
     USE_SESSIONS,
     USE_HOUR, /* The hourly counts start here, in the order of enum limited. */
     USE_FAILURES = USE_HOUR + LIMITED_COUNT,
-    USE_FAILED_US,    /* The time of the last failed login. */
-    USE_SUCCEEDED_US, /* The time of the last correct password. */
+    USE_FAILED_US, /* The time of the last failed login. */
+    USE_RESET_US,  /* The time up to which failed logins no longer count (LIMIT-3). */
     USE_NUMBERS,
 };
 
@@ -47,7 +48,7 @@ struct account_use {
     struct account_use *next_free;
     uint64_t hour_us; /* The start of the account's current one-hour counting window. */
     uint64_t counts[LIMITED_COUNT];
-    uint64_t failures, failed_us, succeeded_us;
+    uint64_t failures, failed_us, reset_us;
     uint64_t others[USE_NUMBERS]; /* The combined report of the other daemons (LIMIT-2). */
     /* The time at which the other SQL daemons were last polled for the account's counts. */
     uint64_t polled_us;
@@ -161,23 +162,37 @@ static uint64_t sessions_of(const struct sql_server *server, const struct accoun
     return count;
 }
 
-/* Only consecutive failed logins count (LIMIT-3). So this discards this daemon's failures if
- * another daemon has seen a correct password since, and the other daemons' failures if this one
- * has. */
-static void reset_failures(struct account_use *use) {
-    if (use->failed_us <= use->others[USE_SUCCEEDED_US]) use->failures = 0;
-    if (use->others[USE_FAILED_US] <= use->succeeded_us) use->others[USE_FAILURES] = 0;
+/* Discards the failed logins up to `reset_us` (LIMIT-3). */
+static void reset_failures(struct account_use *use, uint64_t reset_us) {
+    use->reset_us = MAX(use->reset_us, reset_us);
+    if (use->failed_us <= use->reset_us) use->failures = 0;
+    if (use->others[USE_FAILED_US] <= use->reset_us) use->others[USE_FAILURES] = 0;
 }
 
-/* Merges one daemon's report into `numbers`. The report is empty if that daemon has no such
- * account. */
-static void others_add(uint64_t *numbers, struct slice text, struct arena *arena) {
+/* Decodes one daemon's report. The report is empty if that daemon has no such account. */
+static void report_decode(struct slice text, struct arena *arena, uint64_t *numbers_out) {
     struct reader reader = reader_of(text);
+    memset(numbers_out, 0, USE_NUMBERS * sizeof *numbers_out);
     for (uint32_t i = 0; i < USE_NUMBERS && reader_left(&reader) > 0; i++) {
         const struct value said = value_decode(&reader, arena);
-        bool is_time = i == USE_FAILED_US || i == USE_SUCCEEDED_US;
         if (reader.failed || said.kind != VALUE_UINT) return;
-        numbers[i] = is_time ? MAX(numbers[i], said.u) : numbers[i] + said.u;
+        numbers_out[i] = said.u;
+    }
+}
+
+/* Adds the reports to `numbers`, which holds the newest reset that this daemon knows. */
+static void reports_merge(const struct peer_query_answers *answers, struct arena *arena,
+                          uint64_t *numbers) {
+    uint64_t report[USE_NUMBERS];
+    for (uint32_t i = 0; i < answers->count; i++) {
+        report_decode(answers->items[i].text, arena, report);
+        numbers[USE_RESET_US] = MAX(numbers[USE_RESET_US], report[USE_RESET_US]);
+    }
+    for (uint32_t i = 0; i < answers->count; i++) {
+        report_decode(answers->items[i].text, arena, report);
+        if (report[USE_FAILED_US] <= numbers[USE_RESET_US]) report[USE_FAILURES] = 0;
+        for (uint32_t n = 0; n <= USE_FAILURES; n++) numbers[n] += report[n];
+        numbers[USE_FAILED_US] = MAX(numbers[USE_FAILED_US], report[USE_FAILED_US]);
     }
 }
 
@@ -185,7 +200,8 @@ static void others_add(uint64_t *numbers, struct slice text, struct arena *arena
  * zero. The fiber waits, so the caller must look up the account and its counters again afterwards.
  */
 static void poll_peers(struct sql_server *server, struct waiter *waiter,
-                       const struct account *account, uint64_t *numbers_out) {
+                       const struct account *account, const struct account_use *use,
+                       uint64_t *numbers_out) {
     struct arena arena;
     struct peer_query_answers answers = {0};
     arena_open(&arena, server->source, 0);
@@ -194,11 +210,10 @@ static void poll_peers(struct sql_server *server, struct waiter *waiter,
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) value_encode(&names[i], &text);
     const struct peer_query_spec spec = {
         .topic = SQL_PEER_USE, .text = buffer_slice(&text), .timeout_ms = OTHERS_TIMEOUT_MS};
-    enum status status =
-        cluster_query_peers(server->options.cluster, waiter, &spec, &arena, &answers);
     memset(numbers_out, 0, USE_NUMBERS * sizeof *numbers_out);
-    for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
-        others_add(numbers_out, answers.items[i].text, &arena);
+    numbers_out[USE_RESET_US] = MAX(use->reset_us, account->numbers[ACCOUNT_UNLOCKED_US]);
+    if (cluster_query_peers(server->options.cluster, waiter, &spec, &arena, &answers) == STATUS_OK)
+        reports_merge(&answers, &arena, numbers_out);
     arena_close(&arena);
 }
 
@@ -206,7 +221,7 @@ static void others_take(const struct sql_server *server, struct account_use *use
                         const uint64_t *numbers) {
     memcpy(use->others, numbers, sizeof use->others);
     use->polled_us = server->wall_us;
-    reset_failures(use);
+    reset_failures(use, numbers[USE_RESET_US]);
 }
 
 void limit_answer(struct sql_server *server, struct reader *question, struct arena *arena,
@@ -222,7 +237,7 @@ void limit_answer(struct sql_server *server, struct reader *question, struct are
     uint64_t numbers[USE_NUMBERS] = {[USE_SESSIONS] = sessions_of(server, account),
                                      [USE_FAILURES] = use->failures,
                                      [USE_FAILED_US] = use->failed_us,
-                                     [USE_SUCCEEDED_US] = use->succeeded_us};
+                                     [USE_RESET_US] = use->reset_us};
     if (server->wall_us < use->hour_us + HOUR_US)
         memcpy(numbers + USE_HOUR, use->counts, sizeof use->counts);
     for (uint32_t i = 0; i < USE_NUMBERS; i++) {
@@ -266,7 +281,7 @@ enum status limit_count_slow(struct session *session, enum limited what) {
         /* Setting the time before the poll keeps other sessions of the account from polling too
          * while this one waits. */
         session->use->polled_us = session->server->wall_us;
-        poll_peers(session->server, session->waiter, account, others);
+        poll_peers(session->server, session->waiter, account, session->use, others);
         account = role_holders(session)->items[0];
         if (session->use == NULL) return STATUS_OK;
         others_take(session->server, session->use, others);
@@ -294,6 +309,14 @@ static uint64_t failures_of(const struct account_use *use) {
     return use->failures + use->others[USE_FAILURES];
 }
 
+/* Returns the time for a new failure or reset. It follows all known ones, as in a Lamport clock,
+ * because the clocks of the hosts may differ. */
+static uint64_t event_time_us(const struct sql_server *server, const struct account_use *use) {
+    uint64_t failed_us = MAX(use->failed_us, use->others[USE_FAILED_US]);
+    uint64_t latest_us = MAX(failed_us, use->reset_us);
+    return MAX(server->wall_us, latest_us + 1);
+}
+
 /* Returns the number of days for which failed logins still lock the account, or 0 if they do not.
  */
 static uint64_t days_locked(const struct sql_server *server, const struct account *account,
@@ -301,14 +324,12 @@ static uint64_t days_locked(const struct sql_server *server, const struct accoun
     uint64_t max = account->numbers[ACCOUNT_FAILED_LOGINS];
     uint64_t days = account->numbers[ACCOUNT_LOCK_DAYS], now_us = server->wall_us;
     uint64_t failed_us = MAX(use->failed_us, use->others[USE_FAILED_US]);
-    if (account->numbers[ACCOUNT_UNLOCKED_US] > use->failed_us) use->failures = 0;
-    if (account->numbers[ACCOUNT_UNLOCKED_US] > use->others[USE_FAILED_US])
-        use->others[USE_FAILURES] = 0;
+    reset_failures(use, account->numbers[ACCOUNT_UNLOCKED_US]);
     if (max == 0 || days == 0 || failures_of(use) < max) return 0;
     if (days == UINT64_MAX) return days;
     uint64_t until_us = failed_us + days * DAY_US;
     if (now_us < until_us) return (until_us - now_us + DAY_US - 1) / DAY_US;
-    use->failures = use->others[USE_FAILURES] = 0;
+    reset_failures(use, until_us);
     return 0;
 }
 
@@ -330,10 +351,11 @@ void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
                          const struct sql_account *account_handle) {
     const struct account *account = account_of(server, account_handle);
     uint64_t others[USE_NUMBERS];
-    if (account == NULL || limit_use(server, account) == NULL) return;
-    poll_peers(server, waiter, account, others);
-    account = account_of(server, account_handle);
     struct account_use *use = account == NULL ? NULL : limit_use(server, account);
+    if (use == NULL) return;
+    poll_peers(server, waiter, account, use, others);
+    account = account_of(server, account_handle);
+    use = account == NULL ? NULL : limit_use(server, account);
     if (use != NULL) others_take(server, use, others);
 }
 
@@ -356,7 +378,7 @@ void sql_account_failed(struct sql_server *server, const struct sql_account *acc
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (use == NULL || days_locked(server, account, use) != 0) return;
     use->failures++;
-    use->failed_us = server->wall_us;
+    use->failed_us = event_time_us(server, use);
 }
 
 bool sql_account_is_locked_out(struct sql_server *server, const struct sql_account *found,
@@ -383,8 +405,7 @@ bool sql_account_refuses(struct sql_server *server, const struct sql_account *fo
         return true;
     }
     if (use == NULL) return false;
-    use->failures = use->others[USE_FAILURES] = 0;
-    use->succeeded_us = server->wall_us;
+    reset_failures(use, event_time_us(server, use));
     uint64_t max = account->numbers[ACCOUNT_CONNECTIONS];
     if (count(server, use, LIMITED_CONNECTIONS, max)) return false;
     refuse(refusal, ER_USER_LIMIT_REACHED, login->user, limited[LIMITED_CONNECTIONS].name, max);

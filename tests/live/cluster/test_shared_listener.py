@@ -26,7 +26,8 @@ def cluster():
 
 
 def connect(cluster, **options):
-    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=options.pop("user", "root"), autocommit=True, connect_timeout=10, **options)
+    return pymysql.connect(host="127.0.0.1", port=options.pop("port", cluster.port), user=options.pop("user", "root"),
+                           autocommit=True, connect_timeout=10, **options)
 
 
 def run_sql(client, sql):
@@ -160,7 +161,6 @@ def test_account_limits_count_across_daemons(cluster):
     for sql in (
         "CREATE USER bob@localhost IDENTIFIED BY 'b' WITH MAX_USER_CONNECTIONS 5",
         "CREATE USER cat@localhost IDENTIFIED BY 'c' WITH MAX_QUERIES_PER_HOUR 12",
-        "CREATE USER dan@localhost IDENTIFIED BY 'd' FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1",
     ):
         run_sql(owner, sql)
     connections = [connect(cluster, user="bob", password="b") for _ in range(5)]
@@ -178,13 +178,24 @@ def test_account_limits_count_across_daemons(cluster):
     except pymysql.Error as error:
         assert error.args[0] == 1226, f"one query too many answers {error}"
     assert asked == 12, f"{asked} queries were done in this hour"
-    for _ in range(2):
-        is_refused(1045, cluster, user="dan", password="wrong")
-    connect(cluster, user="dan", password="d").close()
-    for _ in range(2):
-        is_refused(1045, cluster, user="dan", password="wrong")
-    is_refused(3955, cluster, user="dan", password="wrong")
-    is_refused(3955, cluster, user="dan", password="d")
+
+
+@pytest.mark.parametrize("daemons", ["00000", "00123", "01232"])
+@pytest.mark.parametrize("reset", ["login", "unlock"])
+def test_only_consecutive_failed_logins_count_across_daemons(cluster, daemons, reset):
+    user, ports = reset + daemons, cluster.sql_ports()
+    ports = [ports[int(daemon)] for daemon in daemons]
+    cluster.mysql(f"CREATE USER {user}@localhost IDENTIFIED BY 'd' FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1")
+    for port in ports[:2]:
+        is_refused(1045, cluster, port=port, user=user, password="wrong")
+    if reset == "login":
+        connect(cluster, port=ports[2], user=user, password="d").close()
+    else:
+        cluster.mysql(f"ALTER USER {user}@localhost ACCOUNT UNLOCK")
+    for port in ports[3:]:
+        is_refused(1045, cluster, port=port, user=user, password="wrong")
+    is_refused(3955, cluster, user=user, password="wrong")
+    is_refused(3955, cluster, user=user, password="d")
 
 
 def test_max_connections_counts_across_daemons(cluster):
