@@ -153,7 +153,7 @@ class Cluster:
             fcntl.lockf(lock, fcntl.LOCK_EX)
             if not os.path.exists(f"{self.data}/tls/private_key.pem"):
                 for name in RSA_FILES:  # A daemon reads without the lock, so it must not see half a file.
-                    copy = shutil.copy(f"{source}/{name}", self.directory)
+                    copy = shutil.copy(f"{source}/{name}", f"{self.data}/tls/{name}.supplied")
                     os.chmod(copy, 0o600)
                     os.rename(copy, f"{self.data}/tls/{name}")
 

@@ -1,7 +1,8 @@
 """Tests transactions whose keys and locks alone exceed the memory of a storage daemon (L11).
 
 TESSERA_TABLE_MIB sets the size of the table, and TESSERA_SHARDS the shards. tests/long/limits/large_transactions.sh
-runs this file on twenty times the memory.
+runs this file on twenty times the memory. It also sets TESSERA_DISK_MIB, which puts the cluster on a file system of its
+own, so that a crash loses what was not synced.
 """
 import contextlib
 import os
@@ -12,6 +13,7 @@ import pytest
 
 from live import Cluster, wait_until
 from memory_watchdog import PERCENT_MAX, peak_percent
+from small_disk import SmallDisk
 
 pytestmark = pytest.mark.alone  # A starved daemon would fail over, which aborts the transaction.
 KEY_BYTES = int(os.environ.get("TESSERA_KEY_BYTES", 1000))
@@ -39,8 +41,18 @@ class Session:
 
 
 @pytest.fixture(scope="module")
-def cluster():
-    with Cluster("--shards", os.environ.get("TESSERA_SHARDS", "2"), "--memory", "256M", "--binlog") as cluster:
+def disk():
+    mebibytes = os.environ.get("TESSERA_DISK_MIB")
+    with SmallDisk("ext4", int(mebibytes), in_memory=False) if mebibytes else contextlib.nullcontext() as disk:
+        yield disk
+
+
+@pytest.fixture(scope="module")
+def cluster(disk):
+    cluster = Cluster("--shards", os.environ.get("TESSERA_SHARDS", "2"), "--memory", "256M", "--binlog")
+    if disk:
+        cluster.data = os.path.join(disk.path, "data")
+    with cluster:
         cluster.mysql(f"CREATE DATABASE d; USE d; CREATE TABLE big (id VARBINARY({KEY_BYTES}) PRIMARY KEY, v INT, n INT);"
                       "CREATE TABLE numbers (i INT PRIMARY KEY); INSERT INTO numbers VALUES " +
                       ",".join(f"({i})" for i in range(max(1000, ROWS // 1000))))
@@ -117,38 +129,43 @@ def totals_when_serving(cluster):
     return totals()
 
 
-def fail(cluster, failure):
-    if failure == "failover":
-        cluster.tool("kill", "store1")
-    else:
-        cluster.kill()
+def crash(cluster, disk):
+    cluster.kill()
+    if disk:
+        disk.lose_power()
+
+
+def recover(cluster):
     cluster.tool("up", "--background", timeout=PATIENCE_S)
     assert wait_until(lambda: cluster.tool("status").startswith("The cluster is healthy"), PATIENCE_S)
 
 
-def test_an_open_update_leaves_no_trace_after_a_crash(cluster):
+def test_an_open_update_leaves_no_trace_after_a_crash(cluster, disk):
     ann = Session(cluster)
     before = ann.totals()
     ann("BEGIN")
     ann(f"UPDATE big SET n = n + 1 WHERE id < {key(min(ROWS, 200000))}")
-    fail(cluster, "crash")
+    crash(cluster, disk)
+    recover(cluster)
     assert totals_when_serving(cluster) == before
 
 
-def test_a_prepared_update_survives_a_failover_and_a_crash(cluster):
+def test_a_prepared_update_survives_a_failover_and_a_crash(cluster, disk):
     ann = Session(cluster)
     _, before = ann.totals()
     for text in "XA START 'x'", "UPDATE big SET n = n + 1", "XA END 'x'", "XA PREPARE 'x'":
         ann(text)
-    fail(cluster, "failover")
+    cluster.tool("kill", "store1")
+    recover(cluster)
     assert totals_when_serving(cluster) == (ROWS, before)
-    fail(cluster, "crash")
+    crash(cluster, disk)
+    recover(cluster)
     Session(cluster)("XA COMMIT 'x'")
     assert totals_when_serving(cluster) == (ROWS, before + ROWS)
 
 
-def test_a_delete_survives_a_crash_while_it_is_stamped(cluster):
+def test_a_delete_survives_a_crash_while_it_is_stamped(cluster, disk):
     assert Session(cluster)("DELETE FROM big WHERE v >= 10") == ROWS - 10
-    cluster.kill()
+    crash(cluster, disk)
     cluster.tool("up", "--background", timeout=PATIENCE_S)
     assert totals_when_serving(cluster)[0] == 10
