@@ -18,8 +18,8 @@
 #include "io/file.h"
 #include "io/key_pair.h"
 
-/* The longest chain of certificates that the other end of a link may send. */
-enum { CHAIN_BYTES_MAX = 8192 };
+/* The longest chain of certificates that the other end of a link, or a client, may send. */
+enum { CHAIN_BYTES_MAX = 8192, CLIENT_CHAIN_BYTES_MAX = 16384 };
 
 void tls_begin(void) {
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) != 1)
@@ -85,6 +85,24 @@ static void ssl_offer_authority(SSL_CTX *ssl, const char *directory) {
     key_pair_free(&authority);
 }
 
+/* Loads the CAs of clients and their revocation lists, if the files exist. They get a store of
+ * their own, so that a certificate from the cluster's CA admits no client. */
+static bool ssl_trust_clients(SSL_CTX *ssl, const char *directory) {
+    char authorities[PATH_MAX], revocations[PATH_MAX];
+    snprintf(authorities, sizeof authorities, "%s/" TLS_CLIENT_CA_FILE, directory);
+    snprintf(revocations, sizeof revocations, "%s/" TLS_CLIENT_CRL_FILE, directory);
+    X509_STORE *store = X509_STORE_new();
+    if (store == NULL || SSL_CTX_set0_verify_cert_store(ssl, store) != 1) die_no_memory("TLS");
+    if (!file_exists(authorities)) return true;
+    STACK_OF(X509_NAME) *names = SSL_load_client_CA_file(authorities);
+    SSL_CTX_set_client_CA_list(ssl, names);
+    if (names == NULL || X509_STORE_load_file(store, authorities) != 1) return false;
+    if (!file_exists(revocations)) return true;
+    X509_LOOKUP *lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+    return lookup != NULL && X509_load_crl_file(lookup, revocations, X509_FILETYPE_PEM) > 0 &&
+           X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL) == 1;
+}
+
 enum status tls_context_open(const char *directory, const char *host_directory,
                              struct tls_context **context_out) {
     char certificate[PATH_MAX], key[PATH_MAX];
@@ -98,9 +116,11 @@ enum status tls_context_open(const char *directory, const char *host_directory,
         return status == STATUS_CORRUPT ? STATUS_INVALID : status;
     SSL_CTX *ssl = ssl_context_make(TLS_server_method(), TLS1_2_VERSION);
     SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
-    bool is_pair = ssl_load_identity(ssl, certificate, key) == NULL;
+    status = ssl_load_identity(ssl, certificate, key) != NULL ? STATUS_INVALID
+             : ssl_trust_clients(ssl, directory)              ? STATUS_OK
+                                                              : STATUS_CORRUPT;
     ssl_offer_authority(ssl, directory);
-    return tls_context_finish(ssl, is_pair ? STATUS_OK : STATUS_INVALID, context_out);
+    return tls_context_finish(ssl, status, context_out);
 }
 
 /* Lets the handshake continue whatever the peer's certificate is. tls_peer_of reports the result of
@@ -218,6 +238,12 @@ struct tls *tls_open(struct tls_context *context) {
     return tls;
 }
 
+void tls_request_certificate(struct tls *tls) {
+    if (sk_X509_NAME_num(SSL_get_client_CA_list(tls->ssl)) <= 0) return;
+    SSL_set_verify(tls->ssl, SSL_VERIFY_PEER, tls_defer_verdict);
+    SSL_set_max_cert_list(tls->ssl, CLIENT_CHAIN_BYTES_MAX);
+}
+
 struct tls *tls_connect(struct tls_context *context) {
     struct tls *tls = tls_make(context);
     SSL_set_connect_state(tls->ssl);
@@ -307,6 +333,26 @@ struct tls_peer tls_peer_of(const struct tls *tls) {
     if (result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID)
         peer.trust = TLS_TRUST_EXPIRED;
     return peer;
+}
+
+static bool name_matches(const X509_NAME *name, struct slice wanted) {
+    if (wanted.size == 0) return true;
+    char *text = X509_NAME_oneline(name, NULL, 0);
+    const bool matches = text != NULL && slice_equal(slice_of_text(text), wanted);
+    OPENSSL_free(text);
+    ERR_clear_error();
+    return matches;
+}
+
+const char *tls_check_client(const struct tls *tls, struct slice issuer, struct slice subject) {
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    const long result = SSL_get_verify_result(tls->ssl);
+    if (SSL_get_verify_mode(tls->ssl) == SSL_VERIFY_NONE)
+        return "this SQL daemon has loaded no " TLS_CLIENT_CA_FILE;
+    if (certificate == NULL) return "the client has shown no certificate";
+    if (result != X509_V_OK) return X509_verify_cert_error_string(result);
+    if (!name_matches(X509_get_issuer_name(certificate), issuer)) return "the issuer differs";
+    return name_matches(X509_get_subject_name(certificate), subject) ? NULL : "the subject differs";
 }
 
 bool tls_peer_is_signed_by(const struct tls *tls, const struct fingerprint *authority) {

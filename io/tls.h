@@ -10,6 +10,9 @@
 #include "base/status.h"
 #include "io/certificate.h"
 
+#define TLS_CLIENT_CA_FILE  "client-ca.pem"
+#define TLS_CLIENT_CRL_FILE "client-crl.pem"
+
 struct tls_context;
 struct tls;
 
@@ -20,7 +23,8 @@ void tls_begin(void);
 /* Opens a server's context for TLS 1.2 and 1.3, with server-cert.pem and server-key.pem from
  * `directory`. It first calls certificate_provide_for_clients with both directories. Returns
  * STATUS_INVALID if the files are not a matching pair, and STATUS_FULL or STATUS_DENIED if they
- * cannot be written. Returns STATUS_BUSY if another process takes too long to generate them. */
+ * cannot be written. Returns STATUS_BUSY if another process takes too long to generate them, and
+ * STATUS_CORRUPT if TLS_CLIENT_CA_FILE or TLS_CLIENT_CRL_FILE is there but cannot be used. */
 MUST_USE enum status tls_context_open(const char *directory, const char *host_directory,
                                       struct tls_context **context_out);
 /* Opens a context for both ends of TLS 1.3 links, with the host's certificate from `directory`
@@ -50,6 +54,9 @@ void tls_context_close(struct tls_context *context);
 /* These start a session as the server and as the client. A client has bytes to send at once. */
 struct tls *tls_open(struct tls_context *context);
 struct tls *tls_connect(struct tls_context *context);
+/* Makes a server ask for the client's certificate, if its context has CAs for clients. The
+ * handshake accepts any answer, which tls_check_client judges later. */
+void tls_request_certificate(struct tls *tls);
 void tls_close(struct tls *tls);
 /* Takes bytes from the peer, and advances the handshake. After STATUS_CORRUPT the handshake has
  * failed, and the caller should send the pending output and close the connection. */
@@ -83,6 +90,9 @@ struct tls_peer {
     struct fingerprint key; /* The peer has proved that it holds this key. */
 };
 struct tls_peer tls_peer_of(const struct tls *tls);
+/* Returns NULL if the client has a valid certificate with these names, or else the reason. A name
+ * has the form /O=Shop/CN=app, and an empty one matches any. */
+const char *tls_check_client(const struct tls *tls, struct slice issuer, struct slice subject);
 /* Returns whether the server has a host's certificate from the CA with this fingerprint. */
 bool tls_peer_is_signed_by(const struct tls *tls, const struct fingerprint *authority);
 

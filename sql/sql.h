@@ -184,7 +184,8 @@ struct sql_account {
     struct slice plugin, stored;     /* The authentication plugin and the password hash. */
     struct slice second;             /* The hash of a secondary password, which is also accepted. */
     uint64_t id; /* Distinguishes this account from a dropped account of the same name. */
-    uint8_t is_locked, needs_tls, password_expired;
+    struct slice cipher, issuer, subject; /* Those of the REQUIRE clause, or empty. */
+    uint8_t is_locked, needs_tls, needs_certificate, password_expired;
     uint8_t counts_failures; /* The account has FAILED_LOGIN_ATTEMPTS. */
 };
 /* A login attempt: the user name that the client sent, and the host that it connects from. */

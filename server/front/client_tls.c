@@ -34,6 +34,10 @@ static const char *client_tls_load(struct client_tls *tls) {
     if (status == STATUS_INVALID)
         return "server-cert.pem and server-key.pem are not a readable certificate and its "
                "unencrypted key in PEM format. Replace them, or delete both to get new ones.";
+    if (status == STATUS_CORRUPT)
+        return TLS_CLIENT_CA_FILE
+            " has no readable certificate, or " TLS_CLIENT_CRL_FILE
+            " no revocation list, in PEM format. Replace or delete that file.";
     if (status != STATUS_OK) return file_status_text(status);
     client_tls_close(tls);
     tls->context = context;

@@ -320,6 +320,7 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
 
 static void connection_accept_tls(struct connection *connection) {
     connection->tls = client_tls_accept(&connection->front->tls);
+    tls_request_certificate(connection->tls);
     connection->front->counters->tls_accepts++;
 }
 

@@ -9,6 +9,8 @@
  *       escape both limits on connections by losing its session.
  *   (FRONT-LOGIN-4) An account that failed logins have locked gives the same error for the right
  *       password as for a wrong one. Otherwise the guessing could go on.
+ *   (FRONT-LOGIN-5) Only the connection's own TLS session can satisfy a demand for a certificate.
+ *       A Unix socket or the console's relay satisfies no more than REQUIRE SSL.
  */
 #include "server/front/login.h"
 
@@ -19,6 +21,7 @@
 #include "server/front/password.h"
 
 enum { PASSWORD_LOGIN_COLLATION = 255 }; /* utf8mb4_0900_ai_ci */
+enum { REFUSAL_LOG_PERIOD_US = 1000000 };
 
 /* ---- accounts ---- */
 
@@ -48,7 +51,8 @@ enum status login_find_account(struct connection *connection, struct slice user,
 
 static size_t account_size(const struct sql_account *account) {
     return account->user.size + account->host_pattern.size + account->plugin.size +
-           account->stored.size + account->second.size + 1;
+           account->stored.size + account->second.size + account->cipher.size +
+           account->issuer.size + account->subject.size + 1;
 }
 
 /* Returns a copy whose strings lie in `memory`, which has account_size bytes. */
@@ -59,6 +63,9 @@ static struct sql_account account_copy(const struct sql_account *account, uint8_
     copy.plugin = slice_copy_to(&memory, account->plugin);
     copy.stored = slice_copy_to(&memory, account->stored);
     copy.second = slice_copy_to(&memory, account->second);
+    copy.cipher = slice_copy_to(&memory, account->cipher);
+    copy.issuer = slice_copy_to(&memory, account->issuer);
+    copy.subject = slice_copy_to(&memory, account->subject);
     return copy;
 }
 
@@ -101,10 +108,34 @@ static void refusal_print(struct sql_refusal *refusal, enum mysql_error error,
                       names->login.host, password_used);
 }
 
+/* Returns why the connection lacks the certificate that the account requires, or NULL
+ * (FRONT-LOGIN-5). As in MySQL, REQUIRE CIPHER needs a certificate too. */
+static const char *certificate_objection(const struct tls *tls, const struct sql_account *account) {
+    if (!account->needs_certificate) return NULL;
+    if (tls == NULL) return "the connection has no TLS";
+    if (account->cipher.size > 0 && !slice_equal(account->cipher, slice_of_text(tls_cipher(tls))))
+        return "the cipher differs";
+    return tls_check_client(tls, account->issuer, account->subject);
+}
+
+/* The client learns no reason (FRONT-LOGIN-1), so the administrator gets it. */
+static void certificate_log_refusal(const struct connection *connection, const char *reason) {
+    struct front *front = connection->front;
+    if (front->now_us < front->refusal_log_us) return;
+    front->refusal_log_us = front->now_us + REFUSAL_LOG_PERIOD_US;
+    log_warning("refused a login from %s to an account that requires a certificate: %s",
+                connection->peer.host, reason);
+}
+
 /* Returns the error with which the state of the account forbids a login, or ER_NONE. */
 static enum mysql_error account_objection(const struct connection *connection,
                                           const struct sql_account *account,
                                           uint32_t capabilities) {
+    const char *reason = certificate_objection(connection->tls, account);
+    if (reason != NULL) {
+        certificate_log_refusal(connection, reason);
+        return ER_ACCESS_DENIED_ERROR;
+    }
     if (account->is_locked) return ER_ACCOUNT_HAS_BEEN_LOCKED;
     bool is_secure =
         connection->tls != NULL || connection->peer.port == 0 || connection->is_relayed;
@@ -168,7 +199,7 @@ bool login_open_session(struct connection *connection, const struct sql_account 
         sql_account_refresh(server, &connection->waiter, account);
         /* FRONT-LOGIN-4 */
         if (!sql_account_is_locked_out(server, account, &names.login, refusal_out))
-            refusal_print(refusal_out, objection, &names, "YES");
+            refusal_print(refusal_out, objection, &names, account->stored.size > 0 ? "YES" : "NO");
     } else {
         connection_close_session(connection);
         login_keep_account(connection, account);

@@ -13,7 +13,7 @@ struct password_login {
 
 /* (fiber) Authenticates the client, and opens connection->session in place of any earlier one. If
  * it returns false, `refusal_out` has one of these errors:
- *     ER_ACCESS_DENIED_ERROR (1045)   unknown user, wrong password, or REQUIRE SSL without TLS
+ *     ER_ACCESS_DENIED_ERROR (1045)   unknown user, wrong password, or an unmet REQUIRE clause
  *     ER_HOST_NOT_PRIVILEGED (1130)   no account has a password, and the client is on another host
  *     ER_ACCOUNT_HAS_BEEN_LOCKED (3118), ER_MUST_CHANGE_PASSWORD_LOGIN (1862), or the error for an
  *                                     account that failed logins have locked (3955)

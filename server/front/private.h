@@ -28,6 +28,7 @@ struct front {
     struct log_files *log_files;     /* NULL if there is no data directory. */
     struct sql_counters *counters;
     struct client_tls tls;
+    uint64_t refusal_log_us; /* No refused certificate is logged before this time. */
     struct worker *worker;
     struct rsa_pair *rsa;       /* NULL until the worker has loaded or generated it. */
     struct slice_map passwords; /* The cache of password digests for fast logins (password.c). */

@@ -228,9 +228,8 @@ void account_set_grantable(struct account *account, uint64_t privileges) {
 }
 
 bool account_is_verifiable(const struct account *account) {
-    return account->tls <= ACCOUNT_TLS_ANY &&
-           (slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password")) ||
-            slice_equal(account->plugin, SLICE_LITERAL("mysql_native_password")));
+    return slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password")) ||
+           slice_equal(account->plugin, SLICE_LITERAL("mysql_native_password"));
 }
 
 struct account *account_copy(const struct account *account, struct arena *arena) {

@@ -118,8 +118,7 @@ static inline uint64_t account_id(const struct account *account) {
  * stored programs (R16). ACCOUNT LOCK and ACCOUNT UNLOCK both replace it. */
 #define ACCOUNT_SUSPENDED 2
 
-/* Returns whether Tessera can check what the account demands of a login. If it cannot, because the
- * account has another plugin or needs a client certificate, every login is refused. */
+/* Returns whether Tessera has the account's plugin. Otherwise every login is refused. */
 bool account_is_verifiable(const struct account *account);
 
 struct account_list;

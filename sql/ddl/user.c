@@ -216,8 +216,7 @@ static enum status apply(struct user_changes *changes, struct account *account,
     if (is_emptied || has_password_expire(ast)) account->is_expired = 1;
     if (status == STATUS_OK && !account_is_verifiable(account))
         diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
-                              "%s cannot log in, because Tessera checks neither client "
-                              "certificates nor ciphers, and has only two password plugins",
+                              "%s cannot log in, because Tessera has only two password plugins",
                               user_text(session, &spec->account));
     return status;
 }

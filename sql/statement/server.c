@@ -270,6 +270,10 @@ enum status sql_account_find(struct sql_server *server, struct waiter *waiter, s
                                         .stored = account->stored,
                                         .is_locked = account->is_locked,
                                         .needs_tls = account->tls != ACCOUNT_TLS_NONE,
+                                        .needs_certificate = account->tls >= ACCOUNT_TLS_X509,
+                                        .cipher = account->tls_texts[ACCOUNT_CIPHER],
+                                        .issuer = account->tls_texts[ACCOUNT_ISSUER],
+                                        .subject = account->tls_texts[ACCOUNT_SUBJECT],
                                         .second = account->second,
                                         .password_expired = is_expired(server, account)};
     account_out->counts_failures = account->numbers[ACCOUNT_FAILED_LOGINS] != 0;
