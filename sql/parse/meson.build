@@ -10,6 +10,7 @@ sources = files(
     'ast_make.c',
     'ast_print.c',
     'ast_print_query.c',
+    'ast_uses.c',
     'body_scan.c',
     'hint.c',
     'keyword.c',

@@ -16,6 +16,7 @@ sources = files(
     'setup_update.c',
     'table_lock.c',
     'table_lock_gate.c',
+    'table_lock_implied.c',
     'table_lock_list.c',
     'table_lock_object.c',
     'table_lock_take.c',

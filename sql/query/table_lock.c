@@ -4,6 +4,9 @@
  *   (TABLE-LOCK-1) A session that drops or renames a locked table keeps its locks on the remaining
  *       tables. It locks the new names before the rename, so that a renamed table is never
  *       unlocked. When no locked table remains, the session leaves LOCK TABLES mode.
+ *   (TABLE-LOCK-2) LOCK TABLES locks an implied object only if the account could lock it by name.
+ *       Otherwise any account could lock any table, by naming it in a trigger of its own.
+ *       Statements use an implied table that is not locked as they would outside LOCK TABLES.
  */
 #include "sql/query/table_lock_private.h"
 
@@ -17,20 +20,21 @@
 #include "sql/query/query.h"
 #include "sql/query/transaction.h"
 
-/* The most tables that LOCK TABLES may name or reach through views. They are sorted without
+/* The most tables that LOCK TABLES may name or imply. They are sorted without
  * yielding to other fibers. */
 #define LOCKED_TABLES_MAX 131072
 
-struct wanted_locks {
-    struct table_access *items;
-    uint32_t count, capacity;
-};
-
-static void list_add(struct session *session, struct wanted_locks *list,
-                     const struct table_access *access) {
+void wanted_locks_add(struct session *session, struct wanted_locks *list,
+                      const struct table_access *access) {
     list->items = array_grow(session->frame->arena, list->items, list->count, &list->capacity,
                              sizeof *list->items);
     list->items[list->count++] = *access;
+}
+
+enum status wanted_locks_check_count(struct session *session, const struct wanted_locks *list) {
+    if (list->count <= LOCKED_TABLES_MAX) return STATUS_OK;
+    return diagnostics_unsupported_count(session->frame->diagnostics, LOCKED_TABLES_MAX,
+                                         "tables in one LOCK TABLES");
 }
 
 /* ---- taking and releasing ---- */
@@ -59,6 +63,8 @@ static enum status put(struct session *session, struct table_access *tables, uin
 void table_lock_release(struct session *session) {
     table_lock_drop(session);
     session->table_locks->has_locks = session->table_locks->has_read_lock = false;
+    if (session->table_locks->exceptions.count > 0) arena_reset(&session->table_locks->arena);
+    session->table_locks->exceptions = (struct wanted_locks){0};
 }
 
 /* Releases the session's table locks. Fails if they had already been lost because this SQL daemon
@@ -93,7 +99,7 @@ static void own_list(struct session *session, struct wanted_locks *list) {
     const struct metadata_objects own = table_lock_own_list(session);
     for (uint32_t i = 0; i < own.count; i++) {
         const struct table_access access = table_access_copy(&own.items[i], session->frame->arena);
-        list_add(session, list, &access);
+        wanted_locks_add(session, list, &access);
     }
 }
 
@@ -107,7 +113,7 @@ static enum status own_widen(struct session *session, const struct ast_names *na
     for (uint32_t i = 0; i < names->count; i++) {
         const struct table_access to = access_of_name(session, &names->items[i], TABLE_LOCK_WRITE);
         if (schema_table(session->schema, to.database, to.table) == NULL)
-            list_add(session, &list, &to);
+            wanted_locks_add(session, &list, &to);
     }
     enum status status = list.count == before ? STATUS_OK : put(session, list.items, list.count);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
@@ -123,10 +129,17 @@ void table_lock_follow(struct session *session, const struct ast_statement *stat
     if (holder->incarnation != cluster_incarnation(session_cluster(session))) return;
     own_list(session, &list);
     uint32_t left = 0;
-    for (uint32_t i = 0; i < list.count; i++)
-        if (schema_table(session->schema, list.items[i].database, list.items[i].table) != NULL)
-            list.items[left++] = list.items[i];
-    if (left == 0)
+    bool has_table = false;
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct table_access *lock = &list.items[i];
+        const bool is_table = schema_table(session->schema, lock->database, lock->table) != NULL;
+        const bool is_usable = table_lock_usable_mode(session, lock) != 0;
+        struct slice view;
+        has_table |= is_table && is_usable;
+        if (is_table || !is_usable || catalog_view(session, lock->database, lock->table, &view))
+            list.items[left++] = *lock;
+    }
+    if (!has_table)
         table_lock_release(session);
     else if (left < list.count) /* If this fails, the old names stay locked until UNLOCK TABLES. */
         (void)!put(session, list.items, left);
@@ -148,7 +161,8 @@ static enum status await_turn(struct session *session, const struct ast_names *l
         for (uint32_t i = 0; i < names->count; i++) {
             const struct table_access access =
                 access_of_name(session, &names->items[i], TABLE_LOCK_WRITE);
-            if (!is_temporary(session, &names->items[i])) list_add(session, &wanted, &access);
+            if (!is_temporary(session, &names->items[i]))
+                wanted_locks_add(session, &wanted, &access);
         }
     if (wanted.count == 0) return STATUS_OK;
     const struct table_lock_request request = {.tables = wanted.items,
@@ -287,7 +301,8 @@ static void list_view(struct session *session, const struct ast_name *name,
                       struct wanted_locks *list) {
     const struct table_access access = access_of_name(session, name, TABLE_LOCK_WRITE);
     struct view view;
-    if (view_find(session, access.database, access.table, &view)) list_add(session, list, &access);
+    if (view_find(session, access.database, access.table, &view))
+        wanted_locks_add(session, list, &access);
 }
 
 static void list_routine(struct session *session, const struct ast_routine *routine,
@@ -296,7 +311,7 @@ static void list_routine(struct session *session, const struct ast_routine *rout
     struct stored_routine stored;
     access.table = routine_lock_name(session->frame->arena, routine->kind, routine->name.object);
     if (routine_find(session, routine->kind, &routine->name, &stored, NULL))
-        list_add(session, list, &access);
+        wanted_locks_add(session, list, &access);
 }
 
 /* Locks the existing views and stored routines that the statement replaces or drops, or the
@@ -314,7 +329,7 @@ static enum status lock_objects(struct session *session, const struct ast_statem
     if (kind == AST_ALTER_DATABASE) { /* No write may commit after READ ONLY = 1 has returned. */
         const struct ast_name all = {.schema = statement->database->name};
         const struct table_access access = access_of_name(session, &all, TABLE_LOCK_WRITE);
-        list_add(session, &list, &access);
+        wanted_locks_add(session, &list, &access);
     }
     if (list.count == 0) return STATUS_OK;
     const struct ddl_lock lock = {DDL_LOCK_WHOLE, list.items, list.count};
@@ -334,10 +349,12 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
 
 /* ---- the statements ---- */
 
-/* Accepts a read lock on a virtual table without locking anything, and refuses a write lock. */
+/* Accepts a read lock on a virtual table without locking anything, and refuses a write lock. As in
+ * MySQL, information_schema allows neither. */
 static enum status access_virtual(struct session *session, const struct ast_table_lock *ast,
                                   struct slice database) {
-    if (!ast->is_write) return STATUS_OK;
+    if (!ast->is_write && !slice_equal_nocase(database, SLICE_LITERAL("information_schema")))
+        return STATUS_OK;
     return diagnostics_error(
         session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
         arena_text(session->frame->arena, session_principal(session)->account.user),
@@ -345,9 +362,9 @@ static enum status access_virtual(struct session *session, const struct ast_tabl
         arena_text(session->frame->arena, database));
 }
 
-static bool may_lock(struct session *session, const struct bound_access *access) {
+static bool may_lock(struct session *session, struct slice database, struct slice table) {
     const uint64_t needed = PRIVILEGE(LOCK_TABLES) | PRIVILEGE(SELECT);
-    return (privilege_table(session, access->schema, access->table) & needed) == needed;
+    return (privilege_table(session, database, table) & needed) == needed;
 }
 
 /* Checks that LOCK TABLES on a view may lock one of the tables that the view reads. Either the
@@ -355,9 +372,10 @@ static bool may_lock(struct session *session, const struct bound_access *access)
  * latter so that a dump can lock the views of all accounts. */
 static enum status check_behind_view(struct session *session, const struct bound_access *access) {
     struct principal definer;
-    if (access->security == NULL || may_lock(session, access)) return STATUS_OK;
+    if (access->security == NULL || may_lock(session, access->schema, access->table))
+        return STATUS_OK;
     definer_push_view(session, access->security, &definer);
-    bool may = may_lock(session, access);
+    bool may = may_lock(session, access->schema, access->table);
     frame_pop(session);
     if (may) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
@@ -381,7 +399,7 @@ static enum status access_view(struct session *session, const struct ast_table_l
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         if (catalog_is_virtual(accesses[i].schema)) continue;
         status = check_behind_view(session, &accesses[i]);
-        list_add(
+        wanted_locks_add(
             session, list,
             &(struct table_access){.database = accesses[i].schema,
                                    .table = accesses[i].table,
@@ -407,10 +425,53 @@ static enum status access_of(struct session *session, const struct ast_table_loc
     const struct table_access access = {.database = arena_copy(arena, table->definition->database),
                                         .table = arena_copy(arena, table->definition->name),
                                         .mode = ast->is_write ? TABLE_LOCK_WRITE : TABLE_LOCK_READ};
-    list_add(session, list, &access);
+    wanted_locks_add(session, list, &access);
     status = privilege_check_database(session, PRIVILEGE(LOCK_TABLES), access.database);
     if (status != STATUS_OK) return status;
     return privilege_check_table(session, PRIVILEGE(SELECT), access.database, access.table);
+}
+
+/* Records each implied table whose use differs from its lock. The search runs again, because a
+ * trigger may have been created while the session waited for its locks. */
+static enum status note_exceptions(struct session *session, const struct wanted_locks *named) {
+    struct table_lock_holder *holder = session->table_locks;
+    struct wanted_locks *list = &holder->exceptions;
+    struct implied_locks found;
+    const enum status status = table_lock_find_implied(session, named, &found);
+    if (status != STATUS_OK) return status;
+    const uint32_t usable_count = table_accesses_sort(found.usable.items, found.usable.count);
+    const uint32_t count = table_accesses_sort(found.all.items, found.all.count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct table_access *access = &found.all.items[i];
+        const struct table_access *use =
+            table_accesses_find(found.usable.items, usable_count, access);
+        access->mode = use == NULL ? 0 : use->mode;
+        waiter_count(session->waiter, KIB);
+        if (access->mode == table_lock_own_mode(session, access)) continue;
+        list->items = array_grow(&holder->arena, list->items, list->count, &list->capacity,
+                                 sizeof *list->items);
+        list->items[list->count++] = table_access_copy(access, &holder->arena);
+    }
+    return STATUS_OK;
+}
+
+static enum status lock_with_implied(struct session *session, const struct wanted_locks *named) {
+    struct implied_locks found;
+    struct wanted_locks list = {0};
+    enum status status = table_lock_find_implied(session, named, &found);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < named->count; i++) wanted_locks_add(session, &list, &named->items[i]);
+    for (uint32_t i = 0; i < found.all.count; i++) {
+        const struct table_access *access = &found.all.items[i];
+        waiter_count(session->waiter, KIB);
+        if (may_lock(session, access->database, access->table)) /* TABLE-LOCK-2 */
+            wanted_locks_add(session, &list, access);
+    }
+    status = lock_all(session, list.items, list.count);
+    if (status != STATUS_OK) return status;
+    status = note_exceptions(session, named);
+    if (status != STATUS_OK) table_lock_release(session);
+    return status;
 }
 
 enum status lock_tables_run(struct session *session, const struct ast_statement *statement) {
@@ -425,13 +486,10 @@ enum status lock_tables_run(struct session *session, const struct ast_statement 
     for (uint32_t i = 0; i < list->count && status == STATUS_OK; i++) {
         if (is_temporary(session, &list->items[i].table)) continue;
         status = access_of(session, &list->items[i], &accesses);
-        if (status == STATUS_OK && accesses.count > LOCKED_TABLES_MAX)
-            status = diagnostics_unsupported_count(session->frame->diagnostics, LOCKED_TABLES_MAX,
-                                                   "tables in one LOCK TABLES");
+        if (status == STATUS_OK) status = wanted_locks_check_count(session, &accesses);
     }
-    return status == STATUS_OK && accesses.count > 0
-               ? lock_all(session, accesses.items, accesses.count)
-               : status;
+    return status == STATUS_OK && accesses.count > 0 ? lock_with_implied(session, &accesses)
+                                                     : status;
 }
 
 enum status table_lock_all_read(struct session *session) {

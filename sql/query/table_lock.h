@@ -36,7 +36,8 @@ MUST_USE enum status table_lock_pass_procedure(struct session *session, struct s
                                                struct slice name);
 /* Continues a statement that has failed with `status` while it was planned. If it names a missing
  * table that another session has locked, as CREATE TABLE .. SELECT does, it waits for that lock. It
- * then clears the error and returns OLD_SCHEMA, so that the statement is planned again. */
+ * then clears the error and returns OLD_SCHEMA, so that the statement is planned again. Under
+ * LOCK TABLES, a missing table gives ER_TABLE_NOT_LOCKED (1100). */
 MUST_USE enum status table_lock_pass_missing(struct session *session, enum status status);
 /* Returns whether the last OLD_SCHEMA of a statement in a trigger or stored function came from a
  * wait for a table lock, and not from a schema change. It also clears that flag. */

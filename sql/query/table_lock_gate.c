@@ -47,19 +47,32 @@ enum status table_lock_check_kept(struct session *session) {
     return is_kept ? STATUS_OK : table_lock_report_lost(session);
 }
 
-enum status table_lock_check_own(struct session *session, const struct table_access *access) {
+uint8_t table_lock_usable_mode(struct session *session, const struct table_access *access) {
+    const struct wanted_locks *list = &session->table_locks->exceptions;
+    const struct table_access *found = table_accesses_find(list->items, list->count, access);
+    return found != NULL ? (uint8_t)found->mode : table_lock_own_mode(session, access);
+}
+
+static enum status check_mode(struct session *session, const struct table_access *access,
+                              uint8_t mode) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool writes = access->mode == TABLE_LOCK_WRITE;
-    if (!session->table_locks->has_locks || slice_equal(access->database, SYSTEM_DATABASE) ||
-        catalog_is_virtual(access->database) || catalog_is_own(session, access->database))
+    if (slice_equal(access->database, SYSTEM_DATABASE) || catalog_is_virtual(access->database) ||
+        catalog_is_own(session, access->database))
         return STATUS_OK;
     if (session->table_locks->has_read_lock)
         return writes ? diagnostics_error(diagnostics, ER_CANT_UPDATE_WITH_READLOCK) : STATUS_OK;
-    uint8_t mode = table_lock_own_mode(session, access);
     if (mode >= access->mode) return STATUS_OK;
     return diagnostics_error(diagnostics,
                              mode == 0 ? ER_TABLE_NOT_LOCKED : ER_TABLE_NOT_LOCKED_FOR_WRITE,
                              arena_text(session->frame->arena, access->table));
+}
+
+enum status table_lock_check_own(struct session *session, const struct table_access *access) {
+    if (!session->table_locks->has_locks) return STATUS_OK;
+    const uint8_t locked = table_lock_own_mode(session, access);
+    const uint8_t usable = table_lock_usable_mode(session, access);
+    return check_mode(session, access, MIN(locked, usable));
 }
 
 static struct table_access access_of(const struct bound_access *need) {
@@ -74,7 +87,8 @@ static enum status check_own_all(struct session *session, const struct bound_sta
     enum status status = table_lock_check_kept(session);
     for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++) {
         const struct table_access access = access_of(&bound->accesses[i]);
-        if (bound->accesses[i].security == NULL) status = table_lock_check_own(session, &access);
+        if (bound->accesses[i].security == NULL)
+            status = check_mode(session, &access, table_lock_usable_mode(session, &access));
     }
     return status;
 }
@@ -451,6 +465,11 @@ enum status table_lock_pass_missing(struct session *session, enum status status)
     if (frame->diagnostics->error.number != ER_NO_SUCH_TABLE || access.table.size == 0 ||
         session->transaction->is_running)
         return status;
+    if (session->table_locks->has_locks && !session->table_locks->has_read_lock) {
+        diagnostics_clear(frame->diagnostics);
+        return diagnostics_error(frame->diagnostics, ER_TABLE_NOT_LOCKED,
+                                 arena_text(frame->arena, access.table));
+    }
     struct gate gate = {.session = session};
     gate_check(&gate, &access, 0);
     if (!gate.obstacle.exists) return status;

@@ -30,9 +30,13 @@
 void table_lock_open(struct session *session) {
     session->table_locks = arena_new(&session->arena, struct table_lock_holder);
     arena_open(&session->table_locks->scratch, session_source(session), 0);
+    arena_open(&session->table_locks->arena, session_source(session), 0);
 }
 
-void table_lock_close(struct session *session) { arena_close(&session->table_locks->scratch); }
+void table_lock_close(struct session *session) {
+    arena_close(&session->table_locks->scratch);
+    arena_close(&session->table_locks->arena);
+}
 
 /* ---- writing ---- */
 

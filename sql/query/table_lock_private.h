@@ -4,6 +4,7 @@
  *   table_lock_list.c     the index of the locks in the dictionary
  *   table_lock_gate.c     statements and commits pass the locks of other sessions
  *   table_lock_take.c     taking a lock, which waits for open transactions
+ *   table_lock_implied.c  the objects that LOCK TABLES reaches through triggers and the like
  *   table_lock.c          LOCK TABLES, UNLOCK TABLES, and DDL under them
  */
 #ifndef SQL_QUERY_TABLE_LOCK_PRIVATE_H
@@ -76,11 +77,36 @@ static inline bool table_lock_is_of_reader(const struct table_lock *lock) {
     return lock->stage == LOCK_SEALED && lock->access.mode == TABLE_LOCK_READ;
 }
 
+struct wanted_locks {
+    struct table_access *items;
+    uint32_t count, capacity;
+};
+/* The list grows in the frame's arena. */
+void wanted_locks_add(struct session *session, struct wanted_locks *list,
+                      const struct table_access *access);
+/* Fails with ER_NOT_SUPPORTED_YET (1235) if the list is too long for one LOCK TABLES. */
+MUST_USE enum status wanted_locks_check_count(struct session *session,
+                                              const struct wanted_locks *list);
+
+/* The existing objects that LOCK TABLES names or implies. A list may repeat a name. */
+struct implied_locks {
+    struct wanted_locks all;
+    /* The tables and views that statements may name. A foreign key adds none. */
+    struct wanted_locks usable;
+};
+MUST_USE enum status table_lock_find_implied(struct session *session,
+                                             const struct wanted_locks *named,
+                                             struct implied_locks *out);
+
 /* The table lock state of one session. */
 struct table_lock_holder {
     /* Memory for one request to the controller, or for one poll of the other SQL daemons or the
      * shards. */
     struct arena scratch;
+    /* The objects that statements may use in another mode than that of their lock, sorted by name.
+     * The mode 0 allows no use. */
+    struct wanted_locks exceptions;
+    struct arena arena; /* Holds `exceptions`. */
     /* The SQL daemon's incarnation (the number of its current run) under which the session stored
      * its locks in the dictionary, or 0 if it has stored none. */
     uint32_t incarnation;
@@ -121,6 +147,8 @@ bool table_lock_remains(struct session *session, const struct table_lock *like,
 struct metadata_objects table_lock_own_list(struct session *session);
 /* Returns the strongest mode in which the session has locked the table, or 0 if it has not. */
 uint8_t table_lock_own_mode(struct session *session, const struct table_access *access);
+/* Returns the strongest mode in which LOCK TABLES lets statements name the table, or 0. */
+uint8_t table_lock_usable_mode(struct session *session, const struct table_access *access);
 
 /* Stores the session's lock object in the dictionary, and returns when every live SQL daemon has
  * it. */
@@ -167,7 +195,7 @@ MUST_USE enum status table_lock_report_lost(struct session *session);
 /* Fails like table_lock_report_lost if the session lost its locks because this SQL daemon was
  * declared dead. */
 MUST_USE enum status table_lock_check_kept(struct session *session);
-/* Fails if the session has locks, and they do not allow the access. */
+/* Fails if the session has locks, and they do not allow the access of a DDL statement. */
 MUST_USE enum status table_lock_check_own(struct session *session,
                                           const struct table_access *access);
 /* Checks a table that DDL names against the session's own locks, and then waits for the locks of

@@ -37,11 +37,14 @@ SCHEMA = [
     "CREATE VIEW few AS SELECT * FROM t WHERE a < 400 WITH CHECK OPTION",
     "CREATE PROCEDURE p(n INT) BEGIN DECLARE i INT DEFAULT 0;"
     " WHILE i < n DO UPDATE t SET b = i WHERE id = i; SET i = i + 1; END WHILE; END",
+    "CREATE TABLE fired (id INT)",
+    "CREATE TRIGGER fire AFTER INSERT ON fired FOR EACH ROW CALL p((SELECT MIN(id) FROM u))",
 ]
 
 # Each entry has a statement to kill, and a statement that undoes it if the kill came too late.
 KILLED = (
     ("LOCK TABLES t WRITE, u READ", "UNLOCK TABLES"),
+    ("LOCK TABLES fired WRITE", "UNLOCK TABLES"),
     ("LOCK TABLES t READ", "UNLOCK TABLES"),
     ("FLUSH TABLES WITH READ LOCK", "UNLOCK TABLES"),
     ("FLUSH TABLES", ""),
