@@ -235,12 +235,20 @@ static enum status bind_row(struct binder *binder, const struct ast_expr *ast, s
 
 /* ---- dispatch ---- */
 
+/* Binds a ? or a variable of a stored program. The latter is nullable whatever its value is. */
+static enum status bind_marker(struct binder *binder, const struct ast_expr *ast,
+                               struct expr **out) {
+    const enum status status =
+        bind_parameter(binder, binder->input->literal_count + ast->parameter.ordinal, out);
+    if (status == STATUS_OK && ast->parameter.name.size > 0) (*out)->flags |= EXPR_NULLABLE;
+    return status;
+}
+
 static enum status bind_leaf(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     switch ((enum ast_expr_kind)ast->kind) {
     case AST_EXPR_LITERAL: return bind_literal_expr(binder, ast, out);
     case AST_EXPR_COLUMN: return bind_column(binder, ast, out);
-    case AST_EXPR_PARAMETER:
-        return bind_parameter(binder, binder->input->literal_count + ast->parameter.ordinal, out);
+    case AST_EXPR_PARAMETER: return bind_marker(binder, ast, out);
     case AST_EXPR_USER_VARIABLE: return bind_user_variable(binder, ast, out);
     case AST_EXPR_SYSTEM_VARIABLE: return bind_system_variable(binder, ast, out);
     case AST_EXPR_DEFAULT: return bind_default(binder, out);

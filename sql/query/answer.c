@@ -71,7 +71,8 @@ void answer_send(struct session *session, enum status status) {
         session->frame->sink->end(session->frame->sink, &end);
         return;
     }
-    session->frame->recall->row_count = (int64_t)answer->affected_rows;
+    if (!answer->keeps_row_count)
+        session->frame->recall->row_count = (int64_t)answer->affected_rows;
     struct result_ok ok = {.affected_rows = answer->affected_rows,
                            .last_insert_id = answer->last_insert_id,
                            .status = flags,

@@ -21,6 +21,7 @@ struct call {
     const struct ast_exprs *args;
     /* The values of the arguments. After the call they are the final values of the parameters. */
     struct value *values;
+    struct routine_settings saved; /* The settings of the caller. */
 };
 
 static const char *full_name(struct session *session, struct slice database, struct slice name) {
@@ -32,8 +33,13 @@ static bool gives_value(uint8_t mode) { return mode != AST_PARAMETER_IN; }
 
 /* Returns whether the argument can receive an OUT value. A variable of the calling program appears
  * as a parameter node, like `?`. */
-static bool is_target(const struct ast_expr *arg) {
-    return arg->kind == AST_EXPR_USER_VARIABLE || arg->kind == AST_EXPR_PARAMETER;
+static bool is_target(const struct routine_run *caller, const struct ast_expr *arg) {
+    if (arg->kind != AST_EXPR_PARAMETER) return arg->kind == AST_EXPR_USER_VARIABLE;
+    if (caller == NULL || arg->parameter.name.size == 0) return true;
+    const uint32_t number =
+        routine_step_now(caller)->fragment.variables.items[arg->parameter.ordinal];
+    const struct ast_routine_variable *variable = &caller->ast->variables.items[number];
+    return !variable->is_old && (!variable->is_new || caller->ast->time == AST_BEFORE);
 }
 
 /* Evaluates an IN or INOUT argument. If it is a column of NEW or OLD, the trigger's definer needs
@@ -63,7 +69,7 @@ static enum status evaluate_args(struct call *call, const struct stored_routine 
         const struct ast_expr *arg = call->args->items[i];
         uint8_t mode = stored->parameters[i].mode;
         call->values[i] = value_null();
-        if (gives_value(mode) && !is_target(arg))
+        if (gives_value(mode) && !is_target(session->frame->run, arg))
             return diagnostics_error(diagnostics, ER_SP_NOT_VAR_ARG, (int)(i + 1), name);
         if (mode != AST_PARAMETER_OUT) status = read_arg(session, arg, &call->values[i]);
         if (status == STATUS_OK && session->frame->run != NULL)
@@ -134,7 +140,7 @@ static enum status run_body(struct call *call, struct routine_run *run) {
     for (uint32_t i = 0; i < ast->parameter_count && status == STATUS_OK; i++) {
         const struct value given = routine_assigned_form(call->args->items[i], &call->values[i],
                                                          &run->routine->variables[i].type);
-        status = routine_assign(run, i, &given);
+        status = routine_assign_argument(run, i, &given, &call->saved);
     }
     return status == STATUS_OK ? routine_steps(run) : status;
 }
@@ -174,16 +180,15 @@ static enum status check_results(struct session *session, const struct compiled_
 static enum status call_routine(struct call *call, struct slice database,
                                 const struct stored_routine *stored, struct slice bytes) {
     struct compiled_routine *routine;
-    struct routine_settings saved;
     struct session *session = call->session;
-    enum status status = routine_settings_enter(session, stored, &saved);
+    enum status status = routine_settings_enter(session, stored, &call->saved);
     if (status == STATUS_OK) status = routine_acquire(session, database, stored, bytes, &routine);
     if (status == STATUS_OK) {
         status = check_results(session, routine);
         if (status == STATUS_OK) status = call_body(call, routine);
         routine_release(session, routine);
     }
-    routine_settings_leave(session, &saved);
+    routine_settings_leave(session, &call->saved);
     return status;
 }
 
@@ -244,10 +249,12 @@ enum status routine_standalone_run(struct session *session, const struct ast_sta
     struct compiled_routine routine = {.ast = statement->routine,
                                        .database = session->frame->database,
                                        .stored = {.is_invoker = 1}};
+    session->frame->answer->keeps_row_count = asks;
     struct slice selected = session->frame->selected;
     struct routine_run *run = routine_open(session, &routine);
     run->frame->selected = selected;
-    struct diagnostics *previous = (struct diagnostics *)(uintptr_t)session->previous;
+    struct diagnostics *previous = (struct diagnostics *)(uintptr_t)run->caller_previous;
+    session->previous = previous;
     if (asks) diagnostics_join(&run->diagnostics, previous);
     uint32_t known = run->diagnostics.count;
     run->diagnostics.error = (struct condition){0};

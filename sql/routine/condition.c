@@ -78,16 +78,20 @@ static uint32_t handler_of_warnings(const struct routine_run *run) {
 
 /* ---- entering and leaving a handler ---- */
 
-static void enter(struct routine_run *run, uint32_t number) {
-    struct routine_handled *handled = &run->handled[number];
-    const struct ast_handler *handler = &run->ast->handlers.items[number];
-    const struct ast_step *step = routine_step_now(run);
+static void stack_diagnostics(struct routine_run *run, struct routine_handled *handled) {
     if (handled->arena == NULL)
         handled->arena = frame_add_arena(run->session);
     else
         arena_reset(handled->arena);
     diagnostics_open(&handled->diagnostics, handled->arena, run->diagnostics.count_max);
     diagnostics_join(&handled->diagnostics, &run->diagnostics);
+}
+
+static void enter(struct routine_run *run, uint32_t number) {
+    struct routine_handled *handled = &run->handled[number];
+    const struct ast_handler *handler = &run->ast->handlers.items[number];
+    const struct ast_step *step = routine_step_now(run);
+    stack_diagnostics(run, handled);
     handled->resume = step->resume != 0 ? step->resume : run->next;
     if (handler->is_exit) handled->resume = handler->exit;
     /* The handler has caught the error, so only the error status is cleared. The list of conditions
@@ -284,32 +288,33 @@ static enum status run_signal(struct routine_run *run) {
             diagnostics_warn(&run->diagnostics, CONDITION_WARNING, WARN_COND_ITEM_TRUNCATED,
                              ast_condition_item_name((enum ast_condition_item)item));
     diagnostics_raise(&run->diagnostics, &condition);
-    return condition.level == CONDITION_ERROR ? STATUS_INVALID : STATUS_OK;
+    if (condition.level == CONDITION_ERROR) return STATUS_INVALID;
+    if (step->kind != AST_STEP_RESIGNAL || run->diagnostics.count == 0) return STATUS_OK;
+    /* The handler goes on, and GET STACKED DIAGNOSTICS sees the changed condition. */
+    const uint32_t handler = run->ast->scopes.items[step->scope].handler;
+    if (handler != AST_NO_HANDLER) stack_diagnostics(run, &run->handled[handler]);
+    return STATUS_OK;
 }
 
 /* ---- GET DIAGNOSTICS ---- */
-
-static struct value text_value(struct slice text) {
-    return value_of_string(text, COLLATION_DEFAULT);
-}
 
 static struct value item_value(const struct condition *condition, enum ast_condition_item item) {
     for (struct reader items = reader_of(condition->items); reader_left(&items) > 0;) {
         const struct slice stored = item_take(&items);
         if (stored.data[0] == item)
-            return text_value(slice_part(stored, ITEM_HEADER_BYTES, stored.size));
+            return value_of_system_text(slice_part(stored, ITEM_HEADER_BYTES, stored.size));
     }
     bool is_ours = condition->number >= ER_NO;
     switch ((int)item) {
-    case AST_ITEM_MESSAGE_TEXT: return text_value(condition->message);
+    case AST_ITEM_MESSAGE_TEXT: return value_of_system_text(condition->message);
     case AST_ITEM_MYSQL_ERRNO: return value_of_uint(condition->number);
     case AST_ITEM_RETURNED_SQLSTATE:
-        return text_value(slice_of((const uint8_t *)condition->sqlstate, 5));
+        return value_of_system_text(slice_of((const uint8_t *)condition->sqlstate, 5));
     case AST_ITEM_CLASS_ORIGIN:
     case AST_ITEM_SUBCLASS_ORIGIN:
-        return text_value(is_ours ? SLICE_LITERAL("ISO 9075") : SLICE_EMPTY);
+        return value_of_system_text(is_ours ? SLICE_LITERAL("ISO 9075") : SLICE_EMPTY);
     }
-    return text_value(SLICE_EMPTY);
+    return value_of_system_text(SLICE_EMPTY);
 }
 
 /* Finds the condition that GET DIAGNOSTICS CONDITION n refers to. If there is none, it sets *out to

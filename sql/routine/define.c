@@ -64,7 +64,9 @@ struct stored_routine define_stored(struct session *session, const struct ast_ro
         .connection_collation = setting_text(session, VARIABLE_collation_connection),
         .database_collation = slice_of_text(collation_find(collation)->name),
         .created_us = (uint64_t)session->command->now_us,
-        .altered_us = session->server->wall_us,
+        /* The scheduler starts from this time, so SET timestamp must not move that of an event. */
+        .altered_us =
+            ast->kind == AST_EVENT ? session->server->wall_us : (uint64_t)session->command->now_us,
     };
 }
 
@@ -174,6 +176,7 @@ static enum status create_routine(struct user_changes *changes,
 static enum status find_own(struct session *session, const struct ast_routine *ast,
                             struct slice *database_out, struct stored_routine *stored_out) {
     enum status status = catalog_database(session, ast->name.schema, database_out);
+    if (status == STATUS_OK) status = ddl_name_fits(session, ast->name.object);
     if (status != STATUS_OK) return status;
     if (routine_find(session, ast->kind, &ast->name, stored_out, NULL))
         return privilege_check_system_definer(session, stored_out->definer.user,
@@ -194,7 +197,7 @@ static enum status alter_routine(struct session *session, const struct ast_routi
     if (ast->has_comment) stored.comment = ast->comment;
     if (ast->has_security) stored.is_invoker = ast->is_invoker;
     if (ast->access != AST_DATA_ACCESS_UNSET) stored.access = (uint8_t)ast->access;
-    stored.altered_us = session->server->wall_us;
+    stored.altered_us = (uint64_t)session->command->now_us;
     return define_put(session, DDL_PUT_OBJECT, database, &stored);
 }
 
@@ -276,16 +279,17 @@ static enum status find_table(struct session *session, const struct ast_routine 
                               struct slice *database_out, const struct table **table_out) {
     struct slice schema = ast->table.schema.size > 0 ? ast->table.schema : ast->name.schema;
     const struct ast_name name = {.schema = schema, .object = ast->table.object};
-    struct view view;
-    bool is_split = ast->name.schema.size > 0 && !slice_equal(ast->name.schema, schema);
+    /* Release 0.9 took the trigger's database from its table, and its binlog must still apply. */
+    const bool has_default = ast->name.schema.size == 0 && !session_follows_binlog(session);
+    const struct slice own = has_default ? session->frame->database : ast->name.schema;
+    bool is_split = own.size > 0 && schema.size > 0 && !slice_equal(own, schema);
     if (is_split) return diagnostics_error(session->frame->diagnostics, ER_TRG_IN_WRONG_SCHEMA);
     enum status status = ddl_name(session, &name, PRIVILEGE(TRIGGER), database_out);
     if (status != STATUS_OK) return status;
-    if (view_find(session, *database_out, name.object, &view) ||
-        temporary_find(session, *database_out, name.object) != NULL)
+    if (temporary_find(session, *database_out, name.object) != NULL)
         return diagnostics_error(session->frame->diagnostics, ER_TRG_ON_VIEW_OR_TEMP_TABLE,
                                  session_text(session, name.object));
-    status = catalog_table(session, &name, table_out);
+    status = catalog_base_table(session, &name, table_out);
     return status == STATUS_OK && !ddl_keeps_stale(session)
                ? check_columns(session, ast, *table_out)
                : status;
@@ -331,7 +335,11 @@ static enum status drop_trigger(struct session *session, const struct ast_routin
     struct stored_triggers triggers;
     uint32_t place;
     enum status status = catalog_database(session, ast->name.schema, &database);
+    if (status == STATUS_OK) status = ddl_name_fits(session, ast->name.object);
     if (status != STATUS_OK) return status;
+    if (!ast->if_exists && !schema_has_database(session->schema, database))
+        return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
+                                 session_text(session, database));
     if (!trigger_find(session, database, ast->name.object, &triggers, &place)) {
         if (!ast->if_exists)
             return diagnostics_error(session->frame->diagnostics, ER_TRG_DOES_NOT_EXIST);

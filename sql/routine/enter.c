@@ -25,6 +25,12 @@ static enum status put_text(struct session *session, enum variable variable, str
     return settings_put(session, variable, &value);
 }
 
+static enum status put_select_limit(struct session *session, uint64_t limit) {
+    const struct value value = value_of_uint(limit);
+    if (session->settings->select_limit == limit) return STATUS_OK;
+    return settings_put(session, VARIABLE_sql_select_limit, &value);
+}
+
 /* Returns a stable copy of the variable's current value. If the value equals `wanted`, it returns
  * `wanted` instead of allocating, because one statement may call a function millions of times. */
 static struct slice text_now(struct session *session, enum variable variable, struct slice wanted) {
@@ -35,6 +41,9 @@ static struct slice text_now(struct session *session, enum variable variable, st
 
 enum status routine_settings_enter(struct session *session, const struct stored_routine *stored,
                                    struct routine_settings *before) {
+    before->select_limit = session->settings->select_limit;
+    before->eval_mode = session->settings->eval_mode;
+    before->temporal_flags = session->settings->temporal_flags;
     before->sql_mode = text_now(session, VARIABLE_sql_mode, stored->sql_mode);
     before->client_charset =
         text_now(session, VARIABLE_character_set_client, stored->client_charset);
@@ -43,6 +52,7 @@ enum status routine_settings_enter(struct session *session, const struct stored_
     enum status status = put_text(session, VARIABLE_sql_mode, stored->sql_mode);
     if (status == STATUS_OK)
         status = put_text(session, VARIABLE_character_set_client, stored->client_charset);
+    if (status == STATUS_OK) status = put_select_limit(session, UINT64_MAX);
     if (status != STATUS_OK) return status;
     return put_text(session, VARIABLE_collation_connection, stored->connection_collation);
 }
@@ -53,6 +63,7 @@ void routine_settings_leave(struct session *session, const struct routine_settin
         status = put_text(session, VARIABLE_character_set_client, before->client_charset);
     if (status == STATUS_OK)
         status = put_text(session, VARIABLE_collation_connection, before->collation);
+    if (status == STATUS_OK) status = put_select_limit(session, before->select_limit);
     CHECK(status == STATUS_OK); /* The session had these values before, so they are valid. */
 }
 
@@ -92,6 +103,7 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
                                 .routine = routine,
                                 .ast = ast,
                                 .caller = session->run,
+                                .caller_previous = session->previous,
                                 .frame = frame,
                                 .arena = arena,
                                 .diagnostics_arena = frame_add_arena(session)};
@@ -102,6 +114,7 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
     run->is_inner = session->transaction->is_running;
     if (has_savepoint_level(run)) transaction_enter_savepoint_level(session);
     frame->run = session->run = run;
+    session->previous = &run->previous;
     frame->diagnostics = &run->diagnostics;
     frame->answer = &run->answer;
     frame->database = frame->selected = routine->database;
@@ -121,6 +134,7 @@ void routine_close(struct routine_run *run) {
     if (has_savepoint_level(run)) transaction_leave_savepoint_level(session);
     cursors_close(run);
     session->run = run->caller;
+    session->previous = run->caller_previous;
     frame_pop(session); /* This also frees `run`. */
 }
 
@@ -129,6 +143,7 @@ void routine_abandon(struct session *session, struct frame *frame) {
     if (has_savepoint_level(frame->run)) transaction_leave_savepoint_level(session);
     cursors_close(frame->run);
     session->run = frame->run->caller;
+    session->previous = frame->run->caller_previous;
     routine_release(session, frame->run->routine);
     frame->run = NULL;
 }

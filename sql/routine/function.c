@@ -50,11 +50,12 @@ static struct value argument_for(const struct routine_call *call, uint32_t index
     return is_copied ? dml_selected_form(value, to) : value_of_uint(value->u);
 }
 
-static enum status run_body(struct routine_run *run, const struct routine_call *call) {
+static enum status run_body(struct routine_run *run, const struct routine_call *call,
+                            const struct routine_settings *caller) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < call->arg_count && status == STATUS_OK; i++) {
         const struct value arg = argument_for(call, i, &run->routine->variables[i].type);
-        status = routine_assign(run, i, &arg);
+        status = routine_assign_argument(run, i, &arg, caller);
     }
     if (status == STATUS_OK) status = routine_steps(run);
     if (status != STATUS_OK || run->is_returned) return status;
@@ -63,7 +64,8 @@ static enum status run_body(struct routine_run *run, const struct routine_call *
 }
 
 static enum status run_function(struct session *session, struct compiled_routine *routine,
-                                const struct routine_call *call, struct value *out) {
+                                const struct routine_call *call,
+                                const struct routine_settings *caller, struct value *out) {
     /* A function cannot send result sets, so this sink keeps no rows. */
     struct recorder no_results;
     struct routine_run *run = routine_open(session, routine);
@@ -71,7 +73,7 @@ static enum status run_function(struct session *session, struct compiled_routine
     run->recall = *run->frame->recall;
     run->frame->recall = &run->recall;
     run->frame->sink = &no_results.sink;
-    enum status status = run_body(run, call);
+    enum status status = run_body(run, call, caller);
     if (status == STATUS_OK)
         *out = value_copy(&run->result.value, call->arena);
     else if (run->diagnostics.error.number == 0)
@@ -92,7 +94,7 @@ static enum status call_function(struct session *session, const struct routine_c
     if (status == STATUS_OK) status = routine_check_depth(session, stored, routine->database);
     if (status == STATUS_OK) {
         status = routine_settings_enter(session, stored, &saved);
-        if (status == STATUS_OK) status = run_function(session, routine, call, out);
+        if (status == STATUS_OK) status = run_function(session, routine, call, &saved, out);
         routine_settings_leave(session, &saved);
     }
     routine_release(session, routine);

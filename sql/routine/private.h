@@ -86,9 +86,12 @@ MUST_USE enum status event_show(struct session *session, const struct ast_show *
 /* The session settings that are saved while a program runs with its own. */
 struct routine_settings {
     struct slice sql_mode, client_charset, collation;
+    uint32_t eval_mode, temporal_flags; /* What that sql_mode means for conversions. */
+    uint64_t select_limit;
 };
 /* Saves the session's sql_mode, client character set and connection collation in *before, and sets
- * those of the program. Call routine_settings_leave afterwards, even if this fails. */
+ * those of the program. It also lifts sql_select_limit. Call routine_settings_leave afterwards,
+ * even if this fails. */
 MUST_USE enum status routine_settings_enter(struct session *session,
                                             const struct stored_routine *stored,
                                             struct routine_settings *before);
@@ -138,6 +141,9 @@ struct routine_run {
     /* The conditions of the current statement, allocated in diagnostics_arena. */
     struct diagnostics diagnostics;
     struct arena *diagnostics_arena;
+    /* The counts of the previous statement, which @@warning_count and @@error_count read. */
+    struct diagnostics previous;
+    const struct diagnostics *caller_previous; /* The caller's session->previous. */
     struct answer answer;
     /* The indexes of the current step (instruction) of the program, and of the one to run next. */
     uint32_t at, next;
@@ -160,6 +166,11 @@ MUST_USE enum status routine_steps(struct routine_run *run);
 /* Converts the value to the variable's declared type and stores it. */
 MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
                                     const struct value *value);
+/* Assigns a parameter. The conversion is a part of the calling statement, so it follows the
+ * caller's sql_mode, and the caller gets its warnings. */
+MUST_USE enum status routine_assign_argument(struct routine_run *run, uint32_t variable,
+                                             const struct value *value,
+                                             const struct routine_settings *caller);
 /* Returns what a variable of the type `to` gets for the value of `expr`. As in MySQL, a string gets
  * the digits of a BIT value, but the bytes of a literal such as X'41'. */
 struct value routine_assigned_form(const struct ast_expr *expr, const struct value *value,
@@ -171,9 +182,6 @@ void routine_number_member(struct routine_run *run, const struct column_type *fr
 /* Does the same for the value of an expression of the current step, if that is a variable. */
 void routine_number_copied(struct routine_run *run, const struct ast_expr *expr,
                            const struct column_type *to, struct value *value);
-MUST_USE enum status routine_convert(struct session *session,
-                                     const struct column_definition *column,
-                                     const struct value *value, struct value *out);
 /* Binds the current values of the variables that `fragment`, a statement or expression of the
  * stored program, uses. They become the parameters of the frame and of the returned copy of
  * `query`. */

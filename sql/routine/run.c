@@ -26,17 +26,24 @@
 
 /* ---- variables ---- */
 
-enum status routine_convert(struct session *session, const struct column_definition *column,
-                            const struct value *value, struct value *out) {
+/* Converts under the session's sql_mode, unless `caller` has another. */
+static enum status convert(struct session *session, const struct column_definition *column,
+                           const struct routine_settings *caller, struct value *value_io) {
     struct eval_context context;
-    *out = *value;
     if (column->type.kind == COLUMN_NULL) return STATUS_OK;
     query_context(session, session->frame->arena, &context);
-    enum status status = dml_assign(&context, column, value, out);
+    if (caller != NULL) {
+        context.mode = caller->eval_mode;
+        context.temporal_flags = caller->temporal_flags;
+    }
+    enum status status = dml_assign(&context, column, value_io, value_io);
     if (status != STATUS_OK) return status;
-    /* A value that already fits has kept the fractional digits of its source. */
-    if (out->kind == VALUE_DATETIME || out->kind == VALUE_TIME) out->scale = column->type.scale;
-    *out = value_named(out, &column->type, session->frame->arena);
+    /* A value that already fits has kept the fractional digits and the signedness of its source. */
+    if (value_io->kind == VALUE_DATETIME || value_io->kind == VALUE_TIME)
+        value_io->scale = column->type.scale;
+    if (value_io->kind == VALUE_INT && (column->type.flags & COLUMN_UNSIGNED) != 0)
+        value_io->kind = VALUE_UINT;
+    *value_io = value_named(value_io, &column->type, session->frame->arena);
     return STATUS_OK;
 }
 
@@ -85,11 +92,12 @@ void routine_number_copied(struct routine_run *run, const struct ast_expr *expr,
     routine_number_member(run, &run->routine->variables[variable].type, to, value);
 }
 
-enum status routine_assign(struct routine_run *run, uint32_t variable, const struct value *value) {
-    struct value converted;
+static enum status assign(struct routine_run *run, uint32_t variable, const struct value *value,
+                          const struct routine_settings *caller) {
+    struct value converted = *value;
     enum status status = routine_check_column(run, variable, PRIVILEGE(UPDATE));
     if (status != STATUS_OK) return status;
-    status = routine_convert(run->session, &run->routine->variables[variable], value, &converted);
+    status = convert(run->session, &run->routine->variables[variable], caller, &converted);
     if (status != STATUS_OK) return status;
     /* The memory limit is checked before the value is stored, because a handler may catch the error
      * and try again, which would otherwise grow the memory each time. */
@@ -98,6 +106,20 @@ enum status routine_assign(struct routine_run *run, uint32_t variable, const str
             &run->diagnostics, ER_OUT_OF_SORTMEMORY,
             "The variables need more memory than the limit for one statement");
     kept_value_set(&run->variables[variable], run->arena, &converted);
+    return STATUS_OK;
+}
+
+enum status routine_assign(struct routine_run *run, uint32_t variable, const struct value *value) {
+    return assign(run, variable, value, NULL);
+}
+
+enum status routine_assign_argument(struct routine_run *run, uint32_t variable,
+                                    const struct value *value,
+                                    const struct routine_settings *caller) {
+    const enum status status = assign(run, variable, value, caller);
+    if (status != STATUS_OK || run->diagnostics.warning_count == 0) return status;
+    diagnostics_join(run->frame->below->diagnostics, &run->diagnostics);
+    routine_clear_diagnostics(run);
     return STATUS_OK;
 }
 
@@ -181,6 +203,8 @@ enum status routine_eval(struct routine_run *run, const struct ast_fragment *fra
 /* ---- statements ---- */
 
 void routine_clear_diagnostics(struct routine_run *run) {
+    run->previous.warning_count = run->diagnostics.warning_count;
+    run->previous.error_count = run->diagnostics.error_count;
     if (run->diagnostics_arena->used_bytes > 0) arena_reset(run->diagnostics_arena);
     diagnostics_open(&run->diagnostics, run->diagnostics_arena,
                      run->session->settings->conditions_max);
@@ -245,13 +269,20 @@ static enum status run_statement(struct routine_run *run) {
 
 /* ---- steps ---- */
 
+/* Evaluates the expression of an assignment, condition or RETURN. It discards earlier conditions as
+ * a statement does, so that they cannot activate a handler of the caller. */
+static enum status eval_step(struct routine_run *run, struct value *out) {
+    routine_clear_diagnostics(run);
+    return routine_eval(run, &routine_step_now(run)->fragment, &run->routine->queries[run->at],
+                        out);
+}
+
 static enum status run_set(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct value value;
-    const struct query *query = &run->routine->queries[run->at];
     struct transaction_span span;
     transaction_span_defer(run->session, &span);
-    enum status status = routine_eval(run, &step->fragment, query, &value);
+    enum status status = eval_step(run, &value);
     if (status == STATUS_OK) {
         const struct column_type *to = &run->routine->variables[step->number].type;
         value = routine_assigned_form(step->fragment.expr, &value, to);
@@ -264,8 +295,7 @@ static enum status run_set(struct routine_run *run) {
 static enum status run_unless(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct value value;
-    enum status status =
-        routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
+    enum status status = eval_step(run, &value);
     if (status != STATUS_OK) return status;
     struct eval_context context = {.arena = run->session->frame->arena,
                                    .diagnostics = &run->diagnostics,
@@ -282,17 +312,16 @@ static enum status run_return(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     struct column_definition result = {.name = run->ast->name.object,
                                        .type = run->routine->stored.returns};
+    run->is_returned = 1; /* The result stays NULL if a handler catches an error of this step. */
     /* Like a variable, the result holds a TIMESTAMP as a local time. */
     if (result.type.kind == COLUMN_TIMESTAMP) result.type.kind = COLUMN_DATETIME;
-    enum status status =
-        routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
+    enum status status = eval_step(run, &value);
     if (status != STATUS_OK) return status;
     value = routine_assigned_form(step->fragment.expr, &value, &result.type);
     routine_number_copied(run, step->fragment.expr, &result.type, &value);
-    status = routine_convert(run->session, &result, &value, &value);
+    status = convert(run->session, &result, NULL, &value);
     if (status != STATUS_OK) return status;
     kept_value_set(&run->result, run->arena, &value);
-    run->is_returned = 1;
     run->next = run->ast->steps.count;
     return STATUS_OK;
 }

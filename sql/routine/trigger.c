@@ -91,7 +91,8 @@ static enum status run_trigger(const struct firing *firing, struct compiled_rout
     if (status == STATUS_OK) status = store_row(firing, run);
     if (status != STATUS_OK && run->diagnostics.error.number == 0)
         status = diagnostics_status(&run->diagnostics, status);
-    diagnostics_join(run->frame->below->diagnostics, &run->diagnostics);
+    /* As in MySQL, the warnings of a trigger that succeeds do not reach its statement. */
+    if (status != STATUS_OK) diagnostics_join(run->frame->below->diagnostics, &run->diagnostics);
     routine_close(run);
     return status;
 }

@@ -53,6 +53,7 @@ struct answer {
     struct session_track *tracks;
     uint32_t track_count, track_capacity;
     uint8_t is_state_tracked;
+    uint8_t keeps_row_count; /* ROW_COUNT() stays as it is, as after GET DIAGNOSTICS. */
     /* The time at which the statement's waits for table locks expire, or 0 if it has not waited. */
     uint64_t lock_wait_until_us;
 };

@@ -675,7 +675,7 @@ static bool begin_in_routine(struct session *session, const struct ast_statement
 /* Runs a statement of a stored program. SHOW WARNINGS there shows the program's own diagnostics. */
 static enum status run_in_routine(struct session *session, const struct ast_statement *statement) {
     const struct diagnostics *previous = session->previous;
-    session->previous = session->frame->diagnostics;
+    if (statement_keeps_diagnostics(statement)) session->previous = session->frame->diagnostics;
     enum status status = statement_dispatch(session, statement);
     session->previous = previous;
     return status;

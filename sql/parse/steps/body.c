@@ -174,6 +174,8 @@ static void take_case(struct steps_parser *r) {
     steps_expect(r, "END");
     steps_expect(r, "CASE");
     jump_list_patch(r, exit_jumps);
+    if (operand != STEPS_NONE && !steps_is_failed(r))
+        r->routine->steps.items[from].resume = steps_here(r);
     resume_here(r, from, r->scope);
 }
 
@@ -357,13 +359,14 @@ static uint32_t take_set_target(struct steps_parser *r) {
     }
     steps_next(&ahead);
     struct slice column = build_identifier(r->p, &ahead.token);
+    if (r->routine->kind == AST_TRIGGER && slice_equal_nocase(name, SLICE_LITERAL("OLD"))) {
+        build_mysql_error(r->p, ER_TRG_CANT_CHANGE_ROW, "OLD", "");
+        return STEPS_NONE;
+    }
     uint32_t variable = steps_row_variable(r, name, column);
     if (variable == STEPS_NONE || steps_is_failed(r)) return STEPS_NONE;
-    const struct ast_routine *routine = r->routine;
-    bool is_old = routine->variables.items[variable].is_old;
-    if (is_old || routine->time == AST_AFTER)
-        build_mysql_error(r->p, ER_TRG_CANT_CHANGE_ROW, is_old ? "OLD" : "NEW",
-                          routine->time == AST_AFTER && !is_old ? "after " : "");
+    if (r->routine->time == AST_AFTER)
+        build_mysql_error(r->p, ER_TRG_CANT_CHANGE_ROW, "NEW", "after ");
     steps_next(r);
     steps_next(r);
     steps_next(r);

@@ -84,6 +84,18 @@ static bool needs_select(const struct ast_expr *expr) {
     return false;
 }
 
+/* The last token of a part may stand in an executable comment, whose end is then cut off. */
+static void close_comment(const struct parser *part, struct buffer *text) {
+    struct lexer lexer = lexer_of(buffer_slice(text), 0, part->lexer.mode);
+    struct token token;
+    lexer.waiter = part->lexer.waiter;
+    do {
+        token = lexer_next(&lexer);
+        waiter_count(lexer.waiter, sizeof token);
+    } while (token.kind != TOKEN_END_OF_INPUT && token.kind != TOKEN_ILLEGAL);
+    if (lexer.in_executable) buffer_append_text(text, " */");
+}
+
 struct slice steps_edited(const struct parser *part, const uint8_t *from, const char *prefix) {
     struct buffer text = buffer_of(part->arena);
     buffer_append_text(&text, prefix);
@@ -95,6 +107,7 @@ struct slice steps_edited(const struct parser *part, const uint8_t *from, const 
         from = edit->from + edit->size;
     }
     buffer_append(&text, slice_of(from, (size_t)(part->content_end - from)));
+    if (part->lexer.saw_executable) close_comment(part, &text);
     return buffer_slice(&text);
 }
 
