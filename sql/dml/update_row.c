@@ -1,8 +1,9 @@
 /* update_row.c: computes the new version of one row, for UPDATE and ON DUPLICATE KEY UPDATE.
  *
- * The steps are MySQL's: the assignments from left to right, the BEFORE triggers, the generated
- * columns, ON UPDATE CURRENT_TIMESTAMP if the row has changed, and then the constraints.
+ * The steps are MySQL's: the assignments from left to right, ON UPDATE CURRENT_TIMESTAMP if they
+ * have changed the row, the BEFORE triggers, the generated columns, and then the constraints.
  */
+#include "row/text/collation.h"
 #include "sql/dml/private.h"
 
 static enum status assign(struct execution *execution, struct dml_update *update,
@@ -77,6 +78,16 @@ static enum status check_nulls(struct execution *execution, struct dml_update *u
     return status;
 }
 
+/* The row cannot be encoded for this comparison, because a trigger may still replace a NULL. */
+static bool assigns_new_value(const struct dml_update *update, const struct value *old) {
+    for (uint32_t i = 0; i < update->assignment_count; i++) {
+        const uint32_t column = update->assignments[i].column;
+        if (value_compare_total(&old[column], &update->values[column], COLLATION_BINARY) != 0)
+            return true;
+    }
+    return false;
+}
+
 static enum status fire_before(struct execution *execution, struct dml_update *update) {
     const struct table *table = update->table->base;
     if (!dml_has_triggers(execution)) return STATUS_OK;
@@ -89,6 +100,7 @@ static enum status fire_before(struct execution *execution, struct dml_update *u
                                     .new = update->values,
                                     .arena = arena};
     enum status status = dml_decode(execution, update->table, update->old_row, old);
+    if (status == STATUS_OK && assigns_new_value(update, old)) touch_times(execution, update);
     if (status == STATUS_OK)
         status = dml_generate(execution, table->definition, update->generated, DML_NULL_LATER,
                               update->values);
@@ -108,7 +120,8 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     if (status != STATUS_OK) return status;
     update->is_changed = !dml_rows_equal(execution, update->table, update->row, update->old_row);
     if (!update->is_changed) return STATUS_OK;
-    if (touch_times(execution, update)) status = encode(execution, update);
+    if (!dml_has_triggers(execution) && touch_times(execution, update))
+        status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
     if (status == STATUS_OK)
         status = dml_check_row(execution, update->table->base, update->checks, update->values);

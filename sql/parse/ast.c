@@ -71,6 +71,8 @@ struct slice ast_select_item_name(const struct ast_select_item *item) {
     if (item->has_alias) return item->alias;
     const struct ast_expr *expr = item->expr;
     if (expr->kind == AST_EXPR_COLUMN) return expr->column.column;
+    if (expr->kind == AST_EXPR_PARAMETER && expr->parameter.name.size > 0)
+        return expr->parameter.name;
     if (is_plain_text(expr)) return expr->literal.text;
     bool is_null = expr->kind == AST_EXPR_LITERAL && expr->literal.kind == AST_LITERAL_NULL &&
                    !expr->is_parenthesised;
