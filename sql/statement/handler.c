@@ -34,6 +34,7 @@ struct open_table {
     /* With POSITION_AT_ROW, the index and primary key values of the last row that was read
      * (HANDLER-1). */
     struct value *values;
+    uint32_t missed_count; /* If it is not 0, `values` is a key of this length that no row had. */
 };
 struct open_tables {
     struct list list;
@@ -59,11 +60,18 @@ void handler_close_part(struct session *session) {
         close_table(session, CONTAINER_OF(list_first(list), struct open_table, link));
 }
 
-static struct open_table *find(const struct session *session, const struct ast_name *name) {
+/* Finds an open handler. One whose table has changed is closed instead (HANDLER-2). */
+static struct open_table *find(struct session *session, const struct ast_name *name) {
     LIST_EACH(link, &session->open_tables->list) {
         struct open_table *open = CONTAINER_OF(link, struct open_table, link);
         bool is_there = name->schema.size == 0 || slice_equal(name->schema, open->database);
-        if (is_there && slice_equal(open->alias, name->object)) return open;
+        if (!is_there || !slice_equal(open->alias, name->object)) continue;
+        const struct table *table = catalog_find(session, open->database, open->name);
+        if (table != NULL && table->definition->id == open->table_id &&
+            table->definition->schema_version == open->schema_version)
+            return open;
+        close_table(session, open);
+        break;
     }
     return NULL;
 }
@@ -131,7 +139,9 @@ static void put_operator(struct handler_read *read, uint32_t place, const char *
     read->types = array_grow(arena, read->types, read->parameter_count, &read->type_capacity,
                              sizeof *read->types);
     read->parameters[read->parameter_count] = read->open->values[place];
-    read->types[read->parameter_count++] = read->table->columns[read->columns[place]].type;
+    read->types[read->parameter_count++] = read->open->missed_count > 0
+                                               ? (struct column_type){.kind = COLUMN_NULL}
+                                               : read->table->columns[read->columns[place]].type;
 }
 
 /* Appends the SQL condition that one column's value comes after its value in the last row that was
@@ -155,22 +165,23 @@ static void put_after(struct handler_read *read, uint32_t place) {
 /* Appends the SQL condition that a row comes after the last row that was read: (a > ? OR (a <=> ?
  * AND (b > ? ..))). */
 static void put_position(struct handler_read *read) {
+    const uint32_t count =
+        read->open->missed_count > 0 ? read->open->missed_count : read->column_count;
     bool has_bound = !read->is_backward && !value_is_null(&read->open->values[0]);
     if (has_bound) { /* This bound is redundant, but it gives the planner a range of the index. */
         put_operator(read, 0, ">=");
         buffer_append(&read->text, SLICE_LITERAL(" AND "));
     }
-    for (uint32_t i = 0; i < read->column_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         buffer_append(&read->text, SLICE_LITERAL("("));
         put_after(read, i);
-        if (i + 1 == read->column_count) break;
+        if (i + 1 == count) break;
         buffer_append(&read->text, SLICE_LITERAL(" OR ("));
         put_operator(read, i, "<=>");
         buffer_append(&read->text, SLICE_LITERAL(" AND "));
     }
     buffer_append_byte(&read->text, ')');
-    for (uint32_t i = 1; i < read->column_count; i++)
-        buffer_append(&read->text, SLICE_LITERAL("))"));
+    for (uint32_t i = 1; i < count; i++) buffer_append(&read->text, SLICE_LITERAL("))"));
 }
 
 /* Appends the condition of a READ by key, such as (a, b) >= (1, 2). All columns of the index must
@@ -269,6 +280,7 @@ static void keep_position(struct handler_read *read, const struct result_cursor 
     bool is_one_key = read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
     if (wanted_count == 0) return;
     open->index_id = read->index->id;
+    open->missed_count = 0;
     open->position = rows->row_count > 0 ? POSITION_AT_ROW : POSITION_NONE;
     if (rows->row_count < wanted_count && !is_one_key) open->position = end_ahead(read);
     if (open->position != POSITION_AT_ROW) return;
@@ -277,6 +289,23 @@ static void keep_position(struct handler_read *read, const struct result_cursor 
     open->values = arena_array(&open->place, struct value, read->column_count);
     for (uint32_t i = 0; i < read->column_count; i++)
         open->values[i] = value_copy(&values[i], &open->place);
+}
+
+/* After a READ by a key that no row has, NEXT and PREV return the neighbours of that key. */
+static enum status keep_missed_key(struct handler_read *read) {
+    struct open_table *open = read->open;
+    const struct ast_exprs *key = &read->ast->values;
+    if (open->place.used_bytes > 0) arena_reset(&open->place);
+    open->values = arena_array(&open->place, struct value, key->count);
+    for (uint32_t i = 0; i < key->count; i++) {
+        struct value value;
+        const enum status status = query_eval(read->session, key->items[i], &value);
+        if (status != STATUS_OK) return status;
+        open->values[i] = value_copy(&value, &open->place);
+    }
+    open->missed_count = key->count;
+    open->position = POSITION_AT_ROW;
+    return STATUS_OK;
 }
 
 static enum status select_and_send(struct handler_read *read, struct result_cursor *rows) {
@@ -305,7 +334,8 @@ static enum status select_and_send(struct handler_read *read, struct result_curs
         if (status == STATUS_OK) status = answer_row(session, row, shown);
     }
     if (status == STATUS_OK) keep_position(read, rows, row, wanted.u);
-    return status;
+    const bool has_missed = wanted.u > 0 && read->open->position == POSITION_NONE;
+    return status == STATUS_OK && has_missed ? keep_missed_key(read) : status;
 }
 
 static enum status run_select(struct handler_read *read) {
@@ -368,14 +398,6 @@ static enum status choose_index(struct handler_read *read) {
 static enum status read_run(struct session *session, const struct ast_table_handler *ast,
                             struct open_table *open) {
     const struct table *table = catalog_find(session, open->database, open->name);
-    bool is_same = table != NULL && table->definition->id == open->table_id &&
-                   table->definition->schema_version == open->schema_version;
-    if (!is_same) {
-        /* The table was altered, dropped or created again since HANDLER .. OPEN (HANDLER-2). */
-        close_table(session, open);
-        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TABLE,
-                                 arena_text(session->frame->arena, ast->table.object), "HANDLER");
-    }
     struct handler_read read = {.session = session,
                                 .open = open,
                                 .ast = ast,
