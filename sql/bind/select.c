@@ -624,11 +624,22 @@ static void lock_table(struct binder *binder, struct bound_table *table,
     binder->security = outer;
 }
 
+static enum status lock_once(struct binder *binder, struct bound_table *table,
+                             const struct ast_lock *lock) {
+    /* A view that release 0.9 has stored may have such clauses. */
+    if (table->lock_mode != LOCK_NONE && binder->view_depth == 0)
+        return diagnostics_error(binder->diagnostics, ER_DUPLICATE_TABLE_LOCK,
+                                 bind_text(binder, table->alias));
+    lock_table(binder, table, lock);
+    return STATUS_OK;
+}
+
 static enum status bind_lock(struct binder *binder, const struct ast_lock *lock) {
     struct scope *scope = binder->scope;
+    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < scope->table_count && lock->tables.count == 0; i++)
-        lock_table(binder, scope->tables[i], lock);
-    for (uint32_t i = 0; i < lock->tables.count; i++) {
+        if (status == STATUS_OK) status = lock_once(binder, scope->tables[i], lock);
+    for (uint32_t i = 0; i < lock->tables.count && status == STATUS_OK; i++) {
         const struct ast_name *name = &lock->tables.items[i];
         struct bound_table *table = scope_find_table(scope, name->schema, name->object);
         if (table == NULL) {
@@ -636,9 +647,9 @@ static enum status bind_lock(struct binder *binder, const struct ast_lock *lock)
                                      bind_text(binder, name->object));
         }
         bind_qualify_mention(binder, &name->schema, &name->object, table);
-        lock_table(binder, table, lock);
+        status = lock_once(binder, table, lock);
     }
-    return STATUS_OK;
+    return status;
 }
 
 /* ---- the block ---- */

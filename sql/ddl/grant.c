@@ -91,13 +91,19 @@ static enum status privileges_of(struct grant *grant) {
             continue;
         }
         enum privilege_place place = privilege_find(privilege->name);
-        if (privilege->is_role || place == PRIVILEGE_COUNT)
+        if (privilege->is_role)
+            return diagnostics_error_text(session->frame->diagnostics, ER_PARSE_ERROR,
+                                          "A role cannot be granted or revoked ON an object");
+        if (place == PRIVILEGE_COUNT)
             return diagnostics_error(session->frame->diagnostics, ER_SYNTAX_ERROR);
         uint64_t bit = (uint64_t)1 << place;
         bool of_columns = privilege->columns.count > 0;
         bool fits = of_columns ? (privilege_info(place)->levels & PRIVILEGE_COLUMN) != 0 &&
                                      grant->level == PRIVILEGE_TABLE
                                : (of_level & bit) != 0;
+        if ((bit & PRIVILEGES_DYNAMIC) != 0 && grant->level != PRIVILEGE_GLOBAL)
+            return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_PRIVILEGE_LEVEL,
+                                     session_text(session, privilege->name));
         if (!fits && grant->level == PRIVILEGE_DATABASE)
             return diagnostics_error(session->frame->diagnostics, ER_WRONG_USAGE, "DB GRANT",
                                      "GLOBAL PRIVILEGES");

@@ -103,6 +103,7 @@ static bool counts(const struct account *account, const struct history *history,
 static enum status check_history(struct session *session, const struct account *account,
                                  struct slice password) {
     struct history history = history_of(session, account);
+    if (password.size == 0) return STATUS_OK; /* As in MySQL, it can always be used again. */
     for (uint32_t i = 0; i < account->past_count; i++) {
         if (!counts(account, &history, i)) continue;
         if (matches(session, account, password, account->past[i].stored) == STATUS_OK)
@@ -123,6 +124,7 @@ static enum status check_history(struct session *session, const struct account *
 static void remember(struct session *session, struct account *account) {
     struct history history = history_of(session, account);
     uint32_t kept = 0, count = account->past_count;
+    if (account->stored.size == 0) return; /* It must not push a real password out. */
     struct account_password *past =
         arena_array(session->frame->arena, struct account_password, count + 1);
     if (count > 0) memcpy(past, account->past, count * sizeof *past);

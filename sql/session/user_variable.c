@@ -168,7 +168,8 @@ static void keep(struct session *session, struct user_variable *variable,
 
 enum status user_variable_set(void *context, struct slice name, const struct value *value) {
     struct session *session = context;
-    if (charset_length(CHARSET_UTF8MB4, name) > USER_VARIABLE_NAME_MAX)
+    if (name.size == 0 || name.data[name.size - 1] == ' ' ||
+        charset_length(CHARSET_UTF8MB4, name) > USER_VARIABLE_NAME_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_USER_VAR,
                                  arena_text(session->frame->arena, name));
     session_note_side_effect(session);

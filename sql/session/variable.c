@@ -229,7 +229,7 @@ static enum status accept_int(const struct accept *accept, const struct value *v
                               struct value *out) {
     bool is_number =
         value->kind == VALUE_INT || value->kind == VALUE_UINT || value->kind == VALUE_BIT;
-    if (!is_number) return value_is_null(value) ? refuse_value(accept, value) : refuse_type(accept);
+    if (!is_number) return refuse_type(accept);
     bool is_negative = value->kind == VALUE_INT && value->i < 0;
     uint64_t number = is_negative ? 0 : value->u;
     uint64_t kept = MAX(accept->info->min, MIN(accept->info->max, number));
@@ -241,9 +241,11 @@ static enum status accept_int(const struct accept *accept, const struct value *v
 static enum status accept_double(const struct accept *accept, const struct value *value,
                                  struct value *out) {
     double number;
-    if (value_is_null(value)) return refuse_value(accept, value);
     if (!value_is_number(value)) return refuse_type(accept);
     if (value_to_double(value, &number) != STATUS_OK) return refuse_value(accept, value);
+    if (accept->info == variable_info(VARIABLE_timestamp) &&
+        number >= (double)accept->info->max + 1)
+        return refuse_value(accept, value);
     double kept = MAX((double)accept->info->min, MIN((double)accept->info->max, number));
     if (kept != number) warn_cut(accept, value);
     *out = double_value(kept);
