@@ -269,7 +269,7 @@ static enum status inner_take(struct block_join *join, struct execution *executi
     bool is_whole;
     status = exec_join_keys(execution, join->node, plan->inner_keys, join->values, &is_whole);
     if (status != STATUS_OK) return status;
-    join->match = value_table_find(&join->outer, row->tag, join->values);
+    join->match = exec_join_find(&join->outer, row->tag, join->values);
     return STATUS_OK;
 }
 

@@ -28,4 +28,9 @@ void exec_join_table_open(struct value_table *table, struct arena *arena,
 MUST_USE enum status exec_join_keys(struct execution *execution, const struct plan_node *node,
                                     struct expr **exprs, struct value *keys, bool *is_whole_out);
 
+/* Returns the first row that matches the keys, or ROW_NONE. The join's consumer frees a computed
+ * key with each row, before the search for the next match. So keys that point to memory are
+ * replaced by the equal ones of the table. */
+uint32_t exec_join_find(const struct value_table *table, uint64_t hash, struct value *keys_io);
+
 #endif

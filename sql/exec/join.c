@@ -69,6 +69,13 @@ enum status exec_join_keys(struct execution *execution, const struct plan_node *
     return STATUS_OK;
 }
 
+uint32_t exec_join_find(const struct value_table *table, uint64_t hash, struct value *keys_io) {
+    const uint32_t row = value_table_find(table, hash, keys_io);
+    for (uint32_t i = 0; row != ROW_NONE && i < table->key_count; i++)
+        if (keys_io[i].size != 0) keys_io[i] = table->rows[row][i];
+    return row;
+}
+
 static void inner_load(const struct kept_join_stage *self, struct execution *execution,
                        uint32_t row) {
     const struct plan_node *inner = self->stage.node->inner;
@@ -206,7 +213,7 @@ static enum status next_outer(struct kept_join_stage *self, struct execution *ex
     status = exec_join_keys(execution, self->stage.node, join->outer_keys, self->values, &is_whole);
     if (status != STATUS_OK) return status;
     uint64_t hash = value_table_hash(&self->rows, self->values);
-    self->match = is_whole ? value_table_find(&self->rows, hash, self->values) : ROW_NONE;
+    self->match = is_whole ? exec_join_find(&self->rows, hash, self->values) : ROW_NONE;
     return STATUS_OK;
 }
 
