@@ -46,7 +46,11 @@ static enum status next_plain(struct word_reader *reader, struct word *word_out)
     return STATUS_OK;
 }
 
-/* Reads the n-gram that starts at *at. Returns false if white space or the end of the text comes
+static bool ends_ngram(const struct word_reader *reader, uint8_t byte) {
+    return reader->ends_at_punctuation ? byte < 0x80 && !is_word_point(byte) : ascii_is_space(byte);
+}
+
+/* Reads the n-gram that starts at *at. Returns false if a separator or the end of the text comes
  * first, and then moves *at past that point. */
 static bool take_ngram(const struct word_reader *reader, size_t *at, struct word *word_out,
                        uint32_t *first_size_out) {
@@ -55,7 +59,7 @@ static bool take_ngram(const struct word_reader *reader, size_t *at, struct word
     for (uint32_t i = 0; i < reader->ngram; i++) {
         uint32_t size;
         *at = to + 1;
-        if (to >= reader->text.size || ascii_is_space(reader->text.data[to])) return false;
+        if (to >= reader->text.size || ends_ngram(reader, reader->text.data[to])) return false;
         (void)char_at(reader->charset, reader->text.data + to, end, &size);
         if (i == 0) *first_size_out = size;
         to += size;

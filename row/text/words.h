@@ -19,14 +19,15 @@ struct word {
     struct slice text;
     uint32_t chars;
 };
-/* The state of the tokeniser. Set the first four fields and zero the others. */
+/* The state of the tokeniser. Set the first five fields and zero the others. */
 struct word_reader {
     struct slice text;
-    uint8_t charset;  /* enum charset_id */
-    uint8_t parser;   /* enum word_parser */
-    uint32_t ngram;   /* for WORD_PARSER_NGRAM: the characters in each word */
-    size_t at;        /* the offset at which scanning continues */
-    struct word open; /* the word whose end has not been reached yet */
+    uint8_t charset;          /* enum charset_id */
+    uint8_t parser;           /* enum word_parser */
+    uint32_t ngram;           /* for WORD_PARSER_NGRAM: the characters in each word */
+    bool ends_at_punctuation; /* ASCII punctuation ends an n-gram as white space does. */
+    size_t at;                /* the offset at which scanning continues */
+    struct word open;         /* the word whose end has not been reached yet */
 };
 /* Finds the next word. Returns OK, or END after the last word. Returns BUSY after some thousands of
  * characters without completing a word, so that the caller can yield and call again. */

@@ -24,7 +24,8 @@ const char *const full_text_stop_words = " a about an are as at be by com de en 
 
 void full_text_rules_print(const struct full_text_rules *rules, struct buffer *out) {
     const char *parser = rules->parser == WORD_PARSER_NGRAM ? "ngram" : "plain";
-    buffer_printf(out, "%s %u %u", parser, (unsigned)rules->chars_min, (unsigned)rules->chars_max);
+    buffer_printf(out, "%s%s %u %u", parser, rules->is_revised ? "2" : "",
+                  (unsigned)rules->chars_min, (unsigned)rules->chars_max);
     buffer_append(out, rules->stop_words);
 }
 
@@ -53,7 +54,9 @@ static uint32_t take_size(struct slice *rest) {
 }
 
 static void rules_read(struct slice text, struct full_text_rules *out) {
-    bool is_ngram = slice_equal(take_word(&text), SLICE_LITERAL("ngram"));
+    const struct slice parser = take_word(&text);
+    bool is_ngram = slice_has_prefix(parser, SLICE_LITERAL("ngram"));
+    out->is_revised = parser.size > 0 && parser.data[parser.size - 1] == '2';
     out->parser = is_ngram ? WORD_PARSER_NGRAM : WORD_PARSER_PLAIN;
     out->chars_min = take_size(&text);
     out->chars_max = take_size(&text);
@@ -80,7 +83,8 @@ static bool is_stop(const struct full_text_filter *filter, struct slice text) {
     if (filter->stops.count == 0) return false;
     struct value value = text_value(filter, text);
     uint64_t hash = value_table_hash(&filter->stops, &value);
-    return value_table_find(&filter->stops, hash, &value) != ROW_NONE;
+    return value_table_find(&filter->stops, hash, &value) != ROW_NONE &&
+           (!filter->has_ascii_stops || charset_check(CHARSET_ASCII, text) == text.size);
 }
 
 void full_text_filter_open(struct full_text_filter *filter, const struct full_text_rules *rules,
@@ -89,6 +93,8 @@ void full_text_filter_open(struct full_text_filter *filter, const struct full_te
     uint8_t charset = collation_charset(collation)->id;
     struct slice rest = rules->stop_words, word, own;
     *filter = (struct full_text_filter){.rules = *rules, .collation = collation};
+    filter->has_ascii_stops = rules->is_revised && charset_find(charset)->bytes_per_char_max > 1 &&
+                              slice_equal(rules->stop_words, slice_of_text(full_text_stop_words));
     *collations = collation;
     value_table_open(&filter->stops, arena, collations, 1, 0);
     while ((word = take_word(&rest)).size > 0) {
@@ -124,6 +130,7 @@ struct word_reader full_text_reader(const struct full_text_filter *filter, struc
     return (struct word_reader){.text = text,
                                 .charset = collation_charset(filter->collation)->id,
                                 .parser = (uint8_t)filter->rules.parser,
+                                .ends_at_punctuation = filter->rules.is_revised,
                                 .ngram = filter->rules.chars_min};
 }
 

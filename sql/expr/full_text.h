@@ -35,6 +35,10 @@ struct full_text_rules {
     enum word_parser parser;
     uint32_t chars_min, chars_max; /* word lengths; both are n for the ngram parser */
     struct slice stop_words;       /* each preceded by a space */
+    /* Set for an index that is created at FORMAT_LEVEL_0_10 or later, and stored as a 2 after the
+     * parser's name. As in InnoDB, ASCII punctuation then ends an n-gram, and the default stop
+     * words match no multi-byte character. */
+    bool is_revised;
 };
 void full_text_rules_print(const struct full_text_rules *rules, struct buffer *out);
 /* Extracts the rules from the stored expression of a hidden column. Returns false if it is not a
@@ -49,6 +53,7 @@ extern const char *const full_text_stop_words;
 struct full_text_filter {
     struct full_text_rules rules;
     uint16_t collation;
+    bool has_ascii_stops; /* Only a word in ASCII can be a stop word. */
     struct value_table stops;
 };
 void full_text_filter_open(struct full_text_filter *filter, const struct full_text_rules *rules,

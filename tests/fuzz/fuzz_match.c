@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const uint8_t *end = bytes.size == 0 ? NULL : memchr(bytes.data, 0, bytes.size);
     size_t middle = end == NULL ? bytes.size : (size_t)(end - bytes.data);
     struct slice text = slice_part(bytes, MIN(middle + 1, bytes.size), bytes.size);
-    const char *rules = data[0] & 1 ? "ngram 2 2 a i" : "plain 3 84 the of";
+    const char *rules = data[0] & 1 ? "ngram2 2 2 a i" : "plain 3 84 the of";
     struct match_input input = {.collation = collations[data[1] % ARRAY_COUNT(collations)],
                                 .mode = data[0] & 2 ? MATCH_BOOLEAN : MATCH_NATURAL,
                                 .text = slice_part(bytes, 0, middle)};
