@@ -64,8 +64,8 @@ row_sources = files(
 collation_tables = custom_target('collation_tables',
     output: 'collation_tables.c',
     command: [find_program('python3'), files('text/pinned.py', 'text/collation_tables.py'),
-        'b8c13b0ea865d19097327370b774541bb5b3c5191d341849961fe19923dbf57e'],
-    depend_files: files('text/collation_tables.py', 'text/unicode_old.def'),
+        '3518a315ff7c4f26670cd254b3903ae25bd19f15e8a3086dc1a88774079dee7e'],
+    depend_files: files('text/collation_tables.py', 'text/pinyin.def', 'text/unicode_old.def'),
     capture: true)
 
 # Generates the conversion tables of the East Asian character sets from Python's codecs.

@@ -2,8 +2,8 @@
  *
  * Every collation maps a string to a sequence of weights. The weights are the bytes themselves, the
  * bytes mapped through a table, one weight per character, or the collation elements of the Unicode
- * Collation Algorithm (Unicode Technical Standard #10). That algorithm has up to three levels
- * (letters, accents, case), and compares all weights of one level before the next.
+ * Collation Algorithm (Unicode Technical Standard #10). That algorithm has up to four levels
+ * (letters, accents, case, kind of kana), and compares all weights of one level before the next.
  *
  * A struct cursor produces the weights of one level. All operations use it, so they agree with each
  * other:
@@ -57,7 +57,7 @@ struct cursor {
     const uint8_t *paid;
     struct work_budget *work_budget;
     const struct collation *collation;
-    uint32_t level; /* the weight level, 1 to 3 */
+    uint32_t level; /* the weight level, 1 to 4 */
     uint32_t pending_count;
     const uint32_t *pending; /* the unread collation elements of the previous character */
     uint32_t made[4];
@@ -107,6 +107,10 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
         uint32_t code_point = char_at(collation->charset, cursor->at, cursor->end, &size);
         cursor->at += size;
         if (collation->tailoring != NULL) {
+            if (cursor->level > ELEMENT_LEVELS) {
+                if (kana_weight(code_point) != 0) return (int32_t)kana_weight(code_point);
+                continue;
+            }
             cursor->pending_count =
                 tailored_find(collation, code_point, &cursor->at, cursor->end, &cursor->pending);
             if (cursor->pending_count > 0) continue;
@@ -562,15 +566,16 @@ static void weight_put(struct buffer *out, int32_t weight, uint32_t bytes) {
     buffer_append_byte(out, (uint8_t)weight);
 }
 
-/* Implements WEIGHT_STRING for the _bin collations of ucs2, utf16 and utf32. MySQL shows their code
- * points, in two bytes for ucs2 and in three otherwise. */
+/* Implements WEIGHT_STRING for the _bin collations of Unicode. MySQL shows their code
+ * points, in two bytes for ucs2 and utf8mb3, and in three otherwise. */
 static bool code_point_weights(struct weights_reader *reader, uint8_t charset, struct buffer *out) {
     const uint8_t *end = reader->text.data + reader->text.size;
     size_t enough = MIN(reader->at + WEIGHTS_BYTES, reader->text.size);
     while (reader->at < enough) {
         uint32_t size, code_point = code_point_at(reader->text.data + reader->at, end, &size);
         reader->at += size;
-        if (charset != CHARSET_UCS2) buffer_append_byte(out, (uint8_t)(code_point >> 16));
+        if (charset != CHARSET_UCS2 && charset != CHARSET_UTF8MB3)
+            buffer_append_byte(out, (uint8_t)(code_point >> 16));
         weight_put(out, (int32_t)(code_point & 0xffff), 2);
     }
     return reader->at < reader->text.size;
@@ -578,7 +583,8 @@ static bool code_point_weights(struct weights_reader *reader, uint8_t charset, s
 
 bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     const struct collation *collation = collation_known(reader->collation);
-    if (collation->order == COLLATION_ORDER_BYTES && charset_unit(collation->charset) > 1)
+    if (collation->order == COLLATION_ORDER_BYTES && collation->pad_space &&
+        collation->charset >= CHARSET_UTF8MB3 && collation->charset <= CHARSET_UTF32)
         return code_point_weights(reader, collation->charset, out);
     struct slice rest = slice_part(reader->text, reader->at, reader->text.size);
     const uint8_t *enough = rest.data + MIN(rest.size, (size_t)WEIGHTS_BYTES);
@@ -616,6 +622,7 @@ static struct slice prefix_before_contraction(const struct collation *collation,
 
 void collation_prefix_key(uint16_t id, struct slice prefix, struct buffer *out) {
     const struct collation *collation = collation_known(id);
-    if (collation->tailoring != NULL) prefix = prefix_before_contraction(collation, prefix);
+    if (collation->tailoring != NULL && !collation->tailoring->keeps_prefixes)
+        prefix = prefix_before_contraction(collation, prefix);
     key_of_text(id, prefix, KEY_GOES_ON, out);
 }

@@ -9,6 +9,7 @@
  *
  *   utf8mb4_0900_*             DUCET 13 (MySQL uses 9) without contractions; NO PAD
  *   utf8mb4_sv_0900_* ..       the same with a language's tailoring and contractions
+ *   utf8mb4_ja_*, utf8mb4_zh_* the same, with the scripts and Chinese characters reordered
  *   utf8mb4_unicode_ci         primary weights of DUCET 4 without contractions; PAD SPACE
  *   utf8mb4_unicode_520_ci     the same with DUCET 5.2
  *   utf8mb4_polish_ci ..       DUCET 4 with a language's tailoring
@@ -135,7 +136,7 @@ struct collation {
     uint16_t id;
     uint8_t charset; /* enum charset_id */
     uint8_t order;   /* enum collation_order */
-    uint8_t levels;  /* weight levels compared: 1 (letters), 2 (and accents) or 3 (and case) */
+    uint8_t levels;  /* weight levels compared, of these four: letters, accents, case, kana */
     bool pad_space;  /* PAD SPACE: trailing spaces are ignored */
     bool is_default; /* the default collation of its character set */
     bool is_binary;  /* binary or a *_bin collation */
@@ -162,6 +163,8 @@ const struct collation *collation_find_name(struct slice name);
 /* Returns the collation at `index` in the list of all collations, or NULL past its end. SHOW
  * COLLATION uses this. */
 const struct collation *collation_at(size_t index);
+/* Returns the format level from which on all daemons of a cluster know the collation. */
+uint8_t collation_format_level(const struct collation *collation);
 const struct charset *charset_find(uint8_t id);
 const struct charset *charset_find_name(struct slice name);
 /* Returns the character set of a collation. The id must be known. */
@@ -258,9 +261,9 @@ MUST_USE enum status collation_search_step(struct collation_search *search, size
 /* --- characters --- */
 
 enum letter_case { LETTER_UPPER, LETTER_LOWER };
-/* Converts a string to upper or lower case with ICU's simple, locale-independent mapping of each
- * character. A binary string is not changed. The result is the input itself or is allocated in
- * `arena`. */
+/* Converts a string to upper or lower case with ICU's simple mapping of each character, or the
+ * Turkish one for *_turkish_ci. A binary string is not changed. The result is the input itself or
+ * is allocated in `arena`. */
 struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
                                    struct arena *arena);
 /* Returns the number of characters in a string. Each ill-formed byte counts as one. */

@@ -30,12 +30,12 @@ static bool is_other_han(uint32_t c) {
 
 /* Computes the two implicit collation elements of a code point that the table lacks (UTS 10,
  * section 10.1). */
-static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
+static uint32_t implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
     uint32_t first = 0xfbc0 + (c >> 15), second = (c & 0x7fff) | 0x8000;
     if (is_core_han(c)) {
-        first = 0xfb40 + (c >> 15);
+        first = 0xfb40 + (c >> 15) - ducet->han_shift;
     } else if (is_other_han(c)) {
-        first = 0xfb80 + (c >> 15);
+        first = 0xfb80 + (c >> 15) - ducet->han_shift;
     } else if ((c >= 0x17000 && c <= 0x18aff) || (c >= 0x18d00 && c <= 0x18d8f)) {
         first = 0xfb00; /* Tangut */
         second = (c - 0x17000) | 0x8000;
@@ -77,7 +77,7 @@ uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t
     }
     if (ducet->version != 13) return old_implicit_elements(ducet, code_point, made);
     if (code_point < HANGUL_FIRST || code_point > HANGUL_LAST) {
-        return implicit_elements(code_point, made);
+        return implicit_elements(ducet, code_point, made);
     }
     uint32_t syllable = code_point - HANGUL_FIRST, final = syllable % HANGUL_FINALS;
     made[0] = ducet_entry(ducet, JAMO_LEADING + syllable / (HANGUL_VOWELS * HANGUL_FINALS));
@@ -87,6 +87,14 @@ uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t
 }
 
 /* --- language tailorings --- */
+
+uint32_t kana_weight(uint32_t code_point) {
+    enum { HIRAGANA = 2, KATAKANA = 8 };
+    const uint32_t c = code_point;
+    if ((c >= 0x3041 && c <= 0x3096) || c == 0x309d || c == 0x309e) return HIRAGANA;
+    const bool is_half_width = c >= 0xff66 && c <= 0xff9d;
+    return is_half_width || (c >= 0x30a1 && c <= 0x30fe && c != 0x30fb) ? KATAKANA : 0;
+}
 
 uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) {
     uint32_t low = 0, high = tailoring->count;

@@ -3,6 +3,7 @@
  * collation_list.def lists the collations. The weights of most single-byte collations are in
  * single_byte.def, and collation_tables.py generates the Unicode weights.
  */
+#include "base/format_level.h"
 #include "row/text/collation_private.h"
 
 /* The weights of ascii_general_ci. Letters map to upper case, and all other bytes to themselves. */
@@ -55,7 +56,9 @@ static const uint8_t latin1_swedish_ci_weights[256] = {
 #define OF_DUCET(extra)   .order = COLLATION_ORDER_DUCET, .ducet = &ducet_13, .tailoring = extra
 #define OF_DUCET4(extra)  .order = COLLATION_ORDER_DUCET, .ducet = &ducet_4, .tailoring = extra
 #define OF_DUCET5(extra)  .order = COLLATION_ORDER_DUCET, .ducet = &ducet_5, .tailoring = extra
-#define OF_CODES(extra)   .order = COLLATION_ORDER_CODES, .codes = CODES_##extra
+#define OF_REORDERED(language)                                                                     \
+    .order = COLLATION_ORDER_DUCET, .ducet = &ducet_##language, .tailoring = &tailoring_##language
+#define OF_CODES(extra) .order = COLLATION_ORDER_CODES, .codes = CODES_##extra
 #define C(number, set, how, level_count, pad, standard, binary, text, extra)                       \
     {.id = number,                                                                                 \
      .charset = CHARSET_##set,                                                                     \
@@ -107,6 +110,11 @@ const struct collation *collation_find_name(struct slice name) {
         }
     }
     return NULL;
+}
+
+uint8_t collation_format_level(const struct collation *collation) {
+    const bool is_reordered = collation->ducet == &ducet_ja || collation->ducet == &ducet_zh;
+    return is_reordered ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL;
 }
 
 const struct collation *collation_at(size_t index) {

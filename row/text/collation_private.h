@@ -37,8 +37,11 @@ struct ducet {
     const uint16_t *ascii; /* the primary weights of the 128 ASCII characters; 0 if ignorable */
     const struct weight_code *code; /* for the primary weights */
     uint8_t version;
+    /* This is subtracted from the first implicit weight of a Chinese character, in a table that
+     * moves these characters before other scripts. */
+    uint16_t han_shift;
 };
-extern const struct ducet ducet_4, ducet_5, ducet_13;
+extern const struct ducet ducet_4, ducet_5, ducet_13, ducet_ja, ducet_zh;
 extern const uint16_t general_index[0x100];
 extern const uint16_t general_pages[][256];
 /* With pinyin_pages, this maps a Chinese character to its 1-based position in pinyin order. */
@@ -54,13 +57,15 @@ struct tailored {
 struct tailoring {
     const struct tailored *entries; /* sorted by first character, then longest first */
     uint32_t count;
-    uint64_t ascii[2]; /* a bitmap of the ASCII characters that begin an entry */
+    uint64_t ascii[2];   /* a bitmap of the ASCII characters that begin an entry */
+    bool keeps_prefixes; /* Each contraction changes only the weights of its last character. */
 };
 /* The languages' changes (tailorings) to the default Unicode weight table, DUCET 13. */
 extern const struct tailoring tailoring_cs, tailoring_da, tailoring_de_pb, tailoring_eo,
     tailoring_es, tailoring_es_trad, tailoring_et, tailoring_hr, tailoring_hu, tailoring_is,
     tailoring_la, tailoring_lt, tailoring_lv, tailoring_nb, tailoring_nn, tailoring_pl,
-    tailoring_ro, tailoring_sk, tailoring_sl, tailoring_sv, tailoring_tr, tailoring_vi;
+    tailoring_ro, tailoring_sk, tailoring_sl, tailoring_sv, tailoring_tr, tailoring_vi,
+    tailoring_ja, tailoring_zh;
 /* The languages' changes (tailorings) to the old Unicode weight table, DUCET 4. */
 extern const struct tailoring old_croatian, old_czech, old_danish, old_esperanto, old_estonian,
     old_german2, old_hungarian, old_icelandic, old_latvian, old_lithuanian, old_persian, old_polish,
@@ -71,6 +76,11 @@ extern const uint32_t tailored_elements[];
 /* The bound on the number of collation elements of one code point. The count must fit in six bits.
  */
 #define DUCET_ELEMENT_COUNT_MAX 64
+
+/* The levels of a collation element. A fourth level tells hiragana from katakana (kana_weight). */
+#define ELEMENT_LEVELS 3u
+/* Returns a character's weight at the fourth level, which is 0 for all but the kana. */
+uint32_t kana_weight(uint32_t code_point);
 
 /* Returns the weight of a collation element at level 1, 2 or 3. An element is packed as primary <<
  * 14 | secondary << 5 | tertiary. */

@@ -5,13 +5,15 @@
 
 The output is C source for row/text/collation.c. allkeys.txt is the DUCET, the default weight table
 of the Unicode Collation Algorithm. Without an argument, the script uses the copy that comes with
-Perl. It generates five kinds of tables:
+Perl. It generates six kinds of tables:
 
   ducet_N    DUCET version N, with one 32-bit entry for each code point. An entry is either one
              collation element, packed as primary << 14 | secondary << 5 | tertiary, or
              DUCET_EXPANSION with the index and count of several. Contractions are left out. The C
              code computes implicit weights for code points without an entry. Versions 4 and 5 come
              from unicode_old.def and have only primary weights.
+  ducet_ja,  DUCET 13 with the scripts in the order of Japanese or Chinese (script reordering, Unicode
+  ducet_zh   Technical Standard #35), and with one weight for each common Chinese character.
   general    The weights of the *_general_ci collations for the Basic Multilingual Plane. A weight
              is the character's upper-case base letter, stored as its difference from the code
              point. The base letters come from Unicode 3.2, which Python keeps frozen so that they
@@ -24,12 +26,14 @@ Perl. It generates five kinds of tables:
 
 The tables that are indexed by code point have pages of 256 entries, and equal pages are shared.
 """
+import itertools
 import os
 import re
 import subprocess
 import sys
 import unicodedata
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 VERSION = "@version 13.0.0"
 NONE = 0xFFFFFFFF
 EXPANSION = 0x40000000
@@ -38,6 +42,7 @@ PRINTABLE = range(0x20, 0x7F)
 # A character without an entry, such as a Chinese one, has two implicit weights. These first ones get
 # one byte in a sort key, which makes up for the three bytes of the second.
 IMPLICIT_FIRST = [0xFB40, 0xFB41, 0xFB80, 0xFB84, 0xFB85, *range(0xFBC0, 0xFBC6), 0xFFFD]
+HAN_FIRST = range(0xFB40, 0xFB87)  # the first implicit weights of Chinese characters
 # The weights of *_general_ci that get at most two bytes: alphabets, symbols and kana, the common
 # Chinese characters, Hangul, and the full-width forms.
 GENERAL_COMMON = [range(0x1400), range(0x1700, 0x1800), range(0x1E00, 0x3400), range(0x4E00, 0xA000),
@@ -58,7 +63,7 @@ def allkeys_path():
 
 
 def elements_of(text):
-    return [tuple(int(part, 16) for part in element[1:].split(".")) for element in text.strip().strip("[]").split("][")]
+    return [tuple(int(part, 16) for part in element[1:].split(".")[:3]) for element in text.strip().strip("[]").split("][")]
 
 
 def read_locale(path):
@@ -199,7 +204,8 @@ def print_small_codes():
     print_code("minor_level", 512, {}, range(250), [range(512)])
 
 
-def print_ducet(version, entries):
+def print_ducet(name, version, entries, common=None, han_shift=0):
+    """Prints a struct ducet. The weights in the ranges `common` get at most two bytes in a sort key."""
     expansions = []
     packed = {}
     for point, elements in sorted(entries.items()):
@@ -210,13 +216,13 @@ def print_ducet(version, entries):
             expansions.extend(pack(element) for element in elements)
     assert len(expansions) < 1 << 24
     index, pages = pages_of(0x1100, lambda n: [packed.get(n << 8 | i, NONE) for i in range(256)])
-    name = f"ducet_{version}"
     print_pages(name, "uint32_t", index, pages, "0x%x")
     print_array(f"uint32_t {name}_expansions[{len(expansions)}]", expansions, "0x%x")
     print_array(f"uint16_t {name}_ascii[128]", [packed[i] >> 14 for i in range(128)], "0x%x")
     explicit_end = 1 + max(element[0] for elements in entries.values() for element in elements if element[0] < 0x8000)
-    print_code(name, 0x10000, {point: packed[point] >> 14 for point in PRINTABLE}, IMPLICIT_FIRST, [range(explicit_end)])
-    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, &{name}_code, {version}}};\n")
+    singles = [weight - han_shift * (weight in HAN_FIRST) for weight in IMPLICIT_FIRST]
+    print_code(name, 0x10000, {point: packed[point] >> 14 for point in PRINTABLE}, singles, common or [range(explicit_end)])
+    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, &{name}_code, {version}, {han_shift}}};\n")
 
 
 def print_tailoring(name, entries, expansions):
@@ -233,16 +239,101 @@ def print_tailoring(name, entries, expansions):
         print("    {{" + ", ".join(hex(point) for point in points) + f"}}, {place}}},")
     print("};")
     low, high = ascii_starts & (1 << 64) - 1, ascii_starts >> 64
-    print(f"const struct tailoring {name} = {{{name}_entries, {len(entries)}, {{{low:#x}, {high:#x}}}}};\n")
+    keeps_prefixes = int(name == "tailoring_ja")
+    print(f"const struct tailoring {name} = {{{name}_entries, {len(entries)}, {{{low:#x}, {high:#x}}}, {keeps_prefixes}}};\n")
+
+
+def read_han(path):
+    """Reads one of Perl's lists of Chinese characters. A name with a hyphen is a heading."""
+    with open(path, encoding="utf-8") as lines:
+        return lines.read().partition("__DATA__")[2].partition("__END__")[0].split()
+
+
+def print_reordered(name, keys, scripts, letters):
+    """Prints the DUCET `keys` with new primary weights, and returns {string: elements}.
+
+    The new order is: the ranges of weights in `scripts`, the strings in `letters`, the remaining
+    Chinese characters, and the remaining scripts.
+    """
+    leading = [weight for script in scripts for weight in script]
+    order = dict.fromkeys([*leading, *letters, *HAN_FIRST, *range(0x8000)])
+    places = {key: place for place, key in enumerate(order)}
+
+    def moved(elements):
+        rest = iter(elements)
+        for primary, *minor in rest:
+            second = next(rest) if primary in HAN_FIRST else None
+            # Japanese keeps the compatibility forms of a kanji apart from it, as MySQL does.
+            letter = second and name != "ducet_ja" and chr((primary & 0x3F) << 15 | second[0] & 0x7FFF)
+            place = letter and places.get(letter)
+            yield (place or places.get(primary, primary), *minor)
+            if second and not place:
+                yield second
+
+    entries = {chr(point): list(moved(elements)) for point, elements in keys.items()}
+    entries.update({letter: [(places[letter], 0x20, 2)] for letter in letters})
+    common = range(entries["0"][0][0], places[HAN_FIRST.start])
+    print_ducet(name, 13, {ord(text): elements for text, elements in entries.items() if len(text) == 1},
+                [common], HAN_FIRST.start - common.stop)
+    return entries
+
+
+def japanese_equals():
+    """Yields the pairs of code points that differ only in width, or as katakana and hiragana."""
+    for first, last in "\u3000\u3000", "ァヶ", "ヽヾ", "\u3131\u3164", "！～", "｡､", "ｦｯ", "ｱﾝ", "\uffa0\uffee":
+        for point in range(ord(first), ord(last) + 1):
+            other = UCD.normalize("NFKC", chr(point))[0]
+            if UCD.category(other) != "Cn":
+                yield point, ord(other) - 0x60 * ("ァ" <= other <= "ヾ")
+
+
+def print_japanese(directory, keys):
+    """Prints ducet_ja. Returns the contractions, in which a mark repeats the kana before it, or its vowel."""
+    locale = read_locale(f"{directory}/Locale/ja.pl")
+    keys = {**keys, **{point: keys[other] for point, other in japanese_equals()}}
+    for point in range(ord("ヷ"), ord("ヺ") + 1):  # These voiced katakana have no hiragana.
+        keys[point] = [keys[ord(part)][0] for part in UCD.normalize("NFD", chr(point))]
+    greek, kana, bopomofo = (keys[ord(letter)][0][0] for letter in "αあㄅ")
+    kanji = [chr(int(name, 16)) for name in read_han(f"{directory}/CJK/JISX0208.pm")]
+    entries = print_reordered("ducet_ja", keys, [range(greek), range(kana, bopomofo)], kanji)
+    # LIKE compares single characters, so its index range needs equal characters to contract alike.
+    alike, contractions = {}, {}
+    for point, elements in keys.items():
+        alike.setdefault(tuple(elements), []).append(point)
+    for points, elements in locale:
+        if len(points) == 2 and chr(points[1]) in "ーゝヽゞヾ":
+            # At the third level, the order is: length mark, small kana (0xD), iteration mark, kana.
+            voicing = keys[points[1]][1:]
+            mark = (elements[-1 - len(voicing)][0] - kana + greek, 0x20, 0xC if chr(points[1]) == "ー" else 0xD)
+            for pair in itertools.product(*(alike[tuple(keys[point])] for point in points)):
+                contractions[pair] = [*entries[chr(pair[0])], mark, (0, 0, 0x1F), *voicing]
+    return contractions.items()
+
+
+def print_chinese(directory, keys):
+    """Prints ducet_zh. Returns the contractions, which are words that change a character's reading."""
+    with open(f"{HERE}/pinyin.def", encoding="utf-8") as lines:
+        chains = {chain[0]: chain.split("<") for line in lines if line[0] != "#" for chain in line.split()}
+    moved = {letter for chain in chains.values() for letter in chain[1:]}
+    listed = [chr(int(name, 16)) for name in read_han(f"{directory}/CJK/Pinyin.pm") if "-" not in name]
+    letters = [letter for first in listed if first not in moved for letter in chains.get(first, [first])]
+    tones = {points[0]: elements for points, elements in read_locale(f"{directory}/Locale/zh_pin.pl")
+             if len(points) == 1 and points[0] < 0x2000 and chr(points[0]) not in "êÊ"}
+    keys = {**keys, **tones}
+    entries = print_reordered("ducet_zh", keys, [range(keys[ord("a")][0][0])], letters)
+    alike = lambda letter: [ord(text) for text in entries if entries[text] == entries[letter]]
+    return [(pair, entries[word]) for word in letters if len(word) > 1 for pair in itertools.product(*map(alike, word))]
 
 
 def print_tailorings(directory, keys, old):
     expansions = []
     for name, file_name in sorted(LANGUAGES.items()):
-        print_tailoring(f"tailoring_{name}", read_locale(f"{directory}/{file_name}.pl"), expansions)
+        print_tailoring(f"tailoring_{name}", read_locale(f"{directory}/Locale/{file_name}.pl"), expansions)
     for name, entries in sorted(old.items()):
         print_tailoring(f"old_{name}", entries, expansions)
     print_tailoring("tailoring_la", [([ord(letter)], keys[ord(other)]) for letter, other in LATIN.items()], expansions)
+    print_tailoring("tailoring_ja", print_japanese(directory, keys), expansions)
+    print_tailoring("tailoring_zh", print_chinese(directory, keys), expansions)
     print_array(f"uint32_t tailored_elements[{len(expansions)}]", expansions, "0x%x")
 
 
@@ -278,9 +369,7 @@ def print_general(exceptions):
 
 def print_pinyin(path):
     """Prints the position of each Chinese character in the order of Perl's zh__pinyin locale."""
-    with open(path, encoding="utf-8") as lines:
-        names = lines.read().partition("__DATA__")[2].partition("__END__")[0].split()
-    places = {int(name, 16): place for place, name in enumerate(names, 1) if "-" not in name}
+    places = {int(name, 16): place for place, name in enumerate(read_han(path), 1) if "-" not in name}
     index, pages = pages_of(0x100, lambda n: [places.get(n << 8 | i, 0) for i in range(256)])
     print_pages("pinyin", "uint16_t", index, pages, "%d")
 
@@ -290,10 +379,10 @@ def main():
     print("/* Made by row/text/collation_tables.py. */")
     print('#include "row/text/collation_private.h"\n')
     keys = read_allkeys(path)
-    versions, languages, general = read_old(os.path.join(os.path.dirname(os.path.abspath(__file__)), "unicode_old.def"))
+    versions, languages, general = read_old(f"{HERE}/unicode_old.def")
     for version, entries in {**versions, 13: keys}.items():
-        print_ducet(version, entries)
-    print_tailorings(path.rpartition("/")[0] + "/Locale", keys, languages)
+        print_ducet(f"ducet_{version}", version, entries)
+    print_tailorings(path.rpartition("/")[0], keys, languages)
     print_general(general)
     print_small_codes()
     print_pinyin(path.rpartition("/")[0] + "/CJK/Pinyin.pm")

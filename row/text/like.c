@@ -55,7 +55,7 @@ static bool ducet_equal(const struct collation *collation, uint32_t a, uint32_t 
     const uint32_t *x, *y;
     uint32_t x_count = char_elements(collation, a, made_a, &x);
     uint32_t y_count = char_elements(collation, b, made_b, &y);
-    for (uint32_t level = 1; level <= collation->levels; level++) {
+    for (uint32_t level = 1; level <= MIN((uint32_t)collation->levels, ELEMENT_LEVELS); level++) {
         uint32_t i = 0, j = 0;
         for (;;) {
             while (i < x_count && element_weight(x[i], level) == 0) i++;

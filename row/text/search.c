@@ -36,7 +36,7 @@ static void sums_add_elements(struct rolling_hash *sums, const struct collation 
     const uint32_t *elements;
     uint32_t count = char_elements(collation, code_point, made, &elements);
     uint32_t pad = collation->pad_space ? collation->ducet->ascii[' '] : 0;
-    for (uint32_t level = 0; level < collation->levels; level++) {
+    for (uint32_t level = 0; level < MIN((uint32_t)collation->levels, ELEMENT_LEVELS); level++) {
         for (uint32_t i = 0; i < count; i++) {
             uint32_t weight = element_weight(elements[i], level + 1);
             if (weight != 0) sum_add(sums, level, weight, pad);

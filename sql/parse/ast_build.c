@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "row/text/collation.h"
 #include "sql/parse/grammar.h"
 
 /* ---- Errors ---- */
@@ -57,6 +58,12 @@ void build_syntax_error(struct parser *p, const struct token *token) {
         "You have an error in your SQL syntax; check the manual that corresponds to your MySQL "
         "server version for the right syntax to use",
         at);
+}
+
+void build_check_collation(struct parser *p, struct slice name) {
+    const struct collation *found = p->format_level == 0 ? NULL : collation_find_name(name);
+    if (found != NULL && collation_format_level(found) > p->format_level)
+        build_mysql_error(p, ER_NOT_SUPPORTED_YET, "this collation before the upgrade is finished");
 }
 
 void build_stack_error(struct parser *p) {

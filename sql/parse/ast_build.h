@@ -43,6 +43,7 @@ struct parser {
     /* All user variable nodes share this list. It is NULL until the first variable is parsed. */
     struct ast_assigned_variables *assigned_variables;
     bool is_done, is_failed;
+    uint8_t format_level; /* See struct parse_input. */
     /* A synthetic first token that makes the grammar parse an expression, a type or a SET item. 0
      * for a statement. */
     uint16_t start;
@@ -109,6 +110,8 @@ void build_stack_error(struct parser *p);
 void build_error(struct parser *p, uint16_t number, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Records an error with its standard message from mysql_error.def, filled in from the arguments. */
 void build_mysql_error(struct parser *p, enum mysql_error number, ...);
+/* Fails if the collation needs a higher format level than the cluster has. */
+void build_check_collation(struct parser *p, struct slice name);
 /* Returns the depth of a node whose deepest child has `depth`. Records an error if that exceeds
  * AST_DEPTH_MAX. */
 uint16_t build_depth(struct parser *p, uint16_t depth);

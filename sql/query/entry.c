@@ -20,6 +20,7 @@
  *       the contents of views before planning. They are checked again at each execution, because
  *       accounts share plans.
  */
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/statistics.h"
 #include "sql/query/private.h"
@@ -171,6 +172,7 @@ static enum status entry_parse(struct session *session, const struct query *quer
     uint32_t lift = query->key.size > 0 ? PARSE_LIFT_LITERALS : 0;
     struct parse_input input = {.text = arena_copy(&entry->arena, query->text),
                                 .mode = query->parse_mode | lift,
+                                .format_level = cluster_format_level(session_cluster(session)),
                                 .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_statement(&entry->arena, &input, &result);

@@ -11,6 +11,7 @@
  */
 #include "sql/session/settings.h"
 
+#include "cluster/cluster.h"
 #include "cluster/transaction.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
@@ -353,6 +354,10 @@ static enum variable partner_of(enum variable variable) {
     return VARIABLE_COUNT;
 }
 
+static bool is_too_new(const struct session *session, const struct collation *collation) {
+    return collation_format_level(collation) > cluster_format_level(session_cluster(session));
+}
+
 /* Replaces the name of a character set or collation by its canonical spelling. Sets *partner_out to
  * the value for the variable that changes with it: the default collation of a character set, or the
  * character set of a collation. */
@@ -372,6 +377,9 @@ static enum status check_charset(struct session *session, enum variable variable
     if (collation == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_COLLATION,
                                  arena_text(session->frame->arena, name));
+    if (is_too_new(session, collation))
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "this collation before the upgrade is finished");
     *value = text_of(collation->name);
     *partner_out = text_of(collation_charset(collation->id)->name);
     return STATUS_OK;
@@ -715,7 +723,8 @@ void settings_open(struct session *session, uint16_t collation_id) {
                       &store->settings.zone) != STATUS_OK)
         store->settings.zone = NULL;
     bool is_client_charset = collation != NULL && collation->id != COLLATION_BINARY &&
-                             !is_wide(collation_charset(collation->id));
+                             !is_wide(collation_charset(collation->id)) &&
+                             !is_too_new(session, collation);
     if (is_client_charset) {
         put_client_charsets(session, collation_charset(collation->id));
         put_text(session, VARIABLE_collation_connection, collation->name);

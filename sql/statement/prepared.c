@@ -15,6 +15,7 @@
  *       places (sql/bind/placeholder.h). An execution derives those types again if a table may have
  *       changed, because '007' must not become 7 for a column that is no longer a number.
  */
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/bind/placeholder_place.h"
@@ -115,8 +116,10 @@ static enum status prepared_normalise(struct session *session,
 }
 
 static enum status prepared_parse(struct session *session, struct prepared_statement *prepared) {
-    struct parse_input input = {
-        .text = prepared->text, .mode = session->settings->parse_mode, .waiter = session->waiter};
+    struct parse_input input = {.text = prepared->text,
+                                .mode = session->settings->parse_mode,
+                                .format_level = cluster_format_level(session_cluster(session)),
+                                .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_single_statement(&prepared->arena, &input, &result);
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);

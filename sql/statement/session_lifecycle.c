@@ -9,6 +9,7 @@
  */
 #include "base/hash.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
@@ -255,6 +256,7 @@ static enum status refuse_more(struct session *session, struct slice text, size_
 static enum status run_parsed(struct session *session, struct slice text, size_t *offset) {
     struct parse_input input = {.text = text,
                                 .offset = *offset,
+                                .format_level = cluster_format_level(session_cluster(session)),
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};
     struct parse_result result;

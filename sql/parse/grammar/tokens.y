@@ -152,7 +152,7 @@ charset_name(A) ::= BINARY. { A = SLICE_LITERAL("binary"); }
 charset_word ::= CHAR SET.
 charset_word ::= CHARSET.
 %type collation_name {struct slice}
-collation_name(A) ::= ident_or_text(A).
+collation_name(A) ::= ident_or_text(A). { build_check_collation(p, A); }
 collation_name(A) ::= BINARY. { A = SLICE_LITERAL("binary"); }
 
 equal_opt ::= .

@@ -14,6 +14,7 @@
  */
 #include <inttypes.h>
 
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/dictionary/ddl.h"
 #include "sql/common/stack.h"
@@ -114,6 +115,8 @@ static enum status parse(struct session *session, struct slice text,
                          struct ast_statement **ast_out) {
     const struct parse_input input = {.text = text,
                                       .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
+                                      .format_level =
+                                          cluster_format_level(session_cluster(session)),
                                       .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_single_statement(session->frame->arena, &input, &result);

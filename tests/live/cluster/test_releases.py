@@ -15,6 +15,8 @@ from releases import FORMAT_LEVEL
 [fixtures] = import_from("releases", "fixtures")
 ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
 ER_NO_SUCH_TABLE = 1146
+NEW_COLLATIONS = ["DO 'a' COLLATE utf8mb4_ja_0900_as_cs", "SET collation_server = 308",
+                  "CREATE PROCEDURE shop.sorts() BEGIN DECLARE a TEXT CHARSET utf8mb4 COLLATE utf8mb4_zh_0900_as_cs; END"]
 each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
 
 
@@ -47,8 +49,12 @@ def test_a_directory_of_a_release_opens(archive):
         uuid, number = pathlib.Path(cluster.directory, "until").read_text().split(":")
         assert wait_until(lambda: session.answer(f"SELECT GTID_SUBSET('{uuid}:1-{int(number) + 3}', @@gtid_executed)") == ["1"])
         assert json.loads(cluster.tool("status", "--json"))["format_level"] == level, "the release could not be put back"
+        assert [session.answer(text) for text in NEW_COLLATIONS] == [["ERROR 1235"] * (level == 17)] * len(NEW_COLLATIONS)
+        assert session.answer("CREATE TABLE shop.drinks (name TEXT, FULLTEXT (name)) SELECT 'thé' AS name") == []
+        assert session.answer("SELECT name FROM shop.drinks WHERE MATCH (name) AGAINST ('thé')") == ["thé"] * (level > 17)
         cluster.tool("upgrade", "--finish")
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
+        assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
 
 
 @each_archive

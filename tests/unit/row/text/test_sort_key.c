@@ -21,6 +21,8 @@ Test(sort_key, every_weight_has_its_own_bytes_in_ascending_order) {
     check_code(ducet_4.code, 0x10000);
     check_code(ducet_5.code, 0x10000);
     check_code(ducet_13.code, 0x10000);
+    check_code(ducet_ja.code, 0x10000);
+    check_code(ducet_zh.code, 0x10000);
     check_code(&general_code, 0x10000);
     check_code(&byte_code, 256);
     check_code(&folded_byte_code, 256);

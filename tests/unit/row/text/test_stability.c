@@ -1,5 +1,6 @@
 /* Stored keys depend on these results, so they must be the same on every system. A deliberate
  * change raises COLLATION_WEIGHTS_VERSION. */
+#include "base/format_level.h"
 #include "base/hash.h"
 #include "base/utf8.h"
 #include "row/text/unicode.h"
@@ -25,13 +26,15 @@ static struct slice many_characters(struct arena *arena) {
     return buffer_slice(&text);
 }
 
-Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
+/* Checks the checksum of the collations that came with a format level. */
+static void check_collations(uint8_t format_level, uint64_t expected) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     const struct slice characters = many_characters(arena);
     uint64_t sum = 0;
     for (size_t i = 0; collation_at(i) != NULL; i++) {
         const struct collation *collation = collation_at(i);
+        if (collation_format_level(collation) != format_level) continue;
         const struct arena_mark mark = arena_mark(arena);
         struct slice text;
         /* A character that the set lacks becomes a question mark, and changes the status. */
@@ -42,6 +45,11 @@ Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
         sum = collation_hash(collation->id, text, hash_bytes_seeded(buffer_slice(&key), sum));
         arena_release(arena, &mark);
     }
-    cr_assert_eq(sum, 0x555c224330d93016, "the checksum is %#lx", (unsigned long)sum);
+    cr_assert_eq(sum, expected, "the checksum is %#lx", (unsigned long)sum);
     fixture_close(&fixture);
+}
+
+Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
+    check_collations(FORMAT_LEVEL, 0x555c224330d93016);
+    check_collations(FORMAT_LEVEL_0_10, 0x60426222e5699ca8);
 }
