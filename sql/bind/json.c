@@ -4,6 +4,7 @@
  * Paths are parsed, and the DEFAULT values of ON EMPTY and ON ERROR are converted to the result
  * type (ER_INVALID_DEFAULT (1067)).
  */
+#include "row/type/convert.h"
 #include "sql/expr/json/args.h"
 #include "sql/expr/json/table.h"
 
@@ -26,28 +27,34 @@ static enum status report_default(struct binder *binder, const struct json_colum
     return diagnostics_error(binder->diagnostics, ER_INVALID_DEFAULT, name);
 }
 
-/* Converts a DEFAULT to the result type. For a JSON_TABLE column, a string default is parsed as a
- * JSON document. For JSON_VALUE it is an SQL value. */
+/* Converts a DEFAULT to the result type. A string is parsed as a document for JSON_TABLE and for
+ * RETURNING JSON. Otherwise the default is an SQL value. */
 static enum status bind_default(struct binder *binder, const struct ast_expr *ast,
                                 const struct json_column *column, struct value *out) {
     struct expr *expr;
-    struct json json;
     enum status status = bind_expr(binder, ast, &expr);
     if (status != STATUS_OK) return status;
     expr = expr_fold(binder->arena, expr);
     if (expr->kind != EXPR_CONSTANT) return report_default(binder, column);
-    struct value value = expr->value;
-    if (column->name != NULL && value.kind == VALUE_STRING) {
-        struct json_fault fault;
-        if (json_parse(value_slice(&value), binder->arena, &json, &fault) != STATUS_OK)
-            return report_default(binder, column);
-    } else {
-        json = json_of_value(&value, binder->arena);
-    }
     struct eval_context context = {
         .arena = binder->arena, .diagnostics = binder->diagnostics, .packet_bytes_max = UINT32_MAX};
-    status = json_column_convert(&column->type, &json, &context, out);
-    return status == STATUS_INVALID ? report_default(binder, column) : status;
+    struct value value = expr->value;
+    const bool is_json = column->type.kind == COLUMN_JSON;
+    if (value.kind == VALUE_STRING && (column->name != NULL || is_json)) {
+        struct json json;
+        struct json_fault fault;
+        const struct slice text = json_text_of(&context, &value);
+        if (json_parse(text, binder->arena, &json, &fault) != STATUS_OK) {
+            if (column->name != NULL) return report_default(binder, column);
+            json = (struct json){.kind = JSON_STRING, .text = text};
+        }
+        status = json_column_convert(column, &json, &context, out);
+        if (status != STATUS_INVALID) return status;
+        if (json.kind != JSON_STRING) return report_default(binder, column);
+        value = value_of_string(json.text, COLLATION_UTF8MB4_BIN);
+    }
+    status = value_convert(&value, &column->type, NULL, binder->arena, out);
+    return status == STATUS_OK ? status : report_default(binder, column);
 }
 
 static enum json_response response_of(enum ast_json_on on) {
@@ -74,8 +81,8 @@ static enum status bind_responses(struct binder *binder, const struct ast_json_v
 
 /* ---- JSON_VALUE ---- */
 
-/* Resolves JSON_VALUE's result type. It is VARCHAR(512) without RETURNING, and LONGTEXT for
- * RETURNING CHAR without a length. */
+/* Resolves JSON_VALUE's result type. It is VARCHAR(512) without RETURNING, and LONGTEXT or LONGBLOB
+ * for RETURNING CHAR or BINARY without a length. */
 static enum status returned_type(struct binder *binder, const struct ast_type *ast,
                                  struct column_type *out) {
     *out = (struct column_type){
@@ -83,7 +90,9 @@ static enum status returned_type(struct binder *binder, const struct ast_type *a
     if (ast == NULL) return STATUS_OK;
     enum status status =
         bind_cast_type(ast, COLLATION_UTF8MB4_0900_BIN, binder->arena, binder->diagnostics, out);
-    if (out->kind == COLUMN_VARCHAR && !ast->has_length) out->kind = COLUMN_LONGTEXT;
+    if (status == STATUS_OK && (ast->kind == AST_TYPE_BINARY || out->kind == COLUMN_VARCHAR) &&
+        !ast->has_length)
+        out->kind = out->collation == COLLATION_BINARY ? COLUMN_LONGBLOB : COLUMN_LONGTEXT;
     return status;
 }
 
@@ -97,7 +106,10 @@ enum status bind_json_value(struct binder *binder, const struct ast_expr *ast, s
                                       "The path of JSON_VALUE must be a string literal");
     }
     struct json_column *column = arena_new(binder->arena, struct json_column);
-    status = path_of(binder, value_slice(&args[1]->value), &column->path);
+    status = path_of(
+        binder,
+        column_text_to_utf8(args[1]->value.collation, value_slice(&args[1]->value), binder->arena),
+        &column->path);
     if (status == STATUS_OK) status = returned_type(binder, ast->cast.type, &column->type);
     if (status == STATUS_OK) status = bind_responses(binder, ast->cast.json, column);
     if (status == STATUS_OK) status = bind_function(binder, "JSON_VALUE", args, 2, out);

@@ -47,17 +47,17 @@ static void make_list(struct json *place, struct json_places *places) {
     insert_part(place, 0, &item, places);
 }
 
-/* Adds a missing member to an object, or appends an element to an array. If the path step is an
- * array index and the parent is not an array, the parent is first wrapped in one. */
+/* Adds a missing member to an object, or an element at the nearer end of an array. If the path step
+ * is an array index and the parent is not an array, the parent is first wrapped in one. */
 static void add_part(struct json *parent, const struct json_leg *leg, const struct json *part,
                      struct json_places *places) {
     if (leg->kind == JSON_LEG_MEMBER && parent->kind == JSON_OBJECT) {
         struct json member = *part;
         member.key = leg->name;
         insert_part(parent, json_member_place(parent, leg->name), &member, places);
-    } else if (leg->kind == JSON_LEG_CELL && !leg->from.is_from_last) {
+    } else if (leg->kind == JSON_LEG_CELL) {
         make_list(parent, places);
-        insert_part(parent, parent->count, part, places);
+        insert_part(parent, leg->from.is_from_last ? 0 : parent->count, part, places);
     }
 }
 

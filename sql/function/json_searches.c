@@ -115,6 +115,7 @@ static enum status eval_member_of(const struct expr *expr, struct eval_context *
 struct text_search {
     struct json_walk walk;
     struct slice pattern;
+    uint16_t collation;
     uint32_t escape;
     bool wants_one;
     /* The number of values around the current one that a path argument of JSON_SEARCH has selected.
@@ -142,7 +143,7 @@ static bool is_like(struct text_search *search, struct slice text) {
     struct arena_mark mark = arena_mark(arena);
     bool matches = false;
     struct like_search *like =
-        collation_like_open(COLLATION_UTF8MB4_BIN, text, search->pattern, search->escape, arena);
+        collation_like_open(search->collation, text, search->pattern, search->escape, arena);
     while (search->walk.status == STATUS_OK && collation_like_step(like, &matches) == STATUS_BUSY)
         search->walk.status = expr_yield(search->walk.context);
     arena_release(arena, &mark);
@@ -179,9 +180,9 @@ static enum status read_escape(const struct expr *expr, struct eval_context *con
     if (expr->arg_count < 4) return STATUS_OK;
     enum status status = function_read_text(expr->args[3], context, &text, &is_null);
     if (status != STATUS_OK || text.size == 0) return status;
-    if (text.size > 1 || text.data[0] >= 0x80)
+    if (!collation_escape(COLLATION_UTF8MB4_BIN, json_argument_text(expr->args[3], context, text),
+                          out))
         return diagnostics_error(context->diagnostics, ER_WRONG_ARGUMENTS, "ESCAPE");
-    *out = text.data[0];
     return STATUS_OK;
 }
 
@@ -193,6 +194,11 @@ static enum status read_pattern(const struct expr *expr, struct eval_context *co
     status = expr_eval_named(expr->args[2], context, &value);
     *is_null_out = status == STATUS_OK && value_is_null(&value);
     if (status != STATUS_OK || *is_null_out) return status;
+    /* The document's strings are as weak as literals, so a stronger pattern has its way. */
+    const struct expr *pattern = expr->args[2];
+    const bool is_stronger = coerce_is_text(pattern) && pattern->coercibility < COERCE_LITERAL &&
+                             collation_charset(pattern->collation)->id == CHARSET_UTF8MB4;
+    search->collation = is_stronger ? pattern->collation : COLLATION_UTF8MB4_BIN;
     status = json_key_of(context, &value, &search->pattern);
     return status == STATUS_OK ? read_escape(expr, context, &search->escape) : status;
 }

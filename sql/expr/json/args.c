@@ -27,6 +27,12 @@ struct slice json_text_of(struct eval_context *context, const struct value *valu
     return text;
 }
 
+struct slice json_argument_text(const struct expr *arg, struct eval_context *context,
+                                struct slice text) {
+    const bool has_set = coerce_is_text(arg) || arg->type.member_count > 0;
+    return has_set ? column_text_to_utf8(arg->type.collation, text, context->arena) : text;
+}
+
 static enum status text_as_utf8(struct eval_context *context, const struct value *value,
                                 struct slice *out) {
     if (collation_charset(value->collation)->id == CHARSET_BINARY)
@@ -149,6 +155,7 @@ enum status json_read_path(const struct expr *expr, struct eval_context *context
     size_t bad_at;
     enum status status = function_read_text(expr->args[arg], context, &text, is_null_out);
     if (status != STATUS_OK || *is_null_out) return status;
+    text = json_argument_text(expr->args[arg], context, text);
     status = json_path_parse(text, context->arena, out, &bad_at);
     if (status == STATUS_UNSUPPORTED)
         return diagnostics_unsupported_count(context->diagnostics, JSON_DEPTH_LEGS_MAX,

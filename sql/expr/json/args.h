@@ -26,6 +26,9 @@ MUST_USE enum status json_part_of(const struct expr *expr, struct eval_context *
                                   uint32_t arg, const struct value *value, struct json *out);
 /* Converts an SQL string to utf8mb4. A binary string is returned unchanged. */
 struct slice json_text_of(struct eval_context *context, const struct value *value);
+/* Converts the evaluated text of an argument, such as a path, to UTF-8. */
+struct slice json_argument_text(const struct expr *arg, struct eval_context *context,
+                                struct slice text);
 /* Parses JSON text, and yields the fiber during a long one. The caller must report STATUS_INVALID
  * and STATUS_TOO_LARGE. For STATUS_CANCELLED the error is already in the diagnostics. */
 MUST_USE enum status json_read_text(struct eval_context *context, struct slice text,

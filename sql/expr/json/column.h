@@ -26,9 +26,9 @@ MUST_USE enum status json_column_read(const struct json_column *column, struct j
 /* Sets *out to the value for ON ERROR. Returns STATUS_NOT_FOUND for ERROR ON ERROR, and the caller
  * then raises the error. */
 MUST_USE enum status json_column_respond(const struct json_column *column, struct value *out);
-/* Converts one JSON value to the type. Returns STATUS_INVALID, without raising an error, if it does
- * not fit. */
-MUST_USE enum status json_column_convert(const struct column_type *type, const struct json *place,
+/* Converts one JSON value to the column's type. Returns STATUS_INVALID, without raising an error,
+ * if it does not fit. */
+MUST_USE enum status json_column_convert(const struct json_column *column, const struct json *place,
                                          struct eval_context *context, struct value *out);
 
 #endif

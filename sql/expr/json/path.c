@@ -118,6 +118,7 @@ static uint32_t legs_most(struct slice text) {
 
 enum status json_path_parse(struct slice text, struct arena *arena, struct json_path *out,
                             size_t *bad_at_out) {
+    text = slice_trim_end(text);
     struct path_reader r = {text, 0, arena};
     uint32_t most = legs_most(text);
     *out = (struct json_path){.legs = arena_array(arena, struct json_leg, most)};

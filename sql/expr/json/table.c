@@ -62,7 +62,7 @@ static enum status column_value(struct json_table_cursor *cursor,
         json_path_find(&own->read.path, 0, place, &found);
         if (found.walk.status != STATUS_OK) return found.walk.status;
         struct json truth = {.kind = JSON_INT, .i = found.count > 0};
-        return json_column_convert(&own->read.type, &truth, context, out);
+        return json_column_convert(&own->read, &truth, context, out);
     }
     }
     UNREACHABLE();

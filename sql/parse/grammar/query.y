@@ -324,12 +324,12 @@ json_columns(A) ::= json_column(C). { A = build_json_columns(p, NULL, C); }
 json_columns(A) ::= json_columns(A) COMMA json_column(C). { build_json_columns(p, A, C); }
 %type json_column {struct ast_json_column *}
 json_column(A) ::= ident(N) FOR ORDINALITY. { A = build_json_column(p, AST_JSON_ORDINALITY, N); }
-json_column(A) ::= ident(N) type(T) PATH text(P) json_on(O). {
+json_column(A) ::= ident(N) json_type(T) PATH text(P) json_table_on(O). {
     A = build_json_column(p, AST_JSON_PATH, N);
     A->type = T;
     A->path = P;
     A->on = *O; }
-json_column(A) ::= ident(N) type(T) EXISTS PATH text(P). {
+json_column(A) ::= ident(N) json_type(T) EXISTS PATH text(P). {
     A = build_json_column(p, AST_JSON_EXISTS_PATH, N);
     A->type = T;
     A->path = P; }
@@ -339,11 +339,17 @@ json_column(A) ::= NESTED path_opt text(P) COLUMNS LP json_columns(C) RP. {
     A->nested = *C; }
 path_opt ::= .
 path_opt ::= PATH.
+%type json_type {struct ast_type *}
+json_type(A) ::= type(A).
+json_type(A) ::= type(A) collate_clause(C). { A->collation = C; }
 %type json_on {struct ast_json_value *}
 json_on(A) ::= . { A = build_new(p, struct ast_json_value); }
 json_on(A) ::= json_answer(X) ON EMPTY. { A = build_json_on(p, X, NULL); }
 json_on(A) ::= json_answer(X) ON ERROR. { A = build_json_on(p, NULL, X); }
 json_on(A) ::= json_answer(X) ON EMPTY json_answer(Y) ON ERROR. { A = build_json_on(p, X, Y); }
+%type json_table_on {struct ast_json_value *}
+json_table_on(A) ::= json_on(A).
+json_table_on(A) ::= json_answer(Y) ON ERROR json_answer(X) ON EMPTY. { A = build_json_on(p, X, Y); }
 %type json_answer {struct json_answer *}
 json_answer(A) ::= NULL. { A = build_json_answer(p, AST_JSON_ON_NULL, NULL); }
 json_answer(A) ::= ERROR. { A = build_json_answer(p, AST_JSON_ON_ERROR, NULL); }
