@@ -8,6 +8,7 @@ base_sources = files(
     'codec/crc32c.c',
     'codec/digest.c',
     'codec/hex.c',
+    'codec/key_derivation.c',
     'codec/lz4_block.c',
     'codec/zstd_reader.c',
     'deadline.c',

@@ -219,8 +219,7 @@ enum status compressor_step(struct compressor *compressor, enum compress_directi
     int flush = left <= STEP_BYTES ? Z_FINISH : Z_NO_FLUSH;
     int result = direction == COMPRESS_PACK ? deflate(stream, flush) : inflate(stream, Z_NO_FLUSH);
     *size_out = stream->total_out;
-    if (result == Z_STREAM_END)
-        return stream->total_in == job->in.size ? STATUS_OK : STATUS_CORRUPT;
+    if (result == Z_STREAM_END) return STATUS_OK;
     if (result != Z_OK && result != Z_BUF_ERROR) return STATUS_CORRUPT;
     bool has_moved = stream->total_in > read || stream->total_out > made;
     if (has_moved) return STATUS_BUSY;

@@ -44,7 +44,7 @@ MUST_USE enum status compressor_unpack(struct compressor *compressor,
 
 /* Incremental zlib, for a long input between whose steps the caller wants to yield. Call
  * compressor_begin, and then compressor_step for as long as it returns STATUS_BUSY. The other
- * statuses are those of compressor_pack and compressor_unpack. */
+ * statuses are those of compressor_pack and compressor_unpack, but bytes may follow the stream. */
 enum compress_direction { COMPRESS_PACK, COMPRESS_UNPACK };
 void compressor_begin(struct compressor *compressor, enum compress_direction direction);
 MUST_USE enum status compressor_step(struct compressor *compressor,

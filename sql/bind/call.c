@@ -304,12 +304,13 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
         bind_derive(binder, ast->args[i], &routine->parameter_types[i], PLACEHOLDER_STORED);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
     if (status != STATUS_OK) return status;
-    bool is_text = column_kind_is_string(routine->returns.kind);
+    bool is_text = column_kind_is_string(routine->returns.kind) ||
+                   routine->returns.member_count > 0 || routine->returns.kind == COLUMN_JSON;
     expr->name = routine->name;
     expr->security = binder->security;
     expr->type = routine->returns;
     expr->collation = routine->returns.collation;
-    expr->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    expr->coercibility = is_text ? COERCE_LITERAL : COERCE_NUMERIC;
     expr->eval = expr_eval_routine;
     expr->flags |= routine->is_deterministic ? EXPR_WAITS : EXPR_WAITS | EXPR_NOT_DETERMINISTIC;
     expr_inherit(expr);
@@ -461,9 +462,10 @@ static enum status bind_weight_string(struct binder *binder, const struct ast_ex
         if (status == STATUS_OK) status = bind_function(binder, "CHAR", &padded[2], 1, &padded[2]);
         if (status == STATUS_OK) status = bind_function(binder, "RPAD", padded, 3, &text);
     } else if (type != NULL) {
-        struct expr *padded[3] = {text, bind_constant_int(binder, (int64_t)type->length),
-                                  bind_constant_text(binder, " ")};
-        status = bind_function(binder, "RPAD", padded, 3, &text);
+        struct expr *all[4] = {text, bind_constant_int(binder, 0),
+                               bind_constant_int(binder, (int64_t)type->length),
+                               bind_constant_int(binder, 0)};
+        return bind_function(binder, "WEIGHT_STRING", all, 4, out);
     }
     return status == STATUS_OK ? bind_function(binder, "WEIGHT_STRING", &text, 1, out) : status;
 }

@@ -794,11 +794,11 @@ enum status bind_collate(struct binder *binder, const struct ast_expr *ast, stru
     }
     enum status status = bind_exprs(binder, ast->args, 1, &arg);
     if (status != STATUS_OK) return status;
-    uint16_t own = coerce_is_text(arg) ? arg->type.collation : binder->input->connection_collation;
+    uint16_t own = coerce_is_text(arg) ? arg->type.collation : collation->id;
     /* A placeholder has the character set of its place, whatever that of the connection is. */
     const bool is_placeholder =
         ast->args[0]->kind == AST_EXPR_PARAMETER && ast->args[0]->parameter.name.size == 0;
-    if (arg->type.kind == COLUMN_NULL || is_placeholder) own = collation->id;
+    if (is_placeholder) own = collation->id;
     if (collation_charset(own)->id != collation->charset)
         return report_mismatch(binder, collation, own);
     arg = coerce_text(binder->arena, arg, own);

@@ -12,7 +12,7 @@ struct type_source {
     struct diagnostics *diagnostics;
     struct arena *arena;
     const char *name; /* the column's name, for error messages */
-    bool allows_equal_members;
+    bool is_lenient;  /* The type is that of a column, outside strict mode. */
 };
 
 static enum status report_scale(const struct type_source *source, uint32_t most) {
@@ -179,8 +179,15 @@ static enum status string_type(const struct type_source *source, uint8_t kind,
     }
     uint64_t length = ast->has_length ? ast->length : 1;
     uint32_t most = is_var ? VARCHAR_LENGTH_MAX / per_char : CHAR_LENGTH_MAX;
-    if (length > most) return report_length(source, most);
-    type->length = (uint32_t)length;
+    if (length <= most) {
+        type->length = (uint32_t)length;
+        return STATUS_OK;
+    }
+    if (!is_var || !source->is_lenient || length > UINT32_MAX) return report_length(source, most);
+    const bool is_text = column_kind_is_text(type->kind);
+    type->kind = blob_kind(length * per_char, is_text ? COLUMN_TINYTEXT : COLUMN_TINYBLOB);
+    diagnostics_warn(source->diagnostics, CONDITION_NOTE, ER_AUTO_CONVERT, source->name,
+                     is_text ? "VARCHAR" : "VARBINARY", is_text ? "TEXT" : "BLOB");
     return STATUS_OK;
 }
 
@@ -221,8 +228,11 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
         }
         members[i] = column_member_from_utf8(type->collation, arena_copy(source->arena, name),
                                              source->arena);
+        const size_t chars = charset_length(collation_charset(type->collation)->id, members[i]);
+        if (chars > CHAR_LENGTH_MAX && source->name[0] != '\0')
+            return diagnostics_error(source->diagnostics, ER_TOO_LONG_SET_ENUM_VALUE, source->name);
         if (member_is_new(members, i, places, place_count)) continue;
-        if (!source->allows_equal_members)
+        if (!source->is_lenient)
             return diagnostics_error(source->diagnostics, ER_DUPLICATED_VALUE_IN_TYPE, source->name,
                                      arena_text(source->arena, name), word);
         diagnostics_warn(source->diagnostics, CONDITION_NOTE, ER_DUPLICATED_VALUE_IN_TYPE,

@@ -211,12 +211,17 @@ enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place) {
                                                              : STATUS_OK;
 }
 
-/* docs/reference/mysql-compatibility.md says how these collations differ from MySQL's. */
+/* docs/reference/mysql-compatibility.md says how the collations that begin so differ from MySQL's.
+ */
 bool ddl_sorts_unlike_mysql(const struct column_type *type) {
-    static const char *const names[] = {"latin2_czech_cs", "cp1250_czech_cs", "latin1_german2_ci",
-                                        "gbk_chinese_ci", "gb18030_chinese_ci"};
+    static const char *const names[] = {
+        "latin2_czech_cs",    "cp1250_czech_cs", "latin1_german2_ci", "gbk_chinese_ci",
+        "gb18030_chinese_ci", "tis620_thai_ci",  "utf8mb4_bg_",       "utf8mb4_da_",
+        "utf8mb4_hu_",        "utf8mb4_lv_",     "utf8mb4_mn_",       "utf8mb4_ru_",
+        "utf8mb4_sl_",        "utf8mb4_sv_"};
     for (size_t i = 0; column_kind_is_text(type->kind) && i < ARRAY_COUNT(names); i++)
-        if (strcmp(collation_find(type->collation)->name, names[i]) == 0) return true;
+        if (strncmp(collation_find(type->collation)->name, names[i], strlen(names[i])) == 0)
+            return true;
     return false;
 }
 

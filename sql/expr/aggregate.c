@@ -537,9 +537,11 @@ static int entry_order(const void *a, const void *b, void *of) {
 static enum status concat_cut(const struct bound_aggregate *aggregate, struct buffer *text,
                               uint32_t row, struct eval_context *context) {
     uint8_t charset = collation_charset(aggregate->type.collation)->id;
-    if (text->size <= concat_bytes_max(context)) return STATUS_OK;
-    text->size =
-        charset_check(charset, slice_part(buffer_slice(text), 0, concat_bytes_max(context)));
+    struct slice kept = slice_part(buffer_slice(text), 0, concat_bytes_max(context));
+    if (kept.size * charset_unit(charset) > concat_bytes_max(context))
+        kept.size = charset_fitting(charset, kept, concat_bytes_max(context));
+    if (kept.size == text->size) return STATUS_OK;
+    text->size = charset_check(charset, kept);
     return expr_warn_or_fail(context, ER_CUT_VALUE_GROUP_CONCAT, (unsigned)row, "GROUP_CONCAT(");
 }
 

@@ -146,13 +146,14 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
         is_checked && !is_recoded ? given : converted(context, from, to->id, given, &status);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(context->diagnostics, ER_TOO_LONG_STRING);
-    if (status != STATUS_OK && is_charset_cast) return report_unconvertible(expr, context);
+    if (status != STATUS_OK && is_charset_cast && expr->name.size > 0)
+        return report_unconvertible(expr, context);
     size_t valid = is_checked ? charset_check_yielding(to->id, text, context->waiter) : text.size;
-    if (valid < text.size && is_charset_cast && !is_recoded)
+    if (is_charset_cast && (status != STATUS_OK || (valid < text.size && !is_recoded)))
         return diagnostics_error(
             context->diagnostics, ER_CANNOT_CONVERT_STRING,
-            arena_text(context->arena, expr_bytes_escaped(context->arena, given)), "binary",
-            to->name);
+            arena_text(context->arena, expr_bytes_escaped(context->arena, given)),
+            charset_find(from)->name, to->name);
     if (valid < text.size) {
         struct slice rest = slice_part(text, valid, text.size);
         const char *shown = expr_bytes_shown(context->arena, to->id, rest);

@@ -160,7 +160,10 @@ struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collati
         arg = coerce_text(arena, arg, COLLATION_BINARY);
         if (!charset_is_recoded(collation_charset(collation)->id)) return arg;
     }
-    struct column_type type = coerce_text_type(coerce_text_length(arg), collation);
+    uint64_t length = coerce_text_length(arg);
+    if (is_text && collation == COLLATION_BINARY)
+        length *= collation_charset(arg->type.collation)->bytes_per_char_max;
+    struct column_type type = coerce_text_type(length, collation);
     return coerce_cast(arena, arg, &type);
 }
 

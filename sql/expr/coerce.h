@@ -51,7 +51,8 @@ struct expr *coerce_branch_condition(struct arena *arena, struct expr *arg);
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation);
 /* Returns a checked conversion of a string to the character set of the other operands. A character
  * that this set lacks raises ER_CANT_AGGREGATE_2COLLATIONS (1267), and invalid bytes raise
- * ER_CANNOT_CONVERT_STRING (3854). `operation` is the name for the error message. */
+ * ER_CANNOT_CONVERT_STRING (3854). `operation` is the name for the error message. If it is empty,
+ * both faults raise the second error. */
 struct expr *coerce_text_checked(struct arena *arena, struct expr *arg, uint16_t collation,
                                  const char *operation);
 
@@ -60,9 +61,11 @@ struct expr *coerce_text_checked(struct arena *arena, struct expr *arg, uint16_t
  * coercibility. A conflict raises ER_CANT_AGGREGATE_2COLLATIONS (1267), or its variant for more
  * operands. */
 MUST_USE enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t count);
-/* Works like coerce_texts for a function that edits its first argument. If any argument is a binary
- * string, the first argument alone decides whether the result is binary. */
-MUST_USE enum status coerce_texts_of_first(struct function_call *call, uint32_t count);
+/* Works like coerce_texts for the first `count` arguments of a function that edits or searches the
+ * argument `subject`, which alone decides the collation. */
+void coerce_texts_like(struct function_call *call, uint32_t subject, uint32_t count);
+/* Converts one more argument to the character set that the node already has. */
+void coerce_text_argument(struct function_call *call, uint32_t place);
 /* Works like coerce_texts for a comparison. A comparison needs one definite collation, so it is
  * also an error if the operands' collations conflict with equal strength (COERCE_NONE). */
 MUST_USE enum status coerce_texts_to_compare(struct function_call *call, uint32_t from,

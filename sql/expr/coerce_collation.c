@@ -14,6 +14,9 @@
  *
  *   (COERCE-COLLATION-1) Bytes that become part of a character string are validated, so no result
  *       is invalid in its own character set.
+ *   (COERCE-COLLATION-2) The result of a stored function is as weak as a literal. Where the two
+ *       conflict, MySQL fails. Here the function wins, because views and routines that release
+ *       0.9.0 has stored may rely on that.
  */
 #include "sql/expr/coerce.h"
 
@@ -24,6 +27,7 @@ struct collation_mix {
     uint8_t coercibility;
     /* The operand is a number or similar, whose text exists in every character set. */
     uint8_t is_ascii;
+    uint8_t has_routine; /* COERCE-COLLATION-2 */
 };
 
 bool coerce_is_bit_literal(const struct expr *arg) {
@@ -39,9 +43,18 @@ bool coerce_is_bytes(const struct expr *arg) {
            (coerce_is_text(arg) && arg->type.collation == COLLATION_BINARY);
 }
 
+static bool calls_routine(const struct expr *expr) {
+    if ((expr->flags & EXPR_WAITS) == 0) return false;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (calls_routine(expr->args[i])) return true;
+    return expr->kind == EXPR_ROUTINE;
+}
+
 static struct collation_mix mix_of(const struct function_call *call, const struct expr *arg) {
     struct collation_mix mix = {.collation = arg->collation, .coercibility = arg->coercibility};
+    mix.has_routine = mix.coercibility == COERCE_LITERAL && calls_routine(arg);
     if (arg->type.kind == COLUMN_JSON) {
+        if (mix.coercibility == COERCE_NUMERIC) mix.coercibility = COERCE_IMPLICIT;
         mix.collation = COLLATION_UTF8MB4_BIN;
         return mix;
     }
@@ -81,6 +94,13 @@ static bool is_superset(const struct collation_mix *left, const struct collation
     return left->coercibility < right->coercibility && (is_unicode(l) || r->id == CHARSET_ASCII);
 }
 
+/* Decides a conflict if just one operand comes from a stored function (COERCE-COLLATION-2). */
+static bool mix_prefers_routine(struct collation_mix *mix, const struct collation_mix *next) {
+    if (mix->has_routine == next->has_routine) return false;
+    if (next->has_routine) *mix = *next;
+    return true;
+}
+
 static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next) {
     if (next->is_ascii || mix->is_ascii) {
         if (mix->is_ascii && !next->is_ascii) *mix = *next;
@@ -96,7 +116,7 @@ static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next
         *mix = *next;
         return true;
     }
-    return false;
+    return mix_prefers_routine(mix, next);
 }
 
 /* Combines two collations of one character set that have equal coercibility. Returns false if both
@@ -105,6 +125,7 @@ static bool mix_equals(struct collation_mix *mix, const struct collation_mix *ne
     if (mix->coercibility == COERCE_EXPLICIT) return false;
     const bool is_binary = collation_find(mix->collation)->is_binary;
     if (is_binary == collation_find(next->collation)->is_binary) {
+        if (mix_prefers_routine(mix, next)) return true;
         mix->coercibility = COERCE_NONE;
         mix->collation = collation_charset(mix->collation)->collation_binary;
         return true;
@@ -188,13 +209,12 @@ static enum status mix_args(struct function_call *call, struct expr *const *args
                             struct collation_mix *mix) {
     *mix = (struct collation_mix){.collation = call->connection_collation,
                                   .coercibility = COERCE_IGNORABLE};
+    /* A COLLATE clause also settles the conflicts among the operands before it. */
+    for (uint32_t i = 0; i < count && mix->coercibility != COERCE_EXPLICIT; i++)
+        if (i == 0 || args[i]->coercibility == COERCE_EXPLICIT) *mix = mix_of(call, args[i]);
     for (uint32_t i = 0; i < count; i++) {
-        struct collation_mix next = mix_of(call, args[i]);
-        if (i == 0) {
-            *mix = next;
-        } else if (!mix_add(mix, &next)) {
-            return report_illegal_mix(call, args, count);
-        }
+        const struct collation_mix next = mix_of(call, args[i]);
+        if (!mix_add(mix, &next)) return report_illegal_mix(call, args, count);
     }
     return STATUS_OK;
 }
@@ -212,20 +232,21 @@ enum status coerce_collation(struct function_call *call, struct expr *const *arg
 }
 
 static struct expr *convert_operand(const struct function_call *call, struct expr *arg,
-                                    uint16_t collation) {
+                                    uint16_t collation, const char *operation) {
     const struct charset *to = collation_charset(collation);
     const struct charset *from = collation_charset(arg->type.collation);
     bool is_whole = !coerce_is_text(arg) || from->id == to->id || from->id == CHARSET_BINARY ||
                     to->id == CHARSET_BINARY || has_all_of_unicode(to);
     if (is_whole) return coerce_text(call->arena, arg, collation);
-    return coerce_text_checked(call->arena, arg, collation, coerce_operation(call->expr));
+    return coerce_text_checked(call->arena, arg, collation, operation);
 }
 
 static void take_collation(struct function_call *call, uint32_t from, uint32_t count,
                            const struct collation_mix *mix) {
     struct expr *expr = call->expr;
     for (uint32_t i = from; i < from + count; i++) {
-        expr->args[i] = convert_operand(call, expr->args[i], mix->collation);
+        expr->args[i] =
+            convert_operand(call, expr->args[i], mix->collation, coerce_operation(expr));
     }
     set_collation(expr, mix);
     expr->type.collation = mix->collation;
@@ -253,15 +274,16 @@ enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t cou
     return STATUS_OK;
 }
 
-enum status coerce_texts_of_first(struct function_call *call, uint32_t count) {
-    const struct expr *first = call->expr->args[0];
-    const struct collation_mix mix = mix_of(call, first);
-    bool has_bytes = false;
-    for (uint32_t i = 0; i < count; i++) has_bytes |= coerce_is_bytes(call->expr->args[i]);
-    if (!has_bytes || first->type.kind == COLUMN_NULL) return coerce_texts(call, 0, count);
-    bytes_into_text(call, 0, count, mix.collation);
-    take_collation(call, 0, count, &mix);
-    return STATUS_OK;
+void coerce_text_argument(struct function_call *call, uint32_t place) {
+    struct expr *expr = call->expr;
+    bytes_into_text(call, place, 1, expr->collation);
+    expr->args[place] = convert_operand(call, expr->args[place], expr->collation, "");
+}
+
+void coerce_texts_like(struct function_call *call, uint32_t subject, uint32_t count) {
+    const struct collation_mix mix = mix_of(call, call->expr->args[subject]);
+    take_collation(call, subject, 1, &mix);
+    for (uint32_t i = 0; i < count; i++) coerce_text_argument(call, i);
 }
 
 enum status coerce_texts_to_compare(struct function_call *call, uint32_t from, uint32_t count) {

@@ -90,15 +90,10 @@ static enum status eval_uncompress(const struct expr *expr, struct eval_context 
         return STATUS_OK;
     }
     if (!function_fits_packet(expr, context, size)) return STATUS_OK;
-    bool has_end = packed.data[packed.size - 1] == '.' && packed.data[packed.size - 2] == ' ';
     struct compress_job job = {.in = slice_part(packed, HEAD_BYTES, packed.size),
                                .out = arena_alloc(context->arena, size),
                                .out_size = size};
     status = run(context, COMPRESS_UNPACK, &job, &size);
-    if (status == STATUS_CORRUPT && has_end) { /* The '.' may be the one that COMPRESS appended. */
-        job.in.size--;
-        status = run(context, COMPRESS_UNPACK, &job, &size);
-    }
     if (status == STATUS_CANCELLED) return status;
     if (status != STATUS_OK) {
         warn_corrupt_input(context, status);
@@ -114,11 +109,8 @@ static enum status eval_uncompressed_length(const struct expr *expr, struct eval
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     struct slice packed = in.args[0].text;
-    if (packed.size > 0 && packed.size <= HEAD_BYTES) {
-        warn_corrupt_input(context, STATUS_CORRUPT);
-        return STATUS_OK;
-    }
-    *out = value_of_int(packed.size == 0 ? 0 : load_le32(packed.data) & SIZE_MASK);
+    if (packed.size > 0 && packed.size <= HEAD_BYTES) warn_corrupt_input(context, STATUS_CORRUPT);
+    *out = value_of_int(packed.size <= HEAD_BYTES ? 0 : load_le32(packed.data) & SIZE_MASK);
     return STATUS_OK;
 }
 

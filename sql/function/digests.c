@@ -13,6 +13,7 @@
 #include "base/codec/cipher.h"
 #include "base/codec/digest.h"
 #include "base/codec/hex.h"
+#include "base/codec/key_derivation.h"
 #include "base/random.h"
 
 static struct slice hex_text(struct slice bytes, struct arena *arena) {
@@ -138,8 +139,6 @@ static enum status eval_crc32(const struct expr *expr, struct eval_context *cont
 
 /* ---- AES ---- */
 
-#define AES_KEY_BYTES_MAX 32
-
 static enum status resolve_aes_encrypt(struct function_call *call) {
     function_bytes(call, 0, call->expr->arg_count);
     const struct expr *arg = call->expr->args[0];
@@ -164,8 +163,31 @@ static void fold_key(struct eval_context *context, struct slice key, uint8_t *fo
     }
 }
 
+/* Derives the key by the last three arguments: a method, a salt, and its info or iterations. */
+static enum status derive_key(const struct expr *expr, struct eval_context *context,
+                              const struct function_arg *args, uint8_t *key_out) {
+    enum { OPTION_BYTES_END = 256, ITERATIONS_MIN = 1000 };
+    for (uint32_t i = 3; i < expr->arg_count; i++)
+        if (value_is_null(&args[i].value) || args[i].text.size >= OPTION_BYTES_END)
+            return diagnostics_error(context->diagnostics, ER_AES_INVALID_KDF_OPTION_SIZE,
+                                     OPTION_BYTES_END);
+    const struct key_derivation input = {args[1].text, args[4].text, context->waiter};
+    if (slice_equal(args[3].text, SLICE_LITERAL("hkdf"))) {
+        key_derivation_hkdf(&input, args[5].text, key_out);
+        return STATUS_OK;
+    }
+    if (!slice_equal(args[3].text, SLICE_LITERAL("pbkdf2_hmac")))
+        return diagnostics_error(context->diagnostics, ER_AES_INVALID_KDF_NAME);
+    uint64_t count = ITERATIONS_MIN;
+    if ((expr->arg_count > 5 && operand_parse_integer(args[5].text, &count) != STATUS_OK) ||
+        count < ITERATIONS_MIN || count > UINT16_MAX)
+        return diagnostics_error(context->diagnostics, ER_AES_INVALID_KDF_ITERATIONS);
+    key_derivation_pbkdf2(&input, (uint32_t)count, key_out);
+    return expr_yield(context);
+}
+
 /* Evaluates the arguments of an AES function into *in, and sets up *cipher according to
- * block_encryption_mode. If an argument is NULL, in->is_null is set and *cipher has no key. */
+ * block_encryption_mode. If the text or key is NULL, in->is_null is set and *cipher has no key. */
 static enum status read_cipher(const struct expr *expr, struct eval_context *context,
                                struct function_input *in, struct cipher *cipher) {
     struct value ignored;
@@ -177,16 +199,18 @@ static enum status read_cipher(const struct expr *expr, struct eval_context *con
     if (needs_iv && !has_iv)
         return diagnostics_error(context->diagnostics, ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT,
                                  function_name_lower(expr, context->arena));
-    enum status status = function_read(expr, context,
-                                       needs_iv ? "ttt"
-                                       : has_iv ? "ttv"
-                                                : "tt",
-                                       in, &ignored);
+    *in = (struct function_input){0};
+    enum status status = function_read(expr, context, "t", in, &ignored);
+    in->is_null = value_is_null(&in->args[0].value) || value_is_null(&in->args[1].value);
     if (status != STATUS_OK || in->is_null) return status;
-    uint8_t *key = arena_alloc(context->arena, AES_KEY_BYTES_MAX);
-    fold_key(context, in->args[1].text, key, key_bytes);
+    uint8_t *key = arena_alloc(context->arena, DERIVED_KEY_BYTES);
+    if (expr->arg_count > 3)
+        status = derive_key(expr, context, in->args, key);
+    else
+        fold_key(context, in->args[1].text, key, key_bytes);
+    if (status != STATUS_OK) return status;
     cipher->key = slice_of(key, key_bytes);
-    if (has_iv && !needs_iv)
+    if (expr->arg_count == 3 && !needs_iv)
         diagnostics_warn(context->diagnostics, CONDITION_WARNING, WARN_OPTION_IGNORED, "IV");
     if (!needs_iv) return STATUS_OK;
     if (in->args[2].text.size < AES_BLOCK_BYTES)
@@ -395,7 +419,8 @@ static enum status eval_uuid_to_bin(const struct expr *expr, struct eval_context
 
 static enum status resolve_bin_to_uuid(struct function_call *call) {
     function_bytes(call, 0, 1);
-    return resolve_uuid(call);
+    function_type_ascii(call, UUID_TEXT_CHARS);
+    return STATUS_OK;
 }
 
 static enum status eval_bin_to_uuid(const struct expr *expr, struct eval_context *context,
@@ -417,8 +442,10 @@ static enum status eval_bin_to_uuid(const struct expr *expr, struct eval_context
 #define VOLATILE FUNCTION_NOT_DETERMINISTIC
 
 static const struct function functions[] = {
-    {"AES_DECRYPT", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_aes_decrypt, eval_aes_decrypt, 0},
-    {"AES_ENCRYPT", FUNCTION_SCALAR, 2, 3, 0, resolve_aes_encrypt, eval_aes_encrypt, 0},
+    {"AES_DECRYPT", FUNCTION_SCALAR, 2, 6, NULLABLE | FUNCTION_TAKES_NULL, resolve_aes_decrypt,
+     eval_aes_decrypt, 0},
+    {"AES_ENCRYPT", FUNCTION_SCALAR, 2, 6, FUNCTION_TAKES_NULL, resolve_aes_encrypt,
+     eval_aes_encrypt, 0},
     {"BIN_TO_UUID", FUNCTION_SCALAR, 1, 2, 0, resolve_bin_to_uuid, eval_bin_to_uuid, 0},
     {"CRC32", FUNCTION_SCALAR, 1, 1, 0, resolve_crc32, eval_crc32, 0},
     {"IS_UUID", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is_uuid, eval_is_uuid, 0},

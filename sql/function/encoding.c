@@ -9,6 +9,8 @@
 #include "sql/function/private.h"
 
 #include "base/wait.h"
+#include "base/yielding_copy.h"
+#include "row/text/words.h"
 
 #include <ctype.h>
 
@@ -291,7 +293,8 @@ static bool number_of(struct slice text, int64_t base, uint64_t *out) {
     }
     uint64_t number_max = is_signed ? (uint64_t)INT64_MAX + is_negative : UINT64_MAX;
     is_over |= number > number_max;
-    *out = is_over ? number_max : is_negative ? 0 - number : number;
+    if (is_over) number = is_negative && !is_signed ? 0 : number_max;
+    *out = is_negative ? 0 - number : number;
     return !is_over && at > start;
 }
 
@@ -464,6 +467,14 @@ static char sound_of(uint8_t letter) {
     return '0';
 }
 
+/* MySQL takes all multi-byte characters from U+00C0 on for letters. */
+static bool begins_with_letter(uint8_t charset, struct slice text) {
+    uint32_t size;
+    if (text.data[0] < 0x80) return isalpha(text.data[0]) != 0;
+    if (charset_find(charset)->bytes_per_char_max > 1) return text.data[0] >= 0xc3;
+    return word_char_at(charset, text.data, text.data + text.size, &size);
+}
+
 /* Evaluates SOUNDEX: the first letter, followed by the digits of the other letters without repeats.
  * As in MySQL, the result is not cut at four characters. Letters outside ASCII have no digit. */
 static enum status eval_soundex(const struct expr *expr, struct eval_context *context,
@@ -478,15 +489,13 @@ static enum status eval_soundex(const struct expr *expr, struct eval_context *co
     for (size_t i = 0; i < text.size; i++) {
         uint8_t letter = text.data[i];
         waiter_count(context->waiter, CHAR_WORK);
-        bool is_letter = letter < 0x80 ? isalpha(letter) != 0 : true;
-        if (!is_letter) continue;
+        if (!begins_with_letter(function_charset(expr), slice_part(text, i, text.size))) continue;
         char sound = letter < 0x80 ? sound_of(letter) : '0';
         if (made.size == 0) {
             size_t size =
                 function_char_size(function_charset(expr), slice_part(text, i, text.size));
-            struct slice first = collation_change_case(expr->collation, slice_part(text, i, size),
-                                                       LETTER_UPPER, context->arena);
-            buffer_append(&made, first);
+            buffer_append(&made, slice_part(text, i, size));
+            if (letter < 0x80) made.data[0] = (uint8_t)toupper(letter);
             i += size - 1;
         } else if (sound != '0' && sound != last) {
             buffer_append_byte(&made, (uint8_t)sound);
@@ -504,31 +513,51 @@ static enum status eval_soundex(const struct expr *expr, struct eval_context *co
 }
 
 static enum status resolve_weight_string(struct function_call *call) {
-    uint64_t length = coerce_text_length(call->expr->args[0]);
-    bool is_text = coerce_is_text(call->expr->args[0]);
-    enum status status = is_text ? coerce_texts(call, 0, 1) : STATUS_OK;
-    uint16_t collation = call->expr->collation;
+    const struct expr *arg = call->expr->args[0];
+    uint64_t length = call->expr->arg_count > 1 ? UINT32_MAX : coerce_text_length(arg);
+    if (coerce_is_bit_literal(arg)) coerce_texts_like(call, 0, 1);
     function_type_bytes(call, MIN(length * 16, (uint64_t)UINT32_MAX));
-    call->expr->collation = collation; /* The weights come from the argument's collation. */
-    return status;
+    if (coerce_is_text(arg)) call->expr->coercibility = arg->coercibility;
+    return STATUS_OK;
 }
 
-/* Evaluates WEIGHT_STRING, which returns the string's sort key. As in MySQL, the result is NULL if
- * the argument is not a string. */
+static struct slice weights_of(struct eval_context *context, uint16_t collation,
+                               struct slice text) {
+    if (collation == COLLATION_BINARY) return text;
+    struct buffer key = buffer_of(context->arena);
+    struct weights_reader reader = {.text = text, .collation = collation};
+    while (collation_weights(&reader, &key)) expr_yield_now(context);
+    return buffer_slice(&key);
+}
+
+static uint64_t size_argument(const struct function_arg *arg) {
+    return MIN((uint64_t)arg->i, (uint64_t)UINT32_MAX);
+}
+
+/* Evaluates WEIGHT_STRING(string [, bytes, characters, flags]), which is NULL for other types. The
+ * string is cut or padded to `characters`, and the result is cut to `bytes`. 0 means no limit. */
 static enum status eval_weight_string(const struct expr *expr, struct eval_context *context,
                                       struct value *out) {
-    struct function_input in;
-    enum status status = function_read(expr, context, "v", &in, out);
-    if (status != STATUS_OK || in.is_null || in.args[0].value.kind != VALUE_STRING) return status;
-    struct slice text = value_slice(&in.args[0].value);
-    struct buffer key = buffer_of(context->arena);
-    if (expr->collation != COLLATION_BINARY) {
-        struct weights_reader reader = {.text = text, .collation = expr->collation};
-        while (collation_weights(&reader, &key)) expr_yield_now(context);
-        text = buffer_slice(&key);
-    }
-    *out = function_text_result(expr, text);
-    return STATUS_OK;
+    enum { FLAG_PAD_TO_BYTES = 0x80 };
+    struct function_input in = {0};
+    enum status status = function_read(expr, context, "ti", &in, out);
+    if (status != STATUS_OK || in.is_null || !coerce_is_text(expr->args[0])) return status;
+    const struct collation *collation = collation_find(expr->args[0]->type.collation);
+    const uint64_t bytes = size_argument(&in.args[1]), chars = size_argument(&in.args[2]);
+    struct slice text = in.args[0].text, pad = SLICE_LITERAL("\0");
+    if (chars > 0) text.size = function_offset(context, collation->charset, text, chars);
+    struct slice key = weights_of(context, collation->id, text);
+    uint64_t size = key.size;
+    if (collation->pad_space) pad = weights_of(context, collation->id, SLICE_LITERAL(" "));
+    if (collation->pad_space && chars > 0)
+        size += (chars - function_length(context, collation->charset, text)) * pad.size;
+    if (bytes > 0 && (size > bytes || (in.args[3].i & FLAG_PAD_TO_BYTES) != 0)) size = bytes;
+    if (!function_fits_packet(expr, context, size)) return STATUS_OK;
+    uint8_t *memory = arena_alloc(context->arena, size);
+    key = slice_part(key, 0, size);
+    yielding_copy(context->waiter, memory, key);
+    *out = function_text_result(expr, slice_of(memory, size));
+    return function_fill(context, memory + key.size, size - key.size, pad);
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
@@ -552,7 +581,7 @@ static const struct function functions[] = {
     {"SOUNDEX", FUNCTION_SCALAR, 1, 1, 0, resolve_soundex, eval_soundex, 0},
     {"TO_BASE64", FUNCTION_SCALAR, 1, 1, 0, resolve_to_base64, eval_to_base64, 0},
     {"UNHEX", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_unhex, eval_unhex, 0},
-    {"WEIGHT_STRING", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_weight_string, eval_weight_string,
+    {"WEIGHT_STRING", FUNCTION_SCALAR, 1, 4, NULLABLE, resolve_weight_string, eval_weight_string,
      0},
 };
 const struct function_list function_encoding = {functions, ARRAY_COUNT(functions)};

@@ -9,7 +9,7 @@
 /* ---- result types ---- */
 
 static enum status resolve_json_type(struct function_call *call) {
-    function_set_text(call, 51, call->connection_collation, COERCE_LITERAL);
+    function_set_text(call, 51, COLLATION_UTF8MB4_BIN, COERCE_LITERAL);
     return STATUS_OK;
 }
 

@@ -82,6 +82,10 @@ static const struct {
     enum mysql_error number;
 } regexp_errors[] = {
     {U_ILLEGAL_ARGUMENT_ERROR, ER_REGEXP_ILLEGAL_ARGUMENT},
+    {U_REGEX_PROPERTY_SYNTAX, ER_REGEXP_ILLEGAL_ARGUMENT},
+    {U_REGEX_INTERNAL_ERROR, ER_REGEXP_INTERNAL_ERROR},
+    {U_REGEX_INVALID_FLAG, ER_REGEXP_INVALID_FLAG},
+    {U_REGEX_NUMBER_TOO_BIG, ER_REGEX_NUMBER_TOO_BIG},
     {U_INDEX_OUTOFBOUNDS_ERROR, ER_REGEXP_INDEX_OUTOFBOUNDS_ERROR},
     {U_REGEX_BAD_ESCAPE_SEQUENCE, ER_REGEXP_BAD_ESCAPE_SEQUENCE},
     {U_REGEX_UNIMPLEMENTED, ER_REGEXP_UNIMPLEMENTED},
@@ -115,9 +119,15 @@ static enum status report_icu_error(const struct search *search, UErrorCode code
 
 /* ---- conversion to and from UTF-16 ---- */
 
+/* Each byte of a binary string is one character, which MySQL takes from latin1. */
+static uint8_t charset_of(const struct search *search) {
+    const uint8_t charset = function_charset(search->expr);
+    return charset == CHARSET_BINARY ? CHARSET_LATIN1 : charset;
+}
+
 static enum status to_wide(const struct search *search, struct slice text, struct wide *out) {
     struct arena *arena = search->context->arena;
-    uint8_t charset = function_charset(search->expr);
+    uint8_t charset = charset_of(search);
     struct slice piece, utf8;
     size_t at = 0;
     if (text.size > REGEXP_UNITS_MAX)
@@ -128,9 +138,6 @@ static enum status to_wide(const struct search *search, struct slice text, struc
         UErrorCode code = U_ZERO_ERROR;
         enum status status = charset_convert(charset, CHARSET_UTF8MB4, piece, arena, &utf8);
         CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
-        /* Use a binary string as it is. The conversion would replace each invalid byte by '?',
-         * which is an operator in a pattern. */
-        if (charset == CHARSET_BINARY) utf8 = piece;
         u_strFromUTF8WithSub(out->units + out->size, left, &size, (const char *)utf8.data,
                              (int32_t)utf8.size, 0xfffd, NULL, &code);
         CHECK(U_SUCCESS(code));
@@ -165,8 +172,8 @@ static struct slice to_text(const struct search *search, const UChar *units, int
         if (size > 0) expr_yield_now(search->context);
     }
     struct slice own;
-    enum status status = charset_convert(CHARSET_UTF8MB4, function_charset(search->expr),
-                                         buffer_slice(&text), arena, &own);
+    enum status status =
+        charset_convert(CHARSET_UTF8MB4, charset_of(search), buffer_slice(&text), arena, &own);
     CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
     return own;
 }
@@ -709,26 +716,20 @@ static enum status eval_replace(const struct expr *expr, struct eval_context *co
 
 /* ---- types ---- */
 
-/* Converts the first `count` arguments to strings of a common collation, by the rules for
- * comparisons. */
-static enum status resolve_texts(struct function_call *call, uint32_t count) {
-    return coerce_texts_to_compare(call, 0, count);
-}
-
 static enum status resolve_like(struct function_call *call) {
-    enum status status = resolve_texts(call, 2);
+    enum status status = coerce_texts_to_compare(call, 0, 2);
     return status == STATUS_OK ? function_resolve_bool(call) : status;
 }
 
 static enum status resolve_instr(struct function_call *call) {
-    enum status status = resolve_texts(call, 2);
+    enum status status = coerce_texts_to_compare(call, 0, 2);
     function_type_int(call, 10);
     return status;
 }
 
 static enum status resolve_substr(struct function_call *call) {
     uint32_t length = coerce_text_length(call->expr->args[0]);
-    enum status status = resolve_texts(call, 2);
+    enum status status = coerce_texts_to_compare(call, 0, 2);
     function_type_derived(call, length);
     return status;
 }
@@ -736,7 +737,8 @@ static enum status resolve_substr(struct function_call *call) {
 #define REPLACED_CHARS_MAX 16777215
 
 static enum status resolve_replace(struct function_call *call) {
-    enum status status = resolve_texts(call, 3);
+    enum status status = coerce_texts_to_compare(call, 0, 2);
+    if (status == STATUS_OK) coerce_text_argument(call, 2);
     function_type_derived(call, REPLACED_CHARS_MAX);
     return status;
 }

@@ -49,6 +49,12 @@ static enum status find(const struct expr *expr, struct eval_context *context,
 }
 
 static enum status resolve_find(struct function_call *call) {
+    coerce_texts_like(call, expr_is_call_of(call->expr, "INSTR") ? 0 : 1, 2);
+    function_type_int(call, 10);
+    return STATUS_OK;
+}
+
+static enum status resolve_find_in_set(struct function_call *call) {
     enum status status = coerce_texts_to_compare(call, 0, 2);
     function_type_int(call, 10);
     return status;
@@ -117,13 +123,12 @@ static enum status resolve_field(struct function_call *call) {
         is_number = is_number && (column_kind_is_numeric(type->kind) || type->kind == COLUMN_NULL);
         is_text = is_text && !column_kind_is_numeric(type->kind);
     }
-    enum status status = STATUS_OK;
-    if (is_text) status = coerce_texts_to_compare(call, 0, expr->arg_count);
+    if (is_text) coerce_texts_like(call, 0, expr->arg_count);
     for (uint32_t i = 0; i < expr->arg_count && !is_text && !is_number; i++) {
         expr->args[i] = coerce_cast(call->arena, expr->args[i], &number);
     }
     function_type_int(call, 3);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status eval_field(const struct expr *expr, struct eval_context *context,
@@ -165,11 +170,9 @@ static enum status eval_strcmp(const struct expr *expr, struct eval_context *con
 
 static enum status resolve_substring_index(struct function_call *call) {
     uint32_t length = coerce_text_length(call->expr->args[0]);
-    bool has_bytes = coerce_is_bytes(call->expr->args[0]) || coerce_is_bytes(call->expr->args[1]);
-    enum status status =
-        has_bytes ? coerce_texts_of_first(call, 2) : coerce_texts_to_compare(call, 0, 2);
+    coerce_texts_like(call, 0, 2);
     function_type_derived(call, length);
-    return status;
+    return STATUS_OK;
 }
 
 /* Returns the byte offset of the *count_io-th occurrence of the delimiter, or SIZE_MAX if there are
@@ -201,13 +204,30 @@ static struct slice cut_at(struct eval_context *context, struct slice text, stru
     return slice_part(text, place + mark.size, text.size);
 }
 
+static struct slice reversed(struct eval_context *context, struct slice text) {
+    uint8_t *bytes = arena_alloc(context->arena, text.size);
+    for (size_t i = 0; i < text.size; i++) {
+        bytes[i] = text.data[text.size - 1 - i];
+        waiter_count(context->waiter, 1);
+    }
+    return slice_of(bytes, text.size);
+}
+
 static enum status eval_substring_index(const struct expr *expr, struct eval_context *context,
                                         struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "tti", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     int64_t count = MAX(in.args[2].i, -INT64_MAX);
-    struct slice part = cut_at(context, in.args[0].text, in.args[1].text, count);
+    struct slice part = in.args[0].text, mark = in.args[1].text;
+    /* In a single-byte character set, MySQL matches overlapping delimiters from the right. */
+    if (count < 0 && mark.size > 1 && collation_charset(expr->collation)->bytes_per_char_max == 1) {
+        size_t size =
+            cut_at(context, reversed(context, part), reversed(context, mark), -count).size;
+        part = slice_part(part, part.size - size, size);
+    } else {
+        part = cut_at(context, part, mark, count);
+    }
     *out = function_text_part(expr, context, part);
     return STATUS_OK;
 }
@@ -215,7 +235,7 @@ static enum status eval_substring_index(const struct expr *expr, struct eval_con
 static const struct function functions[] = {
     {"FIELD", FUNCTION_SCALAR, 2, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
      resolve_field, eval_field, 0},
-    {"FIND_IN_SET", FUNCTION_SCALAR, 2, 2, 0, resolve_find, eval_find_in_set, 0},
+    {"FIND_IN_SET", FUNCTION_SCALAR, 2, 2, 0, resolve_find_in_set, eval_find_in_set, 0},
     {"INSTR", FUNCTION_SCALAR, 2, 2, 0, resolve_find, eval_instr, 0},
     {"LOCATE", FUNCTION_SCALAR, 2, 3, 0, resolve_find, eval_locate, 0},
     {"POSITION", FUNCTION_SCALAR, 2, 2, 0, resolve_find, eval_locate, 0},

@@ -46,9 +46,9 @@ static enum status resolve_concat_ws(struct function_call *call) {
  * collation. */
 static enum status resolve_trim(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
-    enum status status = coerce_texts_of_first(call, call->expr->arg_count);
+    coerce_texts_like(call, 0, call->expr->arg_count);
     function_type_derived(call, length);
-    return status;
+    return STATUS_OK;
 }
 
 /* Resolves LEFT, RIGHT, SUBSTRING and MID. A constant length argument bounds the length of the
@@ -92,39 +92,29 @@ static enum status resolve_space(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Resolves LPAD and RPAD. The strings are arguments 0 and 2, but coerce_texts_of_first needs them
- * adjacent, so arguments 1 and 2 are swapped temporarily. */
 static enum status resolve_pad(struct function_call *call) {
-    struct expr **args = call->expr->args, *length = args[1];
-    args[1] = args[2];
-    args[2] = length;
-    enum status status = coerce_texts_of_first(call, 2);
-    args[2] = args[1];
-    args[1] = length;
-    function_type_derived(call, constant_length(length));
-    return status;
+    coerce_texts_like(call, 0, 1);
+    coerce_text_argument(call, 2);
+    function_type_derived(call, constant_length(call->expr->args[1]));
+    return STATUS_OK;
 }
 
-/* Resolves INSERT(string, position, length, new). The new string is moved next to the first one
- * temporarily, because coerce_texts_of_first needs them adjacent. */
+/* Resolves INSERT(string, position, length, new). */
 static enum status resolve_insert(struct function_call *call) {
-    struct expr **args = call->expr->args, *place = args[1];
     uint64_t length = lengths(call, 0, 1) + lengths(call, 3, 1);
-    args[1] = args[3];
-    enum status status = coerce_texts_of_first(call, 2);
-    args[3] = args[1];
-    args[1] = place;
+    coerce_texts_like(call, 0, 1);
+    coerce_text_argument(call, 3);
     function_type_derived(call, length);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status resolve_replace(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
     uint64_t new_length = lengths(call, 2, 1);
     if (new_length > 1) length = MIN(length * new_length, (uint64_t)TEXT_LENGTH_UNKNOWN);
-    enum status status = coerce_texts_of_first(call, 3);
+    coerce_texts_like(call, 0, 3);
     function_type_derived(call, length);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status resolve_quote(struct function_call *call) {

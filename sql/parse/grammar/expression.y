@@ -238,6 +238,8 @@ plain_call(A) ::= WEIGHT_STRING(F) LP expr(E) RP. { A = build_unary(p, AST_EXPR_
 plain_call(A) ::= WEIGHT_STRING(F) LP expr(E) AS cast_type(Y) RP. {
     A = build_unary(p, AST_EXPR_WEIGHT_STRING, &F, E);
     A->cast.type = Y; }
+plain_call(A) ::= WEIGHT_STRING(F) LP expr(E) COMMA expr(X) COMMA expr(Y) COMMA expr(Z) RP. {
+    A = build_call(p, NULL, &F, build_exprs(p, build_exprs(p, build_exprs(p, build_exprs(p, NULL, E), X), Y), Z)); }
 plain_call(A) ::= JSON_VALUE(F) LP expr(L) COMMA expr(R) returning_opt(Y) json_on(O) RP. {
     A = build_binary(p, AST_EXPR_JSON_VALUE, L, R);
     build_start_at(p, A, F.data);

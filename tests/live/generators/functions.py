@@ -64,6 +64,8 @@ POSITION({a} IN {b})
 SUBSTRING({a} FROM {b} FOR {c})
 WEIGHT_STRING({a} AS CHAR(5))
 WEIGHT_STRING({a} AS BINARY(5))
+WEIGHT_STRING({a}, 9, 3, {b})
+AES_ENCRYPT({a}, {b}, NULL, 'hkdf', {c})
 GET_FORMAT(DATETIME, {a})
 {a} LIKE {b}
 {a} LIKE {b} ESCAPE '|'
@@ -93,6 +95,7 @@ JSON_VALUE({a}, '$.a' RETURNING {type} DEFAULT 1 ON EMPTY)
 JSON_VALUE({a}, '$[0]' ERROR ON ERROR)
 (SELECT SUM(x) FROM JSON_TABLE({a}, '$[*]' COLUMNS (n FOR ORDINALITY, x INT PATH '$' DEFAULT '2' ON ERROR)) j)
 {a} = {b} COLLATE utf8mb4_cs_0900_ai_ci
+{a} = {b} COLLATE utf8mb4_ja_0900_as_cs_ks
 CONVERT({a} USING cp1251) < CONVERT({b} USING koi8r)
 JSON_ARRAYAGG({a})
 JSON_OBJECTAGG({a}, {b})

@@ -4,13 +4,21 @@
 
 Test(function_searches, positions_are_counted_in_characters_from_one) {
     static const struct eval_case cases[] = {
-        {"instr('foobarbar', 'bar')", "4"},     {"instr('xbar', 'foobar')", "0"},
-        {"instr('äöbar', 'BAR')", "3"},         {"instr('abc', 'C' COLLATE utf8mb4_bin)", "0"},
-        {"locate('bar', 'foobarbar')", "4"},    {"locate('xbar', 'foobar')", "0"},
-        {"locate('bar', 'foobarbar', 5)", "7"}, {"locate('', 'abc')", "1"},
-        {"locate('', 'abc', 4)", "4"},          {"locate('', 'abc', 5)", "0"},
-        {"locate('a', 'abc', 0)", "0"},         {"position('b' IN 'abc')", "2"},
-        {"locate(NULL, 'abc')", "NULL"},        {"instr('ÄÖ', 'ö')", "2"},
+        {"instr('foobarbar', 'bar')", "4"},
+        {"instr('xbar', 'foobar')", "0"},
+        {"instr('äöbar', 'BAR')", "3"},
+        {"instr('abc', 'C' COLLATE utf8mb4_bin)", "3"},
+        {"instr('abc' COLLATE utf8mb4_bin, 'C')", "0"},
+        {"locate('bar', 'foobarbar')", "4"},
+        {"locate('xbar', 'foobar')", "0"},
+        {"locate('bar', 'foobarbar', 5)", "7"},
+        {"locate('', 'abc')", "1"},
+        {"locate('', 'abc', 4)", "4"},
+        {"locate('', 'abc', 5)", "0"},
+        {"locate('a', 'abc', 0)", "0"},
+        {"position('b' IN 'abc')", "2"},
+        {"locate(NULL, 'abc')", "NULL"},
+        {"instr('ÄÖ', 'ö')", "2"},
     };
     EXPECT(cases);
 }
