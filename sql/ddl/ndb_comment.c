@@ -4,8 +4,8 @@
  * count for a table of any engine, because Tessera stores all tables in the same way.
  *
  *   (NDB-COMMENT-1) No option is ignored silently. An option that changes results either works or
- *       is refused, and so is an unknown one. An option that only tunes NDB is checked and kept,
- *       and a note says if Tessera behaves differently.
+ *       is refused, and so is an unknown one. An option that only tunes NDB is kept, and a note
+ *       says if Tessera behaves differently.
  *   (NDB-COMMENT-2) The comment of a table names each option that is in force, so a dump restores
  *       it. As in NDB, a new comment that does not mention such an option leaves it in force, and
  *       the option is then added to that comment.
@@ -72,12 +72,12 @@ static enum status note_unused(struct ddl_table *table, const struct ndb_option 
 
 /* ---- the options of tables ---- */
 
-/* NDB empties such a table when the cluster restarts, and applications may rely on that. */
+/* The option allows NDB to lose the rows when the whole cluster stops. */
 static enum status apply_nologging(struct ddl_table *table, const struct ndb_option *option) {
     bool is_on = false;
     enum status status = option->is_given ? ndb_option_switch(table, option, &is_on) : STATUS_OK;
     if (status != STATUS_OK || !is_on) return status;
-    return refuse(table, option, "Every table is logged and survives a restart; remove the option");
+    return note_unused(table, option, "every table is logged and survives a restart");
 }
 
 /* The option allows NDB to read a backup replica, which has the same rows as the primary. */
@@ -93,16 +93,8 @@ static enum status apply_read_backup(struct ddl_table *table, const struct ndb_o
  * thread that holds data, is what one fragment in each shard amounts to. */
 static enum status apply_partition_balance(struct ddl_table *table,
                                            const struct ndb_option *option) {
-    static const char *const others[] = {"FOR_RA_BY_LDM",     "FOR_RP_BY_NODE",
-                                         "FOR_RA_BY_NODE",    "FOR_RA_BY_LDM_X_2",
-                                         "FOR_RA_BY_LDM_X_3", "FOR_RA_BY_LDM_X_4"};
     if (!option->is_given || value_is(option, "FOR_RP_BY_LDM")) return STATUS_OK;
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
-        if (value_is(option, others[i]))
-            return note_unused(table, option, "the rows are spread evenly over all shards");
-    return ndb_option_refuse_value(table, option,
-                                   "FOR_RP_BY_LDM, FOR_RA_BY_LDM, FOR_RP_BY_NODE, FOR_RA_BY_NODE, "
-                                   "or FOR_RA_BY_LDM_X_2 to FOR_RA_BY_LDM_X_4");
+    return note_unused(table, option, "the rows are spread evenly over all shards");
 }
 
 /* RonDB spreads the rows of one partition key over several partitions. */
@@ -141,11 +133,7 @@ static enum status apply_blob_part_size(struct ddl_table *table, const struct nd
 
 static enum status apply_blob_inline_size(struct ddl_table *table,
                                           const struct ndb_option *option) {
-    uint64_t size;
-    if (!option->is_given) return STATUS_OK;
-    if (text_parse_u64(option->value, &size) != STATUS_OK)
-        return ndb_option_refuse_value(table, option, "a number of bytes");
-    return note_unused(table, option, BLOB_REASON);
+    return option->is_given ? note_unused(table, option, BLOB_REASON) : STATUS_OK;
 }
 
 static const struct option_rule column_rules[] = {
@@ -187,14 +175,15 @@ static enum status parse_option(struct ddl_table *table, const struct option_lis
     uint32_t i = 0;
     while (i < list->count && !slice_is_word(name, list->rules[i].name)) i++;
     if (i == list->count) return refuse_unknown(table, list, name);
-    if (options[i].is_given)
+    const struct slice value = name.size == text.size
+                                   ? SLICE_LITERAL("1")
+                                   : slice_part(text, name.size + 1, text.size - name.size - 1);
+    if (options[i].is_given && !slice_equal(options[i].value, value))
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
                                       "The option %s is given twice after %s in a comment",
                                       options[i].name, list->prefix);
     options[i].is_given = true;
-    options[i].value = name.size == text.size
-                           ? SLICE_LITERAL("1")
-                           : slice_part(text, name.size + 1, text.size - name.size - 1);
+    options[i].value = value;
     return STATUS_OK;
 }
 
