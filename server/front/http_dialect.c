@@ -58,6 +58,7 @@ enum http_code http_route_code(uint16_t error, enum http_code otherwise) {
     case ER_NO_SUCH_TABLE: return HTTP_NOT_FOUND;
     case ER_USER_LIMIT_REACHED: return HTTP_TOO_MANY_REQUESTS;
     case ER_DUP_ENTRY:
+    case ER_FOREIGN_DUPLICATE_KEY_WITH_CHILD_INFO:
     case ER_NO_REFERENCED_ROW:
     case ER_NO_REFERENCED_ROW_2:
     case ER_ROW_IS_REFERENCED:

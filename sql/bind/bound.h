@@ -361,6 +361,9 @@ struct bound_select {
     /* The semi-join strategies that hints have disabled for this block when it is a subquery (enum
      * bound_semijoin). */
     uint8_t semijoins_off;
+    /* The columns of USING and NATURAL. Only the binder reads them. */
+    struct merged_column *merged;
+    uint32_t merged_count;
 };
 
 enum bound_arm_operator { ARM_FIRST, ARM_UNION, ARM_EXCEPT, ARM_INTERSECT };

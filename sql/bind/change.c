@@ -414,6 +414,8 @@ static void open_source(struct binder *binder, const struct bound_query *query) 
     if (query == NULL || query->arm_count != 1 || query->arms[0].select == NULL) return;
     const struct bound_select *select = query->arms[0].select;
     if (select->is_grouped || select->is_distinct) return;
+    scope->merged = select->merged;
+    scope->merged_count = select->merged_count;
     for (uint32_t i = 0; i < select->table_count; i++) {
         *BIND_PUSH(binder->arena, &scope->tables, &scope->table_count) = select->tables[i];
     }

@@ -153,12 +153,22 @@ static enum status bind_system_variable(struct binder *binder, const struct ast_
 
 /* ---- VALUES(c), DEFAULT(c), DEFAULT ---- */
 
+static bool has_column(const struct scope *scope, const struct ast_expr *name) {
+    for (uint32_t i = 0; i < scope->table_count; i++)
+        if ((name->column.table.size == 0 ||
+             bind_table_is(scope->tables[i], name->column.schema, name->column.table)) &&
+            bound_find_column(scope->tables[i], name->column.column) >= 0)
+            return true;
+    return false;
+}
+
 static enum status bind_values_of(struct binder *binder, const struct ast_expr *ast,
                                   struct expr **out) {
     const struct ast_expr *name = ast->args[0];
     struct scope *scope = binder->scope;
-    while (scope != NULL && scope->insert == NULL) scope = scope->outer;
-    if (scope == NULL) { /* VALUES(c) is NULL outside an INSERT. */
+    while (scope != NULL && scope->insert == NULL)
+        scope = has_column(scope, name) ? NULL : scope->outer;
+    if (scope == NULL) { /* VALUES(c) is NULL unless c is a column of an INSERT's target. */
         static const struct column_type null_type = {.kind = COLUMN_NULL,
                                                      .collation = COLLATION_BINARY};
         *out = expr_constant(binder->arena, value_null(), &null_type);

@@ -423,7 +423,7 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
         struct bound_table *table = scope->tables[i];
         for (uint32_t c = 0; c < table->column_count; c++) {
             struct slice name = bound_column_name(table, c);
-            if (bound_find_column(table, name) != (int32_t)c) continue; /* a hidden column */
+            if (!bound_column_is_visible(table, c)) continue;
             struct side right = {.from = span->middle, .to = span->end};
             bool is_done = false;
             bind_count(binder, scope->merged_count + scope->table_count);
@@ -431,7 +431,9 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
                 is_done = is_done || slice_equal_nocase(scope->merged[m].name, name);
             }
             if (is_done || scope_is_merged_away(scope, table, c)) continue;
-            if (side_find(scope, &right, name) == 0) continue;
+            const uint32_t count = side_find(scope, &right, name);
+            if (count == 0 || (count == 1 && !bound_column_is_visible(right.table, right.column)))
+                continue;
             enum status status = merge_column(binder, span, name, ref, from);
             if (status != STATUS_OK) return status;
         }

@@ -296,6 +296,10 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
         if (!is_searched && !keeps_values(&column->type, expr)) continue;
         const struct bind_computed *computed = bind_computed_of(binder, table, i);
         const struct expr *own = computed != NULL ? computed->expr : NULL;
+        /* A string column holds a JSON string with its quotes, so it would compare differently. */
+        if (own != NULL && own->type.kind == COLUMN_JSON &&
+            column_kind_is_string(column->type.kind))
+            continue;
         if (own != NULL && repeats(binder, expr, own)) return bind_column_of(binder, table, i);
         if (own == NULL || !is_searched || own->collation != expr->collation) continue;
         if (binder->scope->clause != CLAUSE_ORDER && reads_row(binder, value)) continue;

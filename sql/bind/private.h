@@ -386,6 +386,8 @@ bool scope_is_merged_away(const struct scope *scope, const struct bound_table *t
                           uint32_t column);
 /* Returns the position of the column with this name, or -1. Hidden columns are not found. */
 int32_t bound_find_column(const struct bound_table *table, struct slice name);
+/* Returns whether the column takes part in t.* and in a NATURAL join. */
+bool bound_column_is_visible(const struct bound_table *table, uint32_t column);
 /* Raises ER_BAD_FIELD_ERROR (1054) with the column's name as it was written. */
 MUST_USE enum status bind_report_unknown_column(struct binder *binder, const struct ast_expr *ast);
 /* Group and window keys hold a TIMESTAMP as it is stored, in UTC. Returns a node that reads such a

@@ -173,7 +173,7 @@ static enum status star_column(struct binder *binder, struct bound_select *selec
     return status == STATUS_OK ? bind_yield(binder) : status;
 }
 
-static bool is_shown(const struct bound_table *table, uint32_t column) {
+bool bound_column_is_visible(const struct bound_table *table, uint32_t column) {
     /* Derived tables, views and JSON_TABLE have no definition that could mark a column invisible.
      */
     if (table->column_names != NULL) return column < table->column_count - table->hidden_count;
@@ -228,9 +228,22 @@ static void star_of_join(struct binder *binder, const struct bound_from *join, s
     if (!is_as_written) star_take(binder, join, &right, NOT_MERGED, star);
 }
 
-static void star_of_table(struct binder *binder, struct bound_table *table, struct star *star) {
+static bool is_merged(struct binder *binder, const struct bound_table *table, uint32_t column) {
+    const struct scope *scope = binder->scope;
+    bind_count(binder, 1 + scope->merged_count / 4);
+    for (uint32_t i = 0; i < scope->merged_count; i++)
+        if (scope->merged[i].left == table && scope->merged[i].left_column == column) return true;
+    return false;
+}
+
+/* An unqualified * also shows an invisible column that USING names. */
+enum star_kind { STAR_OF_TABLE, STAR_OF_ALL };
+static void star_of_table(struct binder *binder, struct bound_table *table, enum star_kind kind,
+                          struct star *star) {
     for (uint32_t c = 0; c < table->column_count; c++) {
-        if (!is_shown(table, c)) continue;
+        if (!bound_column_is_visible(table, c) &&
+            !(kind == STAR_OF_ALL && is_merged(binder, table, c)))
+            continue;
         *BIND_PUSH(binder->arena, &star->columns, &star->count) = (struct star_column){table, c};
     }
 }
@@ -239,7 +252,7 @@ static void star_of_from(struct binder *binder, const struct bound_from *from, s
     if (from->kind == FROM_JOIN)
         star_of_join(binder, from, star);
     else
-        star_of_table(binder, from->table, star);
+        star_of_table(binder, from->table, STAR_OF_ALL, star);
 }
 
 /* Expands * or t.* into `star`. Returns false if no table in scope has the name t. */
@@ -252,7 +265,7 @@ static bool star_find(struct binder *binder, const struct ast_select_item *ast,
     for (uint32_t i = 0; i < scope->table_count && is_of_table; i++) {
         if (!bind_table_is(scope->tables[i], ast->schema, ast->table)) continue;
         is_found = true;
-        star_of_table(binder, scope->tables[i], star);
+        star_of_table(binder, scope->tables[i], STAR_OF_TABLE, star);
     }
     return is_found;
 }
@@ -681,6 +694,8 @@ static enum status bind_clauses(struct binder *binder, const struct ast_select *
     enum status status = bind_from(binder, &ast->from, &select->from);
     uint8_t names_a_target = binder->names_a_target;
     bind_take_tables(binder, select);
+    select->merged = scope->merged;
+    select->merged_count = scope->merged_count;
     scope->clause = CLAUSE_WHERE;
     binder->names_a_target = 0; /* A condition reads its columns, so it needs SELECT. */
     if (status == STATUS_OK) {

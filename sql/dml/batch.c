@@ -380,12 +380,28 @@ enum status dml_write(struct dml_batch *batch, struct write_spec *spec) {
     return is_passed_on ? status : exec_report_failure(execution, status);
 }
 
+/* A cascade has an error of its own, because applications take ER_DUP_ENTRY (1062) to mean that the
+ * row which they have written exists already. */
+static enum status report_duplicate(const struct dml_batch *batch, const struct txn_error *error) {
+    struct execution *execution = batch->execution;
+    const struct table *origin = dml_cascade_origin(batch->foreign_keys);
+    if (origin == NULL) return dml_duplicate_error(execution, error, SLICE_EMPTY);
+    const struct table_definition *child = error->table->definition;
+    struct arena *arena = execution->eval->arena;
+    struct buffer key = buffer_of(arena);
+    print_key(execution, error, &key);
+    return diagnostics_error(execution->eval->diagnostics, ER_FOREIGN_DUPLICATE_KEY_WITH_CHILD_INFO,
+                             arena_text(arena, origin->definition->name),
+                             arena_text(arena, buffer_slice(&key)), arena_text(arena, child->name),
+                             arena_text(arena, child->indexes[error->index].name));
+}
+
 static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
     struct execution *execution = batch->execution;
     execution->eval->diagnostics->row_number = (uint32_t)(batch->first_row + at);
     const struct txn_error *error = txn_error(execution->context->txn);
     switch (batch->on_duplicate) {
-    case DUPLICATE_ERROR: return dml_duplicate_error(execution, error, SLICE_EMPTY);
+    case DUPLICATE_ERROR: return report_duplicate(batch, error);
     case DUPLICATE_IGNORE:
         dml_duplicate_warn(execution, error);
         batch->ignored++;

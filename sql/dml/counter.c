@@ -42,12 +42,12 @@ enum status insertion_raise_counter(struct insertion *insertion) {
 }
 
 /* Returns for how many rows to reserve AUTO_INCREMENT values. As in InnoDB, the first reservation
- * covers all rows of the VALUES list, including those before the current row. INSERT .. SELECT
- * doubles the number each time. */
+ * covers all rows of the VALUES list, including those before the current row. A later one leaves
+ * out the rows since the first. INSERT .. SELECT doubles the number each time. */
 static uint64_t rows_to_draw(const struct insertion *insertion) {
     const struct counter_state *counter = &insertion->counter;
     if (insertion->plan->query != NULL) return counter->draw_size;
-    uint64_t done = counter->drawn.end == 0 ? 0 : insertion->row_at;
+    uint64_t done = insertion->row_at - MIN(counter->first_draw_row, insertion->row_at);
     return MAX(insertion->plan->row_count - done, (uint64_t)1);
 }
 
@@ -123,6 +123,7 @@ static enum status counter_draw_new(struct insertion *insertion, uint64_t count)
 static enum status counter_draw(struct insertion *insertion) {
     struct counter_state *counter = &insertion->counter;
     uint64_t step = MAX(insertion->execution->context->auto_increment_increment, (uint64_t)1);
+    if (counter->drawn.end == 0) counter->first_draw_row = insertion->row_at;
     uint64_t count = rows_to_draw(insertion) * step;
     counter->draw_size = MIN((uint64_t)SELECT_DRAW_MAX, counter->draw_size * 2);
     /* Reuse a range that was reserved for rows of an upsert which were then undone, so that those

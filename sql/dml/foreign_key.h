@@ -44,6 +44,9 @@ MUST_USE enum status dml_parents_lock(struct txn *txn, const struct schema *sche
 /* Returns whether the table references itself, so that one row of a batch may be the parent of
  * another. */
 bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys);
+/* Returns the table whose change has begun the cascade, or NULL if these are not the foreign keys
+ * of a table that an action writes. `foreign_keys` may be NULL. */
+const struct table *dml_cascade_origin(const struct dml_foreign_keys *foreign_keys);
 /* Returns whether deleting a row of the table triggers CASCADE or SET NULL. */
 bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys);
 /* Returns whether a foreign key references this column of the table. */

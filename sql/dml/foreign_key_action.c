@@ -352,6 +352,12 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
     return STATUS_OK;
 }
 
+const struct table *dml_cascade_origin(const struct dml_foreign_keys *foreign_keys) {
+    if (foreign_keys == NULL || foreign_keys->cause == NULL) return NULL;
+    while (foreign_keys->cause != NULL) foreign_keys = foreign_keys->cause;
+    return foreign_keys->table;
+}
+
 bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);

@@ -606,12 +606,14 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     if (status != STATUS_OK) return status;
     status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
-    if (status != STATUS_OK) return status;
     /* If the last batch is the whole statement, its request may also carry the commit. */
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&
                     insertion.batch.count == insertion.row_at;
-    status = flush_last(&insertion, is_whole ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    if (status == STATUS_OK)
+        status = flush_last(&insertion, is_whole ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    result->has_used_insert_id =
+        execution->context->insert_id != 0 && insertion.counter.drawn.next != 0;
     if (status == STATUS_OK) insertion_result(&insertion, result);
     return status;
 }

@@ -15,8 +15,9 @@ struct drawn_range {
  * were used since then available again. */
 struct counter_state {
     struct drawn_range drawn;
-    uint64_t draw_size;  /* For how many rows INSERT .. SELECT reserves values next time. */
-    uint32_t draws_used; /* How many ranges of insertion.draws have been used. */
+    uint64_t draw_size;      /* For how many rows INSERT .. SELECT reserves values next time. */
+    uint64_t first_draw_row; /* The row of a VALUES list that first reserved values. */
+    uint32_t draws_used;     /* How many ranges of insertion.draws have been used. */
     /* The largest explicit value that the table's sequence has not been raised to yet, or 0. */
     uint64_t raise_to;
     uint64_t explicit_max;    /* The largest explicit value of any row so far. */

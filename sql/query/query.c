@@ -175,9 +175,6 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
         bool is_update = bound->kind == BOUND_MODIFY && !bound->modify->is_delete;
         if (is_insert || is_update) frame->answer->last_insert_id = eval->last_insert_id_set;
     }
-    if (is_insert && frame->recall->insert_id_next != 0 &&
-        table_auto_increment_column(bound->insert->table->base->definition) >= 0)
-        frame->recall->insert_id_next = 0;
 }
 
 static void result_keep(struct attempt *attempt, const struct eval_context *eval) {
@@ -241,6 +238,10 @@ static enum status attempt_exec(struct attempt *attempt) {
     }
     session->frame->answer->has_rows = attempt->result.has_rows;
     if (status == STATUS_OK) result_keep(attempt, &eval);
+    /* A statement that meets a duplicate is not run again, and the value may be that duplicate. */
+    if (attempt->result.has_used_insert_id &&
+        (status == STATUS_OK || session->frame->diagnostics->error.number == ER_DUP_ENTRY))
+        session->frame->recall->insert_id_next = 0;
     if (attempt->entry->plan->reads.advice.count > 0) advice_keep(attempt, &context);
     return status;
 }
