@@ -159,10 +159,11 @@ static void maintain_columns(struct session *session) {
 
 struct maintenance {
     const char *op;
-    bool checks;   /* CHECK and REPAIR read the whole table. */
-    bool counts;   /* ANALYZE refreshes the statistics. */
-    bool salvages; /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
-    bool has_lost; /* The table had some that could not be read. */
+    const char *failure; /* Why the named partitions cannot be maintained, or NULL. */
+    bool checks;         /* CHECK and REPAIR read the whole table. */
+    bool counts;         /* ANALYZE refreshes the statistics. */
+    bool salvages;       /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
+    bool has_lost;       /* The table had some that could not be read. */
 };
 
 /* Counts the table's rows through one of its indexes. */
@@ -269,9 +270,13 @@ static enum status maintain_row(struct session *session, const struct maintenanc
         row[2] = text_value("note");
         row[3] = text_value(
             arena_printf(arena, "The storage engine for the table doesn't support %s", what->op));
-    } else if (found == NULL) {
-        row[2] = text_value("Error");
-        row[3] = text_value(arena_printf(arena, "Table '%s' doesn't exist", table));
+    } else if (found == NULL || what->failure != NULL) {
+        const char *text =
+            found == NULL ? arena_printf(arena, "Table '%s' doesn't exist", table) : what->failure;
+        const struct value error[] = {row[0], row[1], text_value("Error"), text_value(text)};
+        status = answer_row(session, error, ARRAY_COUNT(error));
+        if (status != STATUS_OK) return status;
+        row[3] = text_value("Operation failed");
     } else if (what->checks) {
         const char *damage = NULL;
         status = check_table(session, found, &damage);
@@ -290,34 +295,49 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
+/* Returns why the names are no list of the table's partitions, or NULL. */
+static const char *partitions_failure(struct arena *arena, const struct table *table,
+                                      const struct ast_identifiers *names) {
+    if (table->partitions == NULL)
+        return "Partition management on a not partitioned table is not possible";
+    const struct partitioning *partitioning = table->partitions->partitioning;
+    uint8_t *marks = arena_alloc(arena, partitioning->count);
+    for (uint32_t i = 0; i < names->count; i++)
+        if (!partition_mark_name(partitioning, names->items[i], marks))
+            return arena_printf(arena, "Error in list of partitions to %s.%s",
+                                arena_text(arena, table->definition->database),
+                                arena_text(arena, table->definition->name));
+    return NULL;
+}
+
 /* Runs ALTER TABLE .. ANALYZE, CHECK, OPTIMIZE or REPAIR PARTITION. It validates the partition
- * names, and then works on the whole table. */
+ * names, and then works on the whole table. As in MySQL, a failure is reported in the result. */
 static enum status maintain_partitions(struct session *session, const struct ast_name *name,
                                        const struct ast_alter *action) {
     static const struct {
-        const char *word;
+        const char *op;
         enum ast_kind kind;
-    } kinds[] = {{"ANALYZE", AST_ANALYZE_TABLE},
-                 {"CHECK", AST_CHECK_TABLE},
-                 {"OPTIMIZE", AST_OPTIMIZE_TABLE},
-                 {"REPAIR", AST_REPAIR_TABLE}};
-    const struct table *table;
-    enum status status = catalog_table(session, name, &table);
+    } kinds[] = {{"analyze", AST_ANALYZE_TABLE},
+                 {"check", AST_CHECK_TABLE},
+                 {"optimize", AST_OPTIMIZE_TABLE},
+                 {"repair", AST_REPAIR_TABLE}};
+    size_t i = 0;
+    while (i + 1 < ARRAY_COUNT(kinds) &&
+           !slice_equal_nocase(action->word, slice_of_text(kinds[i].op)))
+        i++;
+    struct slice database;
+    enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
-    if (table->partitions == NULL)
-        return diagnostics_error(session->frame->diagnostics, ER_PARTITION_MGMT_ON_NONPARTITIONED);
-    const struct partitioning *partitioning = table->partitions->partitioning;
-    uint8_t *marks = arena_alloc(session->frame->arena, partitioning->count);
-    for (uint32_t i = 0; i < action->names.count; i++)
-        if (!partition_mark_name(partitioning, action->names.items[i], marks))
-            return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_PARTITION,
-                                     arena_text(session->frame->arena, action->names.items[i]),
-                                     arena_text(session->frame->arena, name->object));
+    const struct table *table = catalog_find(session, database, name->object);
+    const char *failure =
+        table == NULL ? NULL : partitions_failure(session->frame->arena, table, &action->names);
     struct ast_maintain maintain = {.tables = {.items = (struct ast_name *)name, .count = 1}};
-    struct ast_statement statement = {.maintain = &maintain};
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        if (slice_is_word(action->word, kinds[i].word)) statement.kind = kinds[i].kind;
-    return maintain_run(session, &statement);
+    if (failure == NULL)
+        return maintain_run(session,
+                            &(struct ast_statement){.kind = kinds[i].kind, .maintain = &maintain});
+    maintain_columns(session);
+    return maintain_row(session, &(struct maintenance){.op = kinds[i].op, .failure = failure},
+                        name);
 }
 
 enum status alter_table_run(struct session *session, const struct ast_statement *statement) {
