@@ -139,6 +139,10 @@ bool partition_hash_changes(const struct table_definition *from,
         if (a->kind != PARTITION_BY_KEY) continue;
         if (a->column_count != b->column_count) return true;
         for (uint32_t i = 0; i < a->column_count; i++) {
+            /* KEY () may have passed from one unique key to another. */
+            if ((b->flags & PARTITIONING_PRIMARY) != 0 &&
+                table_column_id(from, a->columns[i]) != table_column_id(to, b->columns[i]))
+                return true;
             if (!hashes_alike(&from->columns[a->columns[i]].type, &to->columns[b->columns[i]].type))
                 return true;
             for (uint32_t k = 0; k < i; k++)

@@ -40,11 +40,11 @@ enum option_trait {
     O(PACK_KEYS, 0, keep_switch, 6, "PACK_KEYS=", "")                                              \
     O(STATS_PERSISTENT, 0, keep_switch, 7, "STATS_PERSISTENT=", "")                                \
     O(STATS_AUTO_RECALC, 0, keep_switch, 8, "STATS_AUTO_RECALC=", "")                              \
-    O(STATS_SAMPLE_PAGES, 0, keep_number, 9, "STATS_SAMPLE_PAGES=", "")                            \
+    O(STATS_SAMPLE_PAGES, 0, keep_short, 9, "STATS_SAMPLE_PAGES=", "")                             \
     O(CHECKSUM, 0, keep_flag, 10, "CHECKSUM=", "")                                                 \
     O(DELAY_KEY_WRITE, 0, keep_flag, 11, "DELAY_KEY_WRITE=", "")                                   \
     O(ROW_FORMAT, OPTION_LOCAL | OPTION_INNODB_REBUILDS, keep_row_format, 12, "ROW_FORMAT=", "")   \
-    O(KEY_BLOCK_SIZE, OPTION_INNODB_REBUILDS, keep_number, 13, "KEY_BLOCK_SIZE=", "")              \
+    O(KEY_BLOCK_SIZE, OPTION_INNODB_REBUILDS, keep_short, 13, "KEY_BLOCK_SIZE=", "")               \
     O(COMPRESSION, 0, keep_compression, 14, "COMPRESSION='", "'")
 
 /* MySQL's other table options of the form KEYWORD = value. */

@@ -70,24 +70,44 @@ static enum status add_index(struct ddl_alter *alter, const struct ast_key *key)
     return ddl_index_add(&alter->table, key);
 }
 
-static enum status change_index(struct ddl_alter *alter, const struct ast_alter *action) {
+static enum status no_index(struct ddl_table *table, struct slice name) {
+    return diagnostics_error(table->diagnostics, ER_KEY_DOES_NOT_EXITS, ddl_text(table, name),
+                             ddl_text(table, table->definition.name));
+}
+
+static enum status show_index(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ddl_table *table = &alter->table;
+    if (table->primary.part_count > 0 && slice_is_word(action->name, "PRIMARY"))
+        return action->flag == AST_NO
+                   ? diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE)
+                   : STATUS_OK;
     int32_t place = find_index(alter, action->name);
-    if (place < 0)
-        return diagnostics_error(table->diagnostics, ER_KEY_DOES_NOT_EXITS,
-                                 ddl_text(table, action->name),
-                                 ddl_text(table, table->definition.name));
-    if (action->kind == AST_ALTER_KEY_VISIBLE) {
-        table->indexes[place].is_invisible = action->flag == AST_NO;
-        return STATUS_OK;
+    if (place < 0) return no_index(table, action->name);
+    table->indexes[place].is_invisible = action->flag == AST_NO;
+    return STATUS_OK;
+}
+
+/* All new names take effect at once, so two indexes can exchange theirs. ddl_indexes_finish finds
+ * the duplicates. */
+static enum status rename_indexes(struct ddl_alter *alter, const struct ast_alters *actions) {
+    struct ddl_table *table = &alter->table;
+    struct slice *names =
+        arena_alloc_zeroed(table->arena, (table->index_count + 1) * sizeof *names);
+    for (uint32_t i = 0; i < actions->count; i++) {
+        const struct ast_alter *action = &actions->items[i];
+        if (action->kind != AST_ALTER_RENAME_KEY) continue;
+        const int32_t place = find_index(alter, action->name);
+        enum status status =
+            ddl_index_check_name(table, place < 0 ? action->name : action->new_name);
+        if (status != STATUS_OK) return status;
+        if (place < 0 || names[place].size > 0) return no_index(table, action->name);
+        names[place] = action->new_name;
     }
-    int32_t other = find_index(alter, action->new_name);
-    if (other >= 0 && other != place)
-        return diagnostics_error(table->diagnostics, ER_DUP_KEYNAME,
-                                 ddl_text(table, action->new_name));
-    if (ddl_name_fits(table->session, action->new_name) != STATUS_OK) return STATUS_INVALID;
-    table->indexes[place].name = action->new_name;
-    table->indexes[place].is_implicit = 0; /* The user has adopted the index, as in MySQL. */
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        if (names[i].size == 0) continue;
+        table->indexes[i].name = names[i];
+        table->indexes[i].is_implicit = 0; /* The user has adopted the index, as in MySQL. */
+    }
     return STATUS_OK;
 }
 
@@ -142,8 +162,8 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_ADD_KEY: return add_index(alter, action->key);
     case AST_ALTER_DROP_KEY: return drop_index(alter, action->name);
     case AST_ALTER_DROP_PRIMARY: return drop_index(alter, SLICE_LITERAL("PRIMARY"));
-    case AST_ALTER_RENAME_KEY:
-    case AST_ALTER_KEY_VISIBLE: return change_index(alter, action);
+    case AST_ALTER_RENAME_KEY: return STATUS_OK; /* rename_indexes has done it. */
+    case AST_ALTER_KEY_VISIBLE: return show_index(alter, action);
     case AST_ALTER_RENAME_TABLE: return STATUS_OK; /* alter_try has noted the new name. */
     case AST_ALTER_OPTION:
         alter->names_counter |= action->option.kind == AST_OPTION_AUTO_INCREMENT;
@@ -186,8 +206,7 @@ enum status alter_open(struct ddl_alter *alter, struct session *session,
     *alter = (struct ddl_alter){0};
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
-    if (status == STATUS_OK && !catalog_is_virtual(database) &&
-        temporary_find(session, database, name->object) == NULL)
+    if (status == STATUS_OK && !catalog_is_virtual(database))
         status = ddl_check_database(session, database);
     if (status == STATUS_OK) status = catalog_base_table(session, name, &old);
     if (status != STATUS_OK) return status;
@@ -292,16 +311,16 @@ static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *
 
 /* The actions of an ALTER TABLE are applied in five passes, in MySQL's order and not in the written
  * one. pass_of gives each action's pass, and new keys come last (ALTER-1). */
-enum { PASS_COLUMNS = 2, PASS_KEYS = 4, PASS_COUNT };
+enum { PASS_DROPPED_COLUMNS = 1, PASS_COLUMNS, PASS_KEYS = 4, PASS_COUNT };
 static uint32_t pass_of(const struct ast_alter *action) {
     switch ((int)action->kind) {
     case AST_ALTER_DROP_FOREIGN:
     case AST_ALTER_DROP_CHECK:
     case AST_ALTER_DROP_CONSTRAINT:
     case AST_ALTER_DROP_KEY:
+    case AST_ALTER_REMOVE_PARTITIONING:
     case AST_ALTER_DROP_PRIMARY: return 0;
-    case AST_ALTER_DROP_COLUMN:
-    case AST_ALTER_RENAME_KEY: return 1;
+    case AST_ALTER_DROP_COLUMN: return PASS_DROPPED_COLUMNS;
     case AST_ALTER_ADD_COLUMN:
     case AST_ALTER_MODIFY_COLUMN:
     case AST_ALTER_CHANGE_COLUMN:
@@ -340,6 +359,8 @@ static enum status alter_yield(struct ddl_alter *alter) {
 static enum status alter_actions(struct ddl_alter *alter, const struct ast_alters *actions) {
     enum status status = STATUS_OK;
     for (uint32_t pass = 0; pass < PASS_COUNT; pass++) {
+        if (pass == PASS_DROPPED_COLUMNS && status == STATUS_OK)
+            status = rename_indexes(alter, actions);
         if (pass == PASS_COLUMNS && status == STATUS_OK)
             status = ddl_columns_rename(alter, actions);
         if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_columns_check_reuse(alter);
@@ -359,6 +380,9 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
                 status = column_extras(alter, action->column);
         }
     }
+    for (uint32_t i = 0; i < actions->count && status == STATUS_OK; i++)
+        if (actions->items[i].column != NULL)
+            status = ddl_column_check_null(&alter->table, actions->items[i].column);
     if (status == STATUS_OK && alter->table.column_count == 0)
         return diagnostics_error(alter->table.diagnostics, ER_CANT_REMOVE_ALL_FIELDS);
     return status;

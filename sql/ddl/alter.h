@@ -91,6 +91,8 @@ MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
  * into it, or -1 if the rebuild computes them (ALTER-VALUES-1). */
 const int32_t *alter_copied_sources(const struct ddl_alter *alter,
                                     const struct table_definition *definition);
+/* Returns whether the column gets another default, which a generated column reads as DEFAULT(c). */
+bool alter_changes_read_default(const struct ddl_alter *alter, uint32_t place);
 /* Returns whether a rebuild leaves out the tests of ALTER-VALUES-2. */
 bool alter_trusts_rows(const struct ddl_alter *alter);
 /* Returns whether a 0 stays in the AUTO_INCREMENT column, instead of getting a generated value. */

@@ -275,6 +275,19 @@ static void text_keep_room(struct column_type *type, uint16_t collation) {
     while (type->kind != COLUMN_LONGTEXT && column_type_bytes_max(type) < bytes) type->kind++;
 }
 
+/* Returns the kind that a text column has with the character set binary. */
+static uint8_t binary_kind(uint8_t kind) {
+    switch (kind) {
+    case COLUMN_CHAR: return COLUMN_BINARY;
+    case COLUMN_VARCHAR: return COLUMN_VARBINARY;
+    case COLUMN_TINYTEXT: return COLUMN_TINYBLOB;
+    case COLUMN_TEXT: return COLUMN_BLOB;
+    case COLUMN_MEDIUMTEXT: return COLUMN_MEDIUMBLOB;
+    case COLUMN_LONGTEXT: return COLUMN_LONGBLOB;
+    }
+    return kind;
+}
+
 /* Converts the names of an ENUM or SET to the character set of `collation`. */
 static void members_convert(struct column_type *type, uint16_t collation, struct arena *arena) {
     if (type->member_count == 0) return;
@@ -361,6 +374,8 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
         else
             members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
         alter->table.columns[i].type.collation = collation;
+        if (collation == COLLATION_BINARY)
+            alter->table.columns[i].type.kind = binary_kind(type->kind);
         if (status == STATUS_OK) status = defaults_convert(alter, &alter->table.columns[i]);
         if (status == STATUS_OK) ddl_warn_of_collation(&alter->table, &alter->table.columns[i]);
         if (status != STATUS_OK) return status;

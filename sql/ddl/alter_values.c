@@ -12,6 +12,37 @@
  */
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/alter.h"
+#include "sql/parse/parse.h"
+
+static bool takes_default(const struct ast_expr *expr, struct slice column) {
+    if (expr->kind == AST_EXPR_DEFAULT_OF)
+        return slice_equal_nocase(expr->args[0]->column.column, column);
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (takes_default(expr->args[i], column)) return true;
+    return false;
+}
+
+bool alter_changes_read_default(const struct ddl_alter *alter, uint32_t place) {
+    if (alter->sources[place] < 0) return false;
+    const struct column_definition *column = &alter->table.columns[place],
+                                   *was = &alter->old->columns[alter->sources[place]];
+    if (was->default_kind == column->default_kind &&
+        was->default_value.kind == column->default_value.kind &&
+        value_compare_total(&was->default_value, &column->default_value, COLLATION_BINARY) == 0)
+        return false;
+    for (uint32_t i = 0; i < alter->old->column_count; i++) {
+        const struct parse_input input = {.text = alter->old->columns[i].default_text};
+        struct parse_result parsed;
+        if ((alter->old->columns[i].options & COLUMN_GENERATED) == 0) continue;
+        const struct arena_mark mark = arena_mark(alter->table.arena);
+        const bool is_read = parse_expression(alter->table.arena, &input, &parsed) == STATUS_OK &&
+                             takes_default(parsed.expr, was->name);
+        arena_release(alter->table.arena, &mark);
+        if (is_read) return true;
+        waiter_count(alter->table.session->waiter, input.text.size);
+    }
+    return false;
+}
 
 /* Returns whether the type `to` holds each value of the old column unchanged, apart from its
  * character set. */
@@ -60,7 +91,7 @@ static bool is_unchanged(const struct ddl_alter *alter, const struct column_defi
 static bool reads_alike(const struct ddl_alter *alter, uint32_t place, const uint8_t *changed) {
     const struct column_definition *column = &alter->table.columns[place];
     const int32_t source = alter->sources[place];
-    if (source < 0) return false;
+    if (source < 0 || alter_changes_read_default(alter, place)) return false;
     const struct column_definition *was = &alter->old->columns[source];
     return slice_equal_nocase(was->name, column->name) &&
            was->type.collation == column->type.collation &&

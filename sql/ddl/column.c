@@ -153,15 +153,11 @@ static enum status set_generated(struct ddl_table *table, const struct ast_colum
 static enum status set_attributes(struct ddl_table *table, const struct ast_column *ast,
                                   struct column_definition *out) {
     bool is_serial = ast->type->kind == AST_TYPE_SERIAL;
-    bool is_number = column_kind_is_integer(out->type.kind) || out->type.kind == COLUMN_FLOAT ||
-                     out->type.kind == COLUMN_DOUBLE;
     if (ast->is_auto_increment || is_serial) {
-        if (!is_number)
+        if (!column_kind_is_integer(out->type.kind))
             return diagnostics_error(table->diagnostics, ER_WRONG_FIELD_SPEC,
                                      ddl_text(table, ast->name));
         if (ast->default_value != NULL) return refuse_default(table, out);
-        if (!column_kind_is_integer(out->type.kind))
-            return diagnostics_unsupported(table->diagnostics, "AUTO_INCREMENT of FLOAT or DOUBLE");
         out->options |= COLUMN_AUTO_INCREMENT;
         out->type.flags |= COLUMN_NOT_NULL;
         out->default_kind = DEFAULT_NONE;
@@ -173,11 +169,10 @@ static enum status set_attributes(struct ddl_table *table, const struct ast_colu
         out->options |= COLUMN_ON_UPDATE_NOW;
     }
     if (ast->visible == AST_NO) out->options |= COLUMN_INVISIBLE;
-    if (charset_length(CHARSET_UTF8MB4, ast->comment) > 1024)
-        return diagnostics_error(table->diagnostics, ER_TOO_LONG_FIELD_COMMENT,
-                                 ddl_text(table, ast->name), 1024ul);
-    out->comment = arena_copy(table->arena, ast->comment);
-    return ndb_comment_check_column(table, out->comment);
+    out->comment = ast->comment;
+    enum status status =
+        ddl_comment_fit(table, ER_TOO_LONG_FIELD_COMMENT, ast->name, &out->comment);
+    return status == STATUS_OK ? ndb_comment_check_column(table, out->comment) : status;
 }
 
 /* Applies default_collation_for_utf8mb4 and explicit_defaults_for_timestamp to a column's type. */
@@ -254,8 +249,9 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
     apply_session(table->session, ast, &out->type);
     ddl_warn_of_collation(table, out);
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;
-    if (ast->null == AST_NULL_ALLOWED && ast->is_primary)
-        return diagnostics_error(table->diagnostics, ER_PRIMARY_CANT_HAVE_NULL);
+    if (out->type.kind == COLUMN_YEAR && ast->type->has_length && ast->type->length != 4 &&
+        !ddl_was_accepted(table))
+        return diagnostics_error(table->diagnostics, ER_INVALID_YEAR_COLUMN_LENGTH);
     if (!column_type_is_nullable(&out->type)) out->default_kind = DEFAULT_NONE;
     if (ast->default_value != NULL) {
         status = ddl_column_default(table, ast->default_value, out);
@@ -283,10 +279,14 @@ enum status ddl_column_push(struct ddl_table *table, const struct column_definit
 enum status ddl_column_add(struct ddl_table *table, const struct ast_column *ast) {
     struct column_definition made;
     enum status status = ddl_column_make(table, ast, &made);
-    if (status == STATUS_OK) status = ddl_column_push(table, &made);
-    if (status != STATUS_OK) return status;
-    uint32_t place = table->column_count - 1;
-    if (ast->null == AST_NULL_ALLOWED && place < 64) table->explicit_null |= (uint64_t)1 << place;
+    return status == STATUS_OK ? ddl_column_push(table, &made) : status;
+}
+
+enum status ddl_column_check_null(struct ddl_table *table, const struct ast_column *ast) {
+    if (ast->null != AST_NULL_ALLOWED || ddl_was_accepted(table)) return STATUS_OK;
+    for (uint32_t i = 0; i < table->primary.part_count; i++)
+        if (slice_equal_nocase(table->columns[table->primary.parts[i].column].name, ast->name))
+            return diagnostics_error(table->diagnostics, ER_PRIMARY_CANT_HAVE_NULL);
     return STATUS_OK;
 }
 

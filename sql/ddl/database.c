@@ -74,12 +74,16 @@ static uint16_t server_collation(struct session *session) {
     return collation_find_name(value_slice(&name))->id;
 }
 
+static enum status check_name(struct session *session, struct slice name) {
+    if (!ddl_name_is_malformed(name)) return ddl_name_fits(session, name);
+    return diagnostics_error(session->frame->diagnostics, ER_WRONG_DB_NAME,
+                             session_text(session, name));
+}
+
 static enum status create(struct session *session, const struct ast_database *ast) {
     struct database_options stored = {.collation = server_collation(session)};
     const char *name = arena_text(session->frame->arena, ast->name);
-    if (ast->name.data[ast->name.size - 1] == ' ')
-        return diagnostics_error(session->frame->diagnostics, ER_WRONG_DB_NAME, name);
-    enum status status = ddl_name_fits(session, ast->name);
+    enum status status = check_name(session, ast->name);
     if (status == STATUS_OK)
         status = ddl_database_collation(session, &ast->options, &stored.collation);
     /* A dump names the quotas, and a tenant must be able to load it into its database. */
@@ -192,6 +196,8 @@ static enum status drop(struct session *session, const struct ast_database *ast)
     status = schema_has_database(session->schema, ast->name)
                  ? ddl_change_locked(session, DDL_LOCK_WHOLE, SLICE_EMPTY, &change)
                  : STATUS_NOT_FOUND;
+    if (status == STATUS_NOT_FOUND && check_name(session, ast->name) != STATUS_OK)
+        return STATUS_INVALID;
     if (status == STATUS_NOT_FOUND && ast->if_exists) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_DB_DROP_EXISTS, name);
         return STATUS_OK;

@@ -66,8 +66,8 @@ struct ddl_table {
     /* The columns of the option SHARD_KEY, if the table has it. The name of a column that the
      * statement drops is empty. */
     struct ast_identifiers shard_key;
-    /* One bit for each of the first 64 columns, set if it was declared NULL explicitly. */
-    uint64_t explicit_null;
+    /* The character set of the statement's options CHARACTER SET and COLLATE, or NULL. */
+    const struct charset *named_charset;
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
     bool names_collation;       /* The statement has the table option COLLATE. */
@@ -137,6 +137,13 @@ MUST_USE enum status ddl_table_finish(struct ddl_table *table,
 int32_t ddl_table_find(const struct ddl_table *table, struct slice column);
 /* Returns a NUL-terminated copy of `text`, for an error message. */
 const char *ddl_text(const struct ddl_table *table, struct slice text);
+/* Returns whether the statement has already succeeded on another server. An older release accepts
+ * more definitions, and a standby or a restore must not stop at one of them. */
+bool ddl_was_accepted(const struct ddl_table *table);
+/* Copies the comment of `owner` into the table's arena. One that is too long fails with `error` in
+ * strict mode, and is otherwise cut with a warning. */
+MUST_USE enum status ddl_comment_fit(struct ddl_table *table, enum mysql_error error,
+                                     struct slice owner, struct slice *comment_io);
 /* Applies a table option such as ENGINE, CHARSET or COMMENT. Fails with ER_NOT_SUPPORTED_YET (1235)
  * for an option whose effect Tessera cannot provide. */
 MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option);
@@ -189,6 +196,9 @@ MUST_USE enum status ddl_column_add(struct ddl_table *table, const struct ast_co
 MUST_USE enum status ddl_column_push(struct ddl_table *table,
                                      const struct column_definition *column);
 MUST_USE enum status ddl_column_keys(struct ddl_table *table, const struct ast_column *ast);
+/* Fails with ER_PRIMARY_CANT_HAVE_NULL (1171) if the column is declared NULL and is in the primary
+ * key. Call it once the statement has added all its keys. */
+MUST_USE enum status ddl_column_check_null(struct ddl_table *table, const struct ast_column *ast);
 MUST_USE enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *ast,
                                         struct column_definition *column);
 /* Gives a spatial type the attribute SRID. */
@@ -223,7 +233,7 @@ int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name);
 MUST_USE enum status ddl_foreign_keys_finish(struct ddl_table *table,
                                              struct table_definition *definition);
 /* Checks that `parent` fits the foreign keys that already reference the unused name which it is
- * about to get. */
+ * about to get, and that the generated names of its constraints stay valid. */
 MUST_USE enum status ddl_foreign_keys_check_rename(struct session *session,
                                                    const struct table_definition *parent,
                                                    struct slice database, struct slice name);
@@ -285,6 +295,8 @@ bool ddl_is_word_list(const struct column_definition *column);
 /* Returns whether a FULLTEXT key includes the column. */
 bool ddl_full_text_has(const struct ddl_table *table, uint32_t column);
 MUST_USE enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key);
+/* Checks the name of a new or renamed index. */
+MUST_USE enum status ddl_index_check_name(struct ddl_table *table, struct slice given);
 /* Adds the implicit index for the FOREIGN KEY clause `key`. */
 MUST_USE enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key *key);
 /* Drops the implicit indexes that other keys make redundant, names the unnamed keys, and checks all
@@ -401,6 +413,8 @@ MUST_USE enum status ddl_select_create(struct ddl_table *table,
 
 /* Fails with ER_TOO_LONG_IDENT (1059) if the name has more than 64 characters. */
 MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
+/* Returns whether MySQL calls the name of a table or database incorrect, not merely too long. */
+bool ddl_name_is_malformed(struct slice name);
 /* Checks the name of a new table or view as ddl_name_fits does. It also fails with
  * ER_WRONG_TABLE_NAME (1103) if the name ends with a space, because such names are reserved for the
  * server's hidden tables. */

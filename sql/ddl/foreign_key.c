@@ -2,8 +2,7 @@
  *
  * A foreign key is stored in the child's definition and refers to its parent by name. With
  * foreign_key_checks = 0 the parent may be created later or dropped. foreign_key_fit.c
- * checks a finished definition against the tables at the other ends. The action SET DEFAULT fails
- * with ER_CANNOT_ADD_FOREIGN (1215).
+ * checks a finished definition against the tables at the other ends.
  *
  *   (DDL-FOREIGN-KEY-1) ALTER TABLE checks the existing rows, either in sql/ddl/validation.c or
  *       while it copies them.
@@ -69,17 +68,17 @@ static enum status name_foreign_key(struct ddl_table *table, struct slice given,
     return diagnostics_error(table->diagnostics, ER_FK_DUP_NAME, ddl_text(table, out->name));
 }
 
-static enum status action_make(struct ddl_table *table, enum ast_foreign_key_action ast,
-                               uint8_t *out) {
+static uint8_t action_make(struct ddl_table *table, enum ast_foreign_key_action ast) {
     static const uint8_t actions[] = {[AST_ACTION_UNSET] = FOREIGN_KEY_NO_ACTION,
                                       [AST_ACTION_RESTRICT] = FOREIGN_KEY_RESTRICT,
                                       [AST_ACTION_CASCADE] = FOREIGN_KEY_CASCADE,
                                       [AST_ACTION_SET_NULL] = FOREIGN_KEY_SET_NULL,
-                                      [AST_ACTION_NO_ACTION] = FOREIGN_KEY_NO_ACTION};
+                                      [AST_ACTION_NO_ACTION] = FOREIGN_KEY_NO_ACTION,
+                                      [AST_ACTION_SET_DEFAULT] = FOREIGN_KEY_RESTRICT};
     if (ast == AST_ACTION_SET_DEFAULT)
-        return diagnostics_error(table->diagnostics, ER_CANNOT_ADD_FOREIGN);
-    *out = actions[ast];
-    return STATUS_OK;
+        diagnostics_warn_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "The action SET DEFAULT works as RESTRICT, as in InnoDB");
+    return actions[ast];
 }
 
 static enum status columns_make(struct ddl_table *table, const struct ast_key *key,
@@ -192,9 +191,11 @@ enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *k
     if (table->foreign_key_count == TABLE_FOREIGN_KEY_MAX)
         return diagnostics_unsupported_count(table->diagnostics, TABLE_FOREIGN_KEY_MAX,
                                              "foreign keys in one table");
-    enum status status = name_foreign_key(table, key->constraint, &made);
-    if (status == STATUS_OK) status = action_make(table, ast->on_delete, &made.on_delete);
-    if (status == STATUS_OK) status = action_make(table, ast->on_update, &made.on_update);
+    made.on_delete = action_make(table, ast->on_delete);
+    made.on_update = action_make(table, ast->on_update);
+    enum status status = ddl_check_table_name(table->session, made.table);
+    if (status == STATUS_OK) status = ddl_name_fits(table->session, database);
+    if (status == STATUS_OK) status = name_foreign_key(table, key->constraint, &made);
     if (status == STATUS_OK) status = columns_make(table, key, &made);
     if (status != STATUS_OK) return status;
     made.database = arena_copy(table->arena, database);

@@ -372,12 +372,43 @@ static enum status check_children(const struct ddl_table *table,
     return status;
 }
 
+static enum status check_generated_name(const struct ddl_table *renamed, uint64_t table_id,
+                                        enum constraint_kind kind, struct slice name) {
+    const uint64_t owner =
+        schema_constraint(renamed->session->schema, renamed->definition.database, kind, name);
+    if (owner == 0 || owner == table_id) return ddl_name_fits(renamed->session, name);
+    return diagnostics_error(renamed->diagnostics,
+                             kind == CONSTRAINT_CHECK ? ER_CHECK_CONSTRAINT_DUP_NAME
+                                                      : ER_FK_DUP_NAME,
+                             ddl_text(renamed, name));
+}
+
+/* Generated names follow the table's name. With a long or a taken one, a dump would not load. */
+static enum status check_generated_names(const struct ddl_table *renamed,
+                                         const struct table_definition *table) {
+    const struct slice name = renamed->definition.name;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < table->foreign_key_count && status == STATUS_OK; i++)
+        if (table->foreign_keys[i].ordinal != 0)
+            status = check_generated_name(
+                renamed, table->id, CONSTRAINT_FOREIGN_KEY,
+                table_foreign_key_name(name, table->foreign_keys[i].ordinal, renamed->arena));
+    for (uint32_t i = 0; i < table->check_count && status == STATUS_OK; i++)
+        if (table->checks[i].ordinal != 0)
+            status = check_generated_name(
+                renamed, table->id, CONSTRAINT_CHECK,
+                table_check_name(name, table->checks[i].ordinal, renamed->arena));
+    return status;
+}
+
 enum status ddl_foreign_keys_check_rename(struct session *session,
                                           const struct table_definition *parent,
                                           struct slice database, struct slice name) {
     struct ddl_table table;
     ddl_table_open(&table, session, database, name);
-    return check_children(&table, parent, database, name);
+    enum status status =
+        ddl_was_accepted(&table) ? STATUS_OK : check_generated_names(&table, parent);
+    return status == STATUS_OK ? check_children(&table, parent, database, name) : status;
 }
 
 enum status ddl_foreign_keys_finish(struct ddl_table *table, struct table_definition *definition) {

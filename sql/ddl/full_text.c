@@ -238,7 +238,7 @@ static enum status part_make(struct ddl_table *table, const struct ast_key_part 
                              struct index_definition *index) {
     if (ast->expr != NULL)
         return diagnostics_error(table->diagnostics, ER_FULLTEXT_FUNCTIONAL_INDEX);
-    if (ast->descending)
+    if (ast->has_order && !ddl_was_accepted(table))
         return diagnostics_error(table->diagnostics, ER_WRONG_USAGE, "spatial/fulltext/hash index",
                                  "explicit index order");
     struct index_part *parts = (struct index_part *)(uintptr_t)index->parts;

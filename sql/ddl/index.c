@@ -15,8 +15,7 @@
 #include "row/table/implicit_index.h"
 #include "sql/common/sql_mode.h"
 
-#define INDEX_COMMENT_CHARS_MAX 1024
-#define FUNCTIONAL_NAME         SLICE_LITERAL("functional_index")
+#define FUNCTIONAL_NAME SLICE_LITERAL("functional_index")
 
 bool ddl_index_has_expression(const struct index_definition *index) {
     for (uint32_t i = 0; i < index->part_count; i++)
@@ -64,6 +63,13 @@ static enum status part_make(struct ddl_table *table, const struct ast_key *key,
     int32_t place = ddl_table_find(table, ast->column);
     if (place < 0)
         return diagnostics_error(table->diagnostics, ER_KEY_COLUMN_DOES_NOT_EXITS,
+                                 ddl_text(table, ast->column));
+    const struct column_type *type = &table->columns[place].type;
+    const bool has_no_room =
+        column_kind_is_string(type->kind) && !column_kind_is_blob(type->kind) && type->length == 0;
+    if (ast->length == 0 && (ast->has_length || has_no_room) && !ddl_was_accepted(table))
+        return diagnostics_error(table->diagnostics,
+                                 ast->has_length ? ER_KEY_PART_0 : ER_WRONG_KEY_COLUMN,
                                  ddl_text(table, ast->column));
     out->column = (uint16_t)place;
     return part_prefix(table, &table->columns[place], ast->length, &out->prefix_chars);
@@ -120,10 +126,9 @@ static enum status parts_make(struct ddl_table *table, const struct ast_key *key
 
 /* ---- keys ---- */
 
-/* Makes `parts` the primary key, and its columns NOT NULL. A column that was explicitly declared
- * NULL is refused. */
+/* Makes `parts` the primary key, and its columns NOT NULL. */
 static enum status primary_add(struct ddl_table *table, const struct ast_key *key,
-                               struct index_part *parts) {
+                               struct index_part *parts, struct slice comment) {
     if (table->primary.part_count > 0)
         return diagnostics_error(table->diagnostics, ER_MULTIPLE_PRI_KEY);
     if (key->visible == AST_NO)
@@ -133,10 +138,8 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
         if (column->options & COLUMN_GENERATED_VIRTUAL)
             return diagnostics_error(table->diagnostics, ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN,
                                      "Defining a virtual generated column as primary key");
-        bool said_null = parts[i].column < 64 && (table->explicit_null >> parts[i].column & 1) != 0;
         bool is_null =
             column->default_kind == DEFAULT_VALUE && column_type_is_nullable(&column->type);
-        if (said_null) return diagnostics_error(table->diagnostics, ER_PRIMARY_CANT_HAVE_NULL);
         if (is_null && value_is_null(&column->default_value)) column->default_kind = DEFAULT_NONE;
         column->type.flags |= COLUMN_NOT_NULL;
     }
@@ -146,11 +149,11 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
                                                .names_hash = key->method == AST_KEY_HASH,
                                                .part_count = (uint16_t)key->parts.count,
                                                .parts = parts,
-                                               .comment = arena_copy(table->arena, key->comment)};
+                                               .comment = comment};
     return STATUS_OK;
 }
 
-static enum status name_check(struct ddl_table *table, struct slice given) {
+enum status ddl_index_check_name(struct ddl_table *table, struct slice given) {
     if (slice_equal_nocase(given, SLICE_LITERAL("PRIMARY")))
         return diagnostics_error(table->diagnostics, ER_WRONG_NAME_FOR_INDEX,
                                  ddl_text(table, given));
@@ -186,22 +189,20 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     enum status status = key->kind == AST_KEY_FULLTEXT    ? ddl_full_text_parts(table, key, &made)
                          : ddl_key_is_spatial(table, key) ? ddl_spatial_parts(table, key, &made)
                                                           : parts_make(table, key, &parts);
+    made.comment = key->comment;
+    if (status == STATUS_OK)
+        status = ddl_comment_fit(table, ER_TOO_LONG_INDEX_COMMENT, key->name, &made.comment);
     if (status != STATUS_OK) return status;
-    if (charset_length(CHARSET_UTF8MB4, key->comment) > INDEX_COMMENT_CHARS_MAX)
-        return diagnostics_error(table->diagnostics, ER_TOO_LONG_INDEX_COMMENT,
-                                 ddl_text(table, key->name),
-                                 (unsigned long)INDEX_COMMENT_CHARS_MAX);
-    if (key->kind == AST_KEY_PRIMARY) return primary_add(table, key, parts);
+    if (key->kind == AST_KEY_PRIMARY) return primary_add(table, key, parts, made.comment);
     /* Each foreign key may have added an implicit index that will not stay. */
     if (table->index_count >= 2 * INDEXES_MAX + table->foreign_key_count)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);
     made.name = arena_copy(table->arena, key->name.size > 0 ? key->name : key->constraint);
-    status = name_check(table, made.name);
+    status = ddl_index_check_name(table, made.name);
     if (status != STATUS_OK) return status;
     made.is_invisible = key->visible == AST_NO;
     made.names_btree = key->method == AST_KEY_BTREE;
     made.names_hash = key->method == AST_KEY_HASH;
-    made.comment = arena_copy(table->arena, key->comment);
     if (parts != NULL) made.part_count = (uint16_t)key->parts.count;
     if (parts != NULL) made.parts = parts;
     status = global_set(table, key, &made);
@@ -213,7 +214,7 @@ enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key
     struct slice name = key->constraint.size > 0 ? key->constraint : key->name;
     struct index_part *parts;
     enum status status = parts_make(table, key, &parts);
-    if (status == STATUS_OK) status = name_check(table, name);
+    if (status == STATUS_OK) status = ddl_index_check_name(table, name);
     if (status != STATUS_OK) return status;
     /* As in MySQL, the order of a part is accepted, but the index is always ascending. */
     for (uint32_t i = 0; i < key->parts.count; i++)

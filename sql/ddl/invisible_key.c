@@ -67,7 +67,9 @@ enum status ddl_invisible_key_check(const struct ddl_alter *alter) {
     if (!invisible_key_exists(alter->old)) return STATUS_OK;
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (alter->sources[i] != 0) continue;
-        if (i != 0 || !invisible_key_fits_column(&table->columns[0]))
+        if (i != 0 || !invisible_key_fits_column(&table->columns[0]) ||
+            (table->columns[0].default_kind != alter->old->columns[0].default_kind &&
+             !ddl_was_accepted(table)))
             return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_ALTER_NOT_ALLOWED);
         if (!invisible_key_fits_index(&table->primary))
             return diagnostics_error(table->diagnostics, ER_DROP_PK_COLUMN_TO_DROP_GIPK);

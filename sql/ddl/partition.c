@@ -16,6 +16,8 @@
  *       shard key, so rows that share it are stored in the same shard. On an NDB table the
  *       clause does nothing else (shard_clause.c).
  */
+#include "base/format_level.h"
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "sql/ddl/ndb.h"
 
@@ -263,7 +265,7 @@ static enum status type_expression(struct ddl_table *table, struct ddl_partition
 static enum status by_expression(struct ddl_table *table, const struct ast_expr *ast,
                                  struct ddl_partitioning *out) {
     struct buffer text = buffer_of(table->arena);
-    enum status status = check_expression(table, ast);
+    enum status status = value_varies(ast) ? refuse_varying(table) : check_expression(table, ast);
     if (status != STATUS_OK) return status;
     if (!names_column(ast)) return refuse(table, ER_WRONG_EXPR_IN_PARTITION_FUNC_ERROR);
     ast_print_expr(&text, ast);
@@ -273,14 +275,25 @@ static enum status by_expression(struct ddl_table *table, const struct ast_expr 
 
 /* ---- columns ---- */
 
-static bool is_allowed_column(const struct ddl_partitioning *partitioning,
+#define PARTITION_KEY_BYTES_MAX 4096
+
+/* Release 0.9.0 could not alter a table that is partitioned by BIT, TIME or a unique key. */
+static bool is_upgraded(const struct ddl_table *table) {
+    return cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_10;
+}
+
+static bool is_allowed_column(const struct ddl_table *table,
+                              const struct ddl_partitioning *partitioning,
                               const struct column_type *type) {
     uint8_t kind = type->kind;
     if (partitioning->made.kind == PARTITION_BY_KEY) return kind != COLUMN_JSON;
-    if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0) return is_integer_type(type);
+    if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0)
+        return is_integer_type(type) ||
+               (kind == COLUMN_BIT && partitioning->made.kind != PARTITION_BY_HASH &&
+                is_upgraded(table));
     bool is_short = column_kind_is_string(kind) && !column_kind_is_blob(kind);
     return column_kind_is_integer(kind) || is_short || kind == COLUMN_DATE ||
-           kind == COLUMN_DATETIME;
+           kind == COLUMN_DATETIME || (kind == COLUMN_TIME && is_upgraded(table));
 }
 
 static enum status check_column(const struct ddl_table *table,
@@ -297,10 +310,8 @@ static enum status check_column(const struct ddl_table *table,
             return diagnostics_error(table->diagnostics, ER_SAME_NAME_PARTITION_FIELD,
                                      ddl_text(table, name));
     const struct column_type *type = &table->columns[column].type;
-    bool is_key = partitioning->made.kind == PARTITION_BY_KEY;
-    if (is_key && column_kind_is_blob(type->kind))
-        return refuse(table, ER_BLOB_FIELD_IN_PART_FUNC_ERROR);
-    if (is_allowed_column(partitioning, type)) return STATUS_OK;
+    if (column_kind_is_blob(type->kind)) return refuse(table, ER_BLOB_FIELD_IN_PART_FUNC_ERROR);
+    if (is_allowed_column(table, partitioning, type)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD,
                              ddl_text(table, name));
 }
@@ -312,17 +323,34 @@ static enum status by_names(struct ddl_table *table, const struct ast_identifier
                                  "list of partition fields");
     out->made.column_count = (uint16_t)columns->count;
     out->names = arena_array(table->arena, struct slice, columns->count);
+    uint64_t bytes = 0;
     for (uint32_t i = 0; i < columns->count; i++) {
         out->names[i] = arena_copy(table->arena, columns->items[i]);
         enum status status = check_column(table, out, i);
         if (status != STATUS_OK) return status;
+        bytes +=
+            column_type_key_bytes(&table->columns[ddl_table_find(table, out->names[i])].type, 0);
     }
-    return STATUS_OK;
+    if (bytes <= PARTITION_KEY_BYTES_MAX || ddl_was_accepted(table)) return STATUS_OK;
+    return refuse(table, ER_PARTITION_FIELDS_TOO_LONG);
+}
+
+/* Returns whether InnoDB would use the key in place of a missing primary key. */
+static bool stands_for_primary(const struct ddl_table *table, const struct index_definition *key) {
+    for (uint32_t i = 0; i < key->part_count; i++)
+        if (ddl_part_is_expression(&key->parts[i]) || key->parts[i].prefix_chars != 0 ||
+            column_type_is_nullable(&table->columns[key->parts[i].column].type))
+            return false;
+    return key->kind == INDEX_UNIQUE;
 }
 
 /* Handles PARTITION BY KEY (), which uses the columns of the primary key. */
 static enum status by_primary(struct ddl_table *table, struct ddl_partitioning *out) {
     const struct index_definition *key = &table->primary;
+    for (uint32_t i = 0; i < table->index_count && key->part_count == 0; i++)
+        if (stands_for_primary(table, &table->indexes[i]) && !table->definition.is_ndb &&
+            is_upgraded(table))
+            key = &table->indexes[i];
     if (key->part_count == 0 && !table->definition.is_ndb)
         return refuse(table, ER_FIELD_NOT_FOUND_PART_ERROR);
     out->made.flags |= PARTITIONING_PRIMARY;

@@ -170,6 +170,7 @@ static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *a
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);
     uint32_t width = partitioning_width(made), first = 0, count = action->names.count * width;
     if (count == 0) return refuse(alter, ER_REORG_NO_PARAM_ERROR);
+    if (count > made->count) return refuse(alter, ER_REORG_PARTITION_NOT_EXIST);
     enum status status = mark_whole(alter, &action->names, "REORGANIZE", marks);
     if (status != STATUS_OK) return status;
     if (is_hashed(made) && count != action->partitions.count)

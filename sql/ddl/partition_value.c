@@ -106,6 +106,10 @@ static enum status take_bound(const struct partition_builder *list, const struct
                               struct partition_definition *out) {
     uint32_t column_count = list->partitioning->made.column_count;
     bool is_bare_max = row->count == 1 && row->items[0] == NULL;
+    /* MySQL's parser knows the number of columns only in PARTITION BY, not in ADD PARTITION. */
+    if (row->count < column_count && has_columns(list) && list->partitioning->made.count == 0)
+        return diagnostics_error_text(list->table->diagnostics, ER_PARSE_ERROR,
+                                      "Inconsistency in usage of column lists for partitioning");
     if (row->count != column_count && !(is_bare_max && !has_columns(list)))
         return has_columns(list)
                    ? refuse(list->table, ER_PARTITION_COLUMN_LIST_ERROR)
@@ -117,7 +121,7 @@ static enum status take_bound(const struct partition_builder *list, const struct
         out->value_count++;
     }
     out->values = values;
-    bool is_early = out->value_count == 0 && !list->is_last;
+    bool is_early = out->value_count == 0 && !list->is_last && !has_columns(list);
     return is_early ? refuse(list->table, ER_PARTITION_MAXVALUE_ERROR) : STATUS_OK;
 }
 
@@ -131,6 +135,22 @@ static void null_first(struct value *values, uint32_t count) {
     }
 }
 
+/* MySQL finds the faults of a single value in its parser. */
+static enum status check_listed(const struct partition_builder *list, const struct ast_exprs *row) {
+    const uint32_t column_count = list->partitioning->made.column_count;
+    const char *fault = NULL;
+    if (row->items[0] == NULL)
+        fault = "Cannot use MAXVALUE as value in VALUES IN";
+    else if (row->count == 1 && row == list->ast->values.items && row->items[0]->is_parenthesised &&
+             !ddl_was_accepted(list->table))
+        fault = "Row expressions in VALUES IN only allowed for multi-field column partitioning";
+    if (fault != NULL)
+        return diagnostics_error_text(list->table->diagnostics, ER_PARSE_ERROR, "%s", fault);
+    if (row->count == column_count) return STATUS_OK;
+    return refuse(list->table, column_count == 1 ? ER_ROW_SINGLE_PARTITION_FIELD_ERROR
+                                                 : ER_PARTITION_COLUMN_LIST_ERROR);
+}
+
 static enum status take_listed(const struct partition_builder *list,
                                struct partition_definition *out) {
     const struct ast_rows *rows = &list->ast->values;
@@ -139,14 +159,10 @@ static enum status take_listed(const struct partition_builder *list,
         arena_array(list->table->arena, struct value, (size_t)rows->count * column_count);
     for (uint32_t i = 0; i < rows->count; i++) {
         const struct ast_exprs *row = &rows->items[i];
-        if (row->count != column_count)
-            return refuse(list->table, column_count == 1 ? ER_ROW_SINGLE_PARTITION_FIELD_ERROR
-                                                         : ER_PARTITION_COLUMN_LIST_ERROR);
-        for (uint32_t c = 0; c < column_count; c++) {
-            if (row->items[c] == NULL) return refuse(list->table, ER_MAXVALUE_IN_VALUES_IN);
-            enum status status = take_value(list, row->items[c], c, &values[out->value_count++]);
-            if (status != STATUS_OK) return status;
-        }
+        enum status status = check_listed(list, row);
+        for (uint32_t c = 0; c < column_count && status == STATUS_OK; c++)
+            status = take_value(list, row->items[c], c, &values[out->value_count++]);
+        if (status != STATUS_OK) return status;
     }
     out->values = values;
     if (!has_columns(list)) null_first(values, out->value_count);

@@ -50,8 +50,6 @@ static void keys_follow(struct ddl_table *table, const int32_t *new_places) {
     table->index_count = kept;
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
         foreign_key_follow(table, &table->foreign_keys[i], new_places);
-    /* The bits of explicit_null are indexed by column position, and the positions have changed. */
-    table->explicit_null = 0;
 }
 
 void ddl_place_move(struct ddl_alter *alter, uint32_t from, uint32_t to) {

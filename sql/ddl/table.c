@@ -22,6 +22,10 @@ const char *ddl_text(const struct ddl_table *table, struct slice text) {
     return arena_text(table->arena, text);
 }
 
+bool ddl_was_accepted(const struct ddl_table *table) {
+    return ddl_is_replicated(table->session) || table->session->history_tag.size > 0;
+}
+
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,
                     struct slice name) {
     *table = (struct ddl_table){.session = session,
@@ -310,6 +314,8 @@ static enum status add_elements(struct ddl_table *table, const struct ast_create
         status = ddl_column_imply_default(table, i);
     for (uint32_t i = 0; i < elements->keys.count && status == STATUS_OK; i++)
         status = ddl_index_add(table, elements->keys.items[i]);
+    for (uint32_t i = 0; i < elements->columns.count && status == STATUS_OK; i++)
+        status = ddl_column_check_null(table, elements->columns.items[i]);
     return status == STATUS_OK ? ddl_checks_create(table, elements) : status;
 }
 
@@ -393,8 +399,14 @@ enum status ddl_name_fits(struct session *session, struct slice name) {
                              arena_text(session->frame->arena, name));
 }
 
+bool ddl_name_is_malformed(struct slice name) {
+    return name.size == 0 || name.data[name.size - 1] == ' ' ||
+           (name.size > 3 * IDENTIFIER_CHARS_MAX &&
+            charset_length(CHARSET_UTF8MB4, name) > IDENTIFIER_CHARS_MAX);
+}
+
 enum status ddl_check_table_name(struct session *session, struct slice name) {
-    if (name.size == 0 || name.data[name.size - 1] == ' ')
+    if (ddl_name_is_malformed(name))
         return diagnostics_error(session->frame->diagnostics, ER_WRONG_TABLE_NAME,
                                  arena_text(session->frame->arena, name));
     return ddl_name_fits(session, name);

@@ -5,6 +5,7 @@
  * (sql/common/storage_option.h). An option that promises something which Tessera does not do, such
  * as encryption without a master key, is refused.
  */
+#include "base/text.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/tablespace.h"
 #include "sql/common/byte_size.h"
@@ -14,6 +15,7 @@
 #include "sql/session/encryption.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
+#define COMMENT_CHARS_MAX       1024 /* for a column or an index */
 
 /* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
@@ -40,10 +42,24 @@ static enum status refuse_unsupported(struct ddl_table *table, const struct ast_
 
 /* ---- options with fields of their own ---- */
 
+/* Refuses an option whose character set is not that of an earlier option of the statement. */
+static enum status name_charset(struct ddl_table *table, const struct ast_option *option,
+                                uint16_t collation) {
+    const struct charset *earlier = table->named_charset, *named = collation_charset(collation);
+    table->named_charset = named;
+    if (earlier == NULL || earlier == named || ddl_was_accepted(table)) return STATUS_OK;
+    if (option->kind == AST_OPTION_COLLATE)
+        return diagnostics_error(table->diagnostics, ER_COLLATION_CHARSET_MISMATCH,
+                                 collation_find(collation)->name, earlier->name);
+    return diagnostics_error(table->diagnostics, ER_CONFLICTING_DECLARATIONS, "CHARACTER SET ",
+                             earlier->name, "CHARACTER SET ", named->name);
+}
+
 static enum status apply_collation(struct ddl_table *table, const struct ast_option *option) {
     struct ast_options one = {.items = (struct ast_option *)option, .count = 1};
     uint16_t collation = table->definition.collation;
     enum status status = ddl_database_collation(table->session, &one, &collation);
+    if (status == STATUS_OK) status = name_charset(table, option, collation);
     table->names_collation |= option->kind == AST_OPTION_COLLATE;
     /* A character set after a COLLATE of that set does not replace the collation by its default. */
     if (option->kind == AST_OPTION_COLLATE || !table->names_collation ||
@@ -61,16 +77,30 @@ static enum status apply_auto_id_cache(struct ddl_table *table, const struct ast
     return STATUS_OK;
 }
 
+enum status ddl_comment_fit(struct ddl_table *table, enum mysql_error error, struct slice owner,
+                            struct slice *comment_io) {
+    const bool is_of_table = error == ER_TOO_LONG_TABLE_COMMENT;
+    const unsigned long chars_max = is_of_table ? TABLE_COMMENT_CHARS_MAX : COMMENT_CHARS_MAX;
+    if (charset_length(CHARSET_UTF8MB4, *comment_io) > chars_max) {
+        /* A cut could remove an option that is in force (NDB-COMMENT-2). */
+        if ((table->session->settings->eval_mode & EVAL_STRICT) != 0 ||
+            (is_of_table && text_mentions(*comment_io, "ndb_table=")))
+            return diagnostics_error(table->diagnostics, error, ddl_text(table, owner), chars_max);
+        diagnostics_warn(table->diagnostics, CONDITION_WARNING, error, ddl_text(table, owner),
+                         chars_max);
+        comment_io->size = charset_offset(CHARSET_UTF8MB4, *comment_io, chars_max);
+    }
+    *comment_io = arena_copy(table->arena, *comment_io);
+    return STATUS_OK;
+}
+
 static enum status apply_comment(struct ddl_table *table, const struct ast_option *option) {
     struct table_definition *definition = &table->definition;
     definition->comment = arena_copy(table->arena, option->value);
     enum status status = ndb_comment_apply(table);
     if (status != STATUS_OK) return status;
-    if (charset_length(CHARSET_UTF8MB4, definition->comment) <= TABLE_COMMENT_CHARS_MAX)
-        return STATUS_OK;
-    return diagnostics_error(table->diagnostics, ER_TOO_LONG_TABLE_COMMENT,
-                             ddl_text(table, definition->name),
-                             (unsigned long)TABLE_COMMENT_CHARS_MAX);
+    return ddl_comment_fit(table, ER_TOO_LONG_TABLE_COMMENT, definition->name,
+                           &definition->comment);
 }
 
 static enum status apply_engine(struct ddl_table *table, const struct ast_option *option) {
@@ -104,6 +134,14 @@ static const char *number_text(struct ddl_table *table, uint64_t number) {
 
 static enum status keep_number(struct ddl_table *table, const struct ast_option *option) {
     return keep(table, option, number_text(table, option->number));
+}
+
+/* Stores a number of 16 bits. STATS_SAMPLE_PAGES is removed by DEFAULT, and cannot be 0. */
+static enum status keep_short(struct ddl_table *table, const struct ast_option *option) {
+    const uint64_t least = option->kind == AST_OPTION_STATS_SAMPLE_PAGES && option->value.size > 0;
+    if ((option->number < least || option->number > UINT16_MAX) && !ddl_was_accepted(table))
+        return report_syntax(table, option->value);
+    return keep_number(table, option);
 }
 
 static enum status keep_flag(struct ddl_table *table, const struct ast_option *option) {

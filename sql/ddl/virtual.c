@@ -99,7 +99,8 @@ void ddl_virtuals_redefine(struct ddl_alter *alter) {
         const int32_t source = alter->sources[i];
         const struct slice name = table->columns[i].name;
         bool keeps_name = source >= 0 && slice_equal_nocase(alter->old->columns[source].name, name);
-        changed[i] = !keeps_name && table_find_column(alter->old, name) >= 0;
+        changed[i] = keeps_name ? alter_changes_read_default(alter, i)
+                                : table_find_column(alter->old, name) >= 0;
     }
     for (uint32_t i = 0; i < table->column_count; i++)
         if ((table->columns[i].options & COLUMN_GENERATED) != 0 && alter->sources[i] >= 0)

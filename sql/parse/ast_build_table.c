@@ -230,7 +230,12 @@ struct ast_partition *build_partition_in(struct parser *p, const struct ast_expr
     partition->has_in = true;
     struct ast_rows *rows = NULL;
     for (uint32_t i = 0; i < values->count; i++) {
-        rows = build_rows(p, rows, build_exprs(p, NULL, values->items[i]));
+        struct ast_expr *value = values->items[i];
+        const bool is_row = value != NULL && value->kind == AST_EXPR_ROW;
+        struct ast_exprs *row = is_row ? NULL : build_exprs(p, NULL, value);
+        for (uint32_t k = 0; is_row && k < value->arg_count; k++)
+            row = build_exprs(p, row, value->args[k]);
+        rows = build_rows(p, rows, row);
     }
     partition->values = *rows;
     return partition;

@@ -39,7 +39,8 @@ struct ast_key_part {
     uint32_t length;       /* The prefix length, or 0 for the whole column. */
     struct ast_expr *expr; /* The expression of a functional key part, whose `column` is empty. */
     bool descending;
-    bool has_order; /* ASC or DESC was written explicitly. */
+    bool has_order;  /* ASC or DESC was written explicitly. */
+    bool has_length; /* A prefix length was written, even if it is 0. */
 };
 
 struct ast_key_parts {

@@ -243,18 +243,6 @@ static const char *keys_obstacle(const struct ast_statement *statement) {
     return obstacle;
 }
 
-static const char *elements_obstacle(const struct ast_table_elements *elements,
-                                     const struct table_definition *table) {
-    for (uint32_t i = 0; i < elements->columns.count; i++) {
-        const struct ast_column *column = elements->columns.items[i];
-        if (column->null == AST_NULL_ALLOWED && !column->is_primary && !column->is_auto_increment &&
-            index_has_column(table_primary(table),
-                             (uint32_t)table_find_column(table, column->name)))
-            return "declare a column of the primary key as NULL";
-    }
-    return NULL;
-}
-
 static const char *actions_obstacle(const struct ast_alters *actions,
                                     const struct table_definition *table) {
     uint32_t full_text_count = 0;
@@ -281,8 +269,6 @@ static void find_in_table(struct session *session, const struct table_definition
     ddl_note_obstacle(session, ddl_table_obstacle(table));
     ddl_note_obstacle(session, ddl_new_index_obstacle(table));
     ddl_note_obstacle(session, text_obstacle(session, statement, table_obstacle));
-    if (statement->kind == AST_CREATE_TABLE)
-        ddl_note_obstacle(session, elements_obstacle(&statement->create_table->elements, table));
     if (statement->kind == AST_ALTER_TABLE)
         ddl_note_obstacle(session, actions_obstacle(&statement->alter_table->actions, table));
     ddl_note_obstacle(session, keys_obstacle(statement));

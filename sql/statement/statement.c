@@ -698,6 +698,8 @@ enum status do_run(struct session *session, const struct ast_statement *statemen
 enum status use_check(struct session *session, struct slice name) {
     enum status status = privilege_check_use(session, name);
     if (status != STATUS_OK || built_in_or_stored_database(session, name)) return status;
+    if (charset_length(CHARSET_UTF8MB4, name) > IDENTIFIER_CHARS_MAX)
+        return ddl_name_fits(session, name);
     return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                              arena_text(session->frame->arena, name));
 }

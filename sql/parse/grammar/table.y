@@ -63,6 +63,7 @@ check_bare(A) ::= CHECK LP expr(E) RP. { A = build_check(p, E); }
 
 %type column_definition {struct ast_column *}
 column_definition(A) ::= ident(N) column_body(B). { A = B; A->name = N; }
+column_definition(A) ::= EMPTY_NAME column_body(B). { A = B; build_mysql_error(p, ER_WRONG_COLUMN_NAME, ""); }
 %type column_body {struct ast_column *}
 column_body(A) ::= type(T). { A = build_column_definition(p, T); }
 column_body(A) ::= column_body(A) column_attribute.
@@ -141,6 +142,9 @@ constraint_key(A) ::= FOREIGN KEY key_name(N) LP key_parts(P) RP foreign_key(R).
 key_name(A) ::= . { A = build_key_name(p, SLICE_EMPTY, AST_KEY_METHOD_UNSET); }
 key_name(A) ::= USING key_method_word(M). { A = build_key_name(p, SLICE_EMPTY, M); }
 key_name(A) ::= ident(N). { A = build_key_name(p, N, AST_KEY_METHOD_UNSET); }
+key_name(A) ::= EMPTY_NAME. {
+    A = build_key_name(p, SLICE_EMPTY, AST_KEY_METHOD_UNSET);
+    build_mysql_error(p, ER_WRONG_NAME_FOR_INDEX, ""); }
 key_name(A) ::= ident(N) key_method(M). { A = build_key_name(p, N, M); }
 key_method(A) ::= USING key_method_word(M). { A = M; }
 key_method(A) ::= TYPE key_method_word(M). { A = M; }
@@ -167,7 +171,7 @@ ordered_part(A) ::= key_part(A) ASC. { A->has_order = true; }
 ordered_part(A) ::= key_part(A) DESC. { A->has_order = A->descending = true; }
 %type key_part {struct ast_key_part *}
 key_part(A) ::= ident(N). { A = build_key_part(p, N, 0); }
-key_part(A) ::= ident(N) LP number(L) RP. { A = build_key_part(p, N, L); }
+key_part(A) ::= ident(N) LP number(L) RP. { A = build_key_part(p, N, L); A->has_length = true; }
 key_part(A) ::= LP expr(E) RP. { A = build_key_part(p, SLICE_EMPTY, 0); A->expr = E; }
 
 %type foreign_key {struct ast_foreign_key *}
@@ -286,28 +290,13 @@ partition_values(A) ::= VALUES LESS THAN LP bounds(B) RP. {
     A = build_new(p, struct ast_partition);
     A->has_less_than = true;
     A->values = *build_rows(p, NULL, B); }
-partition_values(A) ::= VALUES IN LP bound_rows(R) RP. {
-    A = build_new(p, struct ast_partition);
-    A->has_in = true;
-    A->values = *R; }
 partition_values(A) ::= VALUES IN LP bounds(B) RP. { A = build_partition_in(p, B); }
-%type bound_rows {struct ast_rows *}
-bound_rows(A) ::= LP bounds(B) RP. [LOWEST] { A = build_rows(p, NULL, B); }
-bound_rows(A) ::= bound_rows(A) COMMA LP bounds(B) RP. { build_rows(p, A, B); }
 %type bounds {struct ast_exprs *}
 bounds(A) ::= bound(E). { A = build_exprs(p, NULL, E); }
 bounds(A) ::= bounds(A) COMMA bound(E). { build_exprs(p, A, E); }
 %type bound {struct ast_expr *}
-bound(A) ::= bound_expr(A).
+bound(A) ::= term(A).
 bound(A) ::= MAXVALUE. { A = NULL; }
-%type bound_expr {struct ast_expr *}
-bound_expr(A) ::= signed_literal(A).
-bound_expr(A) ::= plain_call(A).
-bound_expr(A) ::= EXISTS(T) query_parens(Q). { A = build_subquery(p, AST_EXPR_EXISTS, &T, Q); }
-bound_expr(A) ::= query_parens(Q). [SUBQUERY] { A = build_subquery(p, AST_EXPR_SUBQUERY, NULL, Q); }
-bound_expr(A) ::= bound_expr(L) PLUS bound_expr(R). { A = build_chain(p, AST_EXPR_ADD, L, R); }
-bound_expr(A) ::= bound_expr(L) MINUS bound_expr(R). { A = build_binary(p, AST_EXPR_SUBTRACT, L, R); }
-bound_expr(A) ::= bound_expr(L) STAR bound_expr(R). { A = build_chain(p, AST_EXPR_MULTIPLY, L, R); }
 %type partition_options {struct ast_options *}
 partition_options(A) ::= . { A = build_new(p, struct ast_options); }
 partition_options(A) ::= partition_options(A) partition_option(O). { build_options(p, A, O); }
@@ -517,6 +506,8 @@ statement ::= ALTER DATABASE database_option_list(O). {
     build_statement(p, AST_ALTER_DATABASE, build_database(p, SLICE_EMPTY, O, 0)); }
 statement ::= DROP DATABASE if_exists(I) ident(N). {
     build_statement(p, AST_DROP_DATABASE, build_database(p, N, NULL, I)); }
+statement ::= CREATE DATABASE if_not_exists EMPTY_NAME database_options. { build_mysql_error(p, ER_WRONG_DB_NAME, ""); }
+statement ::= DROP DATABASE if_exists EMPTY_NAME. { build_mysql_error(p, ER_WRONG_DB_NAME, ""); }
 %type database_options {struct ast_options *}
 database_options(A) ::= . { A = build_new(p, struct ast_options); }
 database_options(A) ::= database_option_list(A).

@@ -135,6 +135,7 @@ number(A) ::= HEX_STRING(T). { A = build_number(p, &T); }
 %type table_name {struct ast_name *}
 table_name(A) ::= IDENT(T). { A = build_name(p, NULL, &T); }
 table_name(A) ::= IDENT(S) DOT IDENT(T). { A = build_name(p, &S, &T); }
+table_name(A) ::= EMPTY_NAME. { A = build_new(p, struct ast_name); build_mysql_error(p, ER_WRONG_TABLE_NAME, ""); }
 table_name(A) ::= DOT IDENT(T). { A = build_name(p, NULL, &T); }
 %type table_names {struct ast_names *}
 table_names(A) ::= table_name(N). { A = build_names(p, NULL, N); }
