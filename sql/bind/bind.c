@@ -174,6 +174,15 @@ uint32_t bind_quotient_places(const struct binder *binder) {
     return (uint32_t)(DECIMAL_DIV_INCREMENT + binder->input->quotient_places_more);
 }
 
+uint8_t bind_keep_places(const struct bound_query *query, uint32_t column) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (select == NULL || select->is_distinct || select->window_call_count > 0)
+        return PLACES_OF_TYPE;
+    struct bound_item *item = &select->items[column];
+    item->expr = expr_unrounded(item->expr);
+    return item->expr->places;
+}
+
 struct function_call bind_call_of(struct binder *binder, struct expr *expr) {
     return (struct function_call){.expr = expr,
                                   .arena = binder->arena,
@@ -198,7 +207,13 @@ void binder_open(struct binder *binder, const struct bind_input *input) {
 static enum status bind_top_query(struct binder *binder, const struct ast_query *ast) {
     binder->statement->kind = BOUND_QUERY;
     struct query_context context = {0};
-    return bind_query(binder, ast, &context, &binder->statement->query);
+    enum status status = bind_query(binder, ast, &context, &binder->statement->query);
+    if (status != STATUS_OK) return status;
+    const struct bound_query *query = binder->statement->query;
+    if (binder->input->is_expression ||
+        (query->into != NULL && query->into->kind == AST_INTO_VARIABLES))
+        for (uint32_t i = 0; i < query->column_count; i++) bind_keep_places(query, i);
+    return STATUS_OK;
 }
 
 static enum status bind_kind(struct binder *binder, const struct ast_statement *statement) {

@@ -84,6 +84,7 @@ struct bind_input {
     uint64_t inserted_id;  /* the id that `id IS NULL` finds under sql_auto_is_null, or 0 */
     uint16_t connection_collation;
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
+    uint8_t is_expression;       /* The query computes a value for SET or for a stored program. */
     /* The values of the parameters in this execution: ? placeholders, and literals that the plan
      * cache replaced by parameters. Their types are part of the plan cache's key. */
     const struct value *parameters; /* NULL during PREPARE */

@@ -99,7 +99,7 @@ static enum status report_misplaced(struct binder *binder) {
 static enum status bind_concat_key(struct binder *binder, struct ast_expr *ast,
                                    const struct bound_aggregate *aggregate, struct expr **out) {
     uint64_t number;
-    if (!bind_ordinal(ast, &number)) return bind_exprs(binder, &ast, 1, out);
+    if (!bind_ordinal(ast, &number)) return bind_rounded(binder, ast, out);
     if (number == 0 || number > aggregate->arg_count) {
         return diagnostics_error(binder->diagnostics, ER_BAD_FIELD_ERROR,
                                  arena_printf(binder->arena, "%llu", (unsigned long long)number),
@@ -167,6 +167,9 @@ static enum status bind_aggregate_args(struct binder *binder, const struct ast_e
     aggregate->args = arena_array(binder->arena, struct expr *, aggregate->arg_count);
     binder->scope->aggregate_depth++;
     enum status status = bind_exprs(binder, ast->args, aggregate->arg_count, aggregate->args);
+    for (uint32_t i = 0; i < aggregate->arg_count && status == STATUS_OK; i++)
+        if (aggregate->is_distinct)
+            aggregate->args[i] = expr_rounded(binder->arena, aggregate->args[i]);
     if (status == STATUS_OK) status = bind_concat_order(binder, ast->call.details, aggregate);
     if (status == STATUS_OK) concat_distinct_order(binder, aggregate);
     if (status == STATUS_OK) concat_bits(binder, aggregate);
@@ -249,7 +252,8 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
     slot->flags = never_null ? 0 : EXPR_NULLABLE;
     if (owner == binder->scope) slot->flags |= EXPR_HAS_AGGREGATE;
     bind_note_outer(binder, owner, slot->slot);
-    if (node->places == PLACES_CUT) expr_cut_places(slot);
+    expr_inherit_places(node);
+    slot->places = node->places;
     *out = slot;
     return STATUS_OK;
 }

@@ -68,9 +68,7 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     binder->scope->clause = CLAUSE_VALUES;
     enum status status = bind_expr(binder, ast, out);
     binder->scope->clause = clause;
-    if (status != STATUS_OK) return status;
-    *out = expr_all_places(binder->arena, *out);
-    return STATUS_OK;
+    return status;
 }
 
 /* Casts a value that MySQL writes into a string column as a plain number, and not as it
@@ -256,18 +254,6 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
     return status;
 }
 
-/* Keeps the extra digits of quotients in the select list of INSERT .. SELECT, so that 2/3 is
- * rounded only once, to the scale of its target column. */
-static void keep_places(struct binder *binder, const struct bound_query *query) {
-    struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    bool is_plain = select != NULL && !select->is_distinct && query->order_count == 0 &&
-                    select->window_call_count == 0;
-    for (uint32_t i = 0; is_plain && i < select->item_count; i++) {
-        struct bound_item *item = &select->items[i];
-        item->expr = expr_all_places(binder->arena, item->expr);
-    }
-}
-
 /* Copies TIMESTAMP columns into TIMESTAMP columns in UTC. Converting to local time and back would
  * be ambiguous in the hour that repeats when daylight saving time ends. */
 static void keep_utc_timestamps(struct binder *binder, const struct bound_insert *insert) {
@@ -291,6 +277,7 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     for (uint32_t i = 0; select != NULL && i < insert->column_count; i++) {
         struct bound_item *item = &select->items[i];
+        bind_keep_places(query, i);
         /* MySQL copies the results of DISTINCT and GROUP BY from columns of a temporary table. */
         bool is_copied = select->is_distinct || select->group_count > 0;
         if (is_copied && column_kind_is_real(item->type.kind)) continue;
@@ -321,7 +308,6 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     derive_selected(binder, ast->query->body, insert);
     enum status status = bind_query(binder, ast->query, &context, &insert->query);
     if (status != STATUS_OK) return status;
-    keep_places(binder, insert->query);
     if (insert->query->column_count != insert->column_count) return report_value_count(binder, 1);
     keep_utc_timestamps(binder, insert);
     if (ast->copies_generated) return STATUS_OK;

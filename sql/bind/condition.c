@@ -118,7 +118,7 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
     /* HAVING keeps its form, because its parts are matched with the expressions of GROUP BY. */
     if (binder->scope->clause != CLAUSE_HAVING)
         condition = normal_form(binder->arena, condition, 1);
-    expr_conjuncts(expr_all_places(binder->arena, condition), binder->arena, list, count);
+    expr_conjuncts(condition, binder->arena, list, count);
     bind_note_match_conditions(binder, *list, *count);
     return STATUS_OK;
 }

@@ -22,6 +22,12 @@ enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint
     return STATUS_OK;
 }
 
+enum status bind_rounded(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
+    enum status status = bind_expr(binder, ast, out);
+    if (status == STATUS_OK) *out = expr_rounded(binder->arena, *out);
+    return status;
+}
+
 void bind_set_boolean(struct expr *expr) {
     expr->type = column_type_bigint(0);
     expr->type.length = 1;
@@ -327,5 +333,6 @@ enum status bind_expr_or_row(struct binder *binder, const struct ast_expr *ast, 
     enum status status = bind_yield(binder);
     if (status == STATUS_OK && is_preparing) status = bind_derive_operands(binder, ast);
     if (status == STATUS_OK) status = bind_node(binder, ast, out);
+    if (status == STATUS_OK) expr_inherit_places(*out);
     return status == STATUS_OK ? bind_check_size(binder, *out, expanded_before) : status;
 }

@@ -536,7 +536,7 @@ static struct expr *operand_of(struct binder *binder, enum arithmetic_op op, str
     if (arithmetic_is_bit_op(op)) return coerce_bits(binder->arena, arg);
     if (op == ARITHMETIC_INT_DIV && operand_is_parsed(arg))
         return coerce_cast(binder->arena, arg, &exact);
-    return expr_all_places(binder->arena, coerce_number(binder->arena, arg));
+    return coerce_number(binder->arena, arg);
 }
 
 /* Sets the type of a bit operation on binary strings. The result is as long as the longest operand,
@@ -561,11 +561,9 @@ struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, st
     memcpy(expr->args, args, count * sizeof *args);
     expr->operation = (uint16_t)op;
     if (bits_are_strings(op, expr->args, count)) return bits_of_strings(expr);
-    bool has_more = op == ARITHMETIC_DIV;
-    uint32_t places = has_more ? bind_quotient_places(binder) : 0;
+    const uint32_t places = bind_quotient_places(binder);
     for (uint32_t i = 0; i < count; i++) {
         expr->args[i] = operand_of(binder, op, expr->args[i]);
-        has_more |= expr->args[i]->places == PLACES_ALL;
         struct column_type type = coerce_number_type(expr->args[i]);
         expr->type = i == 0 ? type : result_of(op, &expr->type, &type, places);
     }
@@ -573,7 +571,7 @@ struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, st
     expr_inherit(expr);
     bool may_divide = op == ARITHMETIC_DIV || op == ARITHMETIC_INT_DIV || op == ARITHMETIC_MOD;
     if (may_divide) expr->flags |= EXPR_NULLABLE;
-    if (has_more && expr->type.kind == COLUMN_DECIMAL) expr_cut_places(expr);
+    if (op == ARITHMETIC_DIV && expr->type.kind == COLUMN_DECIMAL) expr->places = PLACES_ALL;
     return expr;
 }
 
@@ -633,7 +631,6 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
     }
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);
-    if (!is_bits && expr->args[0]->places == PLACES_ALL) expr_cut_places(expr);
     *out = expr_fold(binder->arena, expr);
     return STATUS_OK;
 }
@@ -721,7 +718,7 @@ static struct expr *cast_node(struct binder *binder, struct expr *arg,
                               const struct column_type *type, uint32_t length) {
     struct expr *cast = expr_new(binder->arena, EXPR_CAST, 1);
     bool is_text = column_kind_is_string(type->kind);
-    cast->args[0] = is_text ? arg : expr_all_places(binder->arena, arg);
+    cast->args[0] = arg;
     cast->type = *type;
     cast->collation = type->collation;
     cast->operation = CAST_EXPLICIT;

@@ -248,6 +248,12 @@ void bind_need_unknown(struct binder *binder, const struct ast_expr *column);
 void bind_need_whole(struct binder *binder, const struct bound_table *table, uint32_t privileges);
 /* Returns div_precision_increment: the decimal places that a quotient has beyond its dividend. */
 uint32_t bind_quotient_places(const struct binder *binder);
+/* Works like bind_expr, followed by expr_rounded. */
+MUST_USE enum status bind_rounded(struct binder *binder, const struct ast_expr *ast,
+                                  struct expr **out);
+/* Lets a result column keep the extra digits of a quotient, because its reader stores the value or
+ * computes with it. Returns the enum expr_places of a node that reads the column. */
+uint8_t bind_keep_places(const struct bound_query *query, uint32_t column);
 struct function_call bind_call_of(struct binder *binder, struct expr *expr);
 
 /* ---- hint.c ---- */

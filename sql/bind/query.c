@@ -185,7 +185,8 @@ static enum status bind_rows(struct binder *binder, const struct ast_rows *rows,
     arm->row_count = rows->count;
     for (uint32_t i = 0; i < rows->count && status == STATUS_OK; i++) {
         arm->rows[i] = arena_array(binder->arena, struct expr *, *width_out);
-        status = bind_exprs(binder, rows->items[i].items, *width_out, arm->rows[i]);
+        for (uint32_t k = 0; k < *width_out && status == STATUS_OK; k++)
+            status = bind_rounded(binder, rows->items[i].items[k], &arm->rows[i][k]);
     }
     scope_close(binder, &scope);
     return status;
@@ -541,7 +542,7 @@ static enum status bind_union_keys(struct binder *binder, const struct ast_order
                                        bind_text(binder, by->column.table), "SELECT",
                                        "global ORDER clause");
         } else if (!bind_ordinal(by, &number)) {
-            status = bind_exprs(binder, &ast->items[i].expr, 1, &expr);
+            status = bind_rounded(binder, ast->items[i].expr, &expr);
         } else if (number >= 1 && number <= query->column_count) {
             expr = union_column(binder, query, (uint32_t)number - 1);
         } else {

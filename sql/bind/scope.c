@@ -82,9 +82,13 @@ struct bound_table *scope_find_table(const struct scope *scope, struct slice sch
 
 /* ---- column nodes ---- */
 
+static const struct bound_query *query_of(const struct bound_table *table) {
+    return table->kind == BOUND_CTE ? table->cte->query : table->query;
+}
+
 /* Returns the select item that defines a column of a derived table or CTE. */
 static const struct bound_item *item_of_column(const struct bound_table *table, uint32_t column) {
-    return &(table->kind == BOUND_CTE ? table->cte->query : table->query)->items[column];
+    return &query_of(table)->items[column];
 }
 
 static struct column_type type_of_column(const struct bound_table *table, uint32_t column) {
@@ -135,6 +139,8 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     bool is_of_query = table->kind == BOUND_DERIVED || table->kind == BOUND_CTE;
     if (is_of_query && (column_kind_is_string(bound->type.kind) || bound->type.kind == COLUMN_BIT))
         expr->coercibility = bind_item_coercibility(item_of_column(table, column));
+    if (is_of_query && bound->type.kind == COLUMN_DECIMAL && bind_is_merged_in_mysql(binder, table))
+        expr->places = bind_keep_places(query_of(table), column);
     if (bound->type.kind == COLUMN_TIMESTAMP && table->kind == BOUND_BASE) {
         expr->eval = expr_eval_timestamp;
     }
@@ -325,7 +331,7 @@ static struct expr *slot_like(struct binder *binder, const struct expr *alias, u
     slot->collation = alias->collation;
     slot->coercibility = alias->coercibility;
     slot->flags = alias->flags & (EXPR_NULLABLE | EXPR_HAS_AGGREGATE);
-    if (alias->places == PLACES_CUT) expr_cut_places(slot);
+    slot->places = alias->places;
     return slot;
 }
 

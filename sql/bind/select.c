@@ -86,15 +86,15 @@ static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
 /* Sets the type, slot and origin of a select item whose expression is final. An item that only
  * reads a slot of its own block shares that slot, and other items get a new one (BOUND-4). */
 void bind_finish_item(struct binder *binder, struct bound_item *item) {
-    const struct expr *expr = item->expr;
-    bool is_slot = (expr->kind == EXPR_SLOT && expr->places != PLACES_CUT) ||
+    if (item->expr->kind == EXPR_COLUMN && !item->is_read_by_subquery) item_origin(item);
+    const struct expr *expr = item->expr = expr_rounded(binder->arena, item->expr);
+    bool is_slot = expr->kind == EXPR_SLOT ||
                    (expr->kind == EXPR_COLUMN && expr->type.kind != COLUMN_TIMESTAMP);
     item->type = expr->type;
     item->is_nullable = (expr->flags & EXPR_NULLABLE) != 0;
     if (item->is_read_by_subquery) return; /* The item already has its slot. */
     item->slot =
         is_slot && !is_of_outer_block(binder, expr->slot) ? expr->slot : bind_new_slot(binder);
-    if (expr->kind == EXPR_COLUMN) item_origin(item);
     if (!item->is_nullable) return;
     /* A NOT NULL column can be NULL after an outer join or a ROLLUP. */
     item->origin_flags &= (uint16_t)~ORIGIN_NOT_NULL;
@@ -127,7 +127,7 @@ static struct expr *with_all_places(struct binder *binder, struct expr *expr) {
                              expr_is_call_of(expr, "LEAST");
     if (!is_computed || !bind_has_placeholder(expr)) return expr;
     struct expr *padded = expr_copy(binder->arena, expr);
-    expr_cut_places(padded);
+    padded->places = PLACES_ALL;
     return padded;
 }
 
@@ -603,7 +603,7 @@ enum status bind_order(struct binder *binder, const struct ast_orders *ast,
     *order_out = arena_array(binder->arena, struct bound_order, ast->count);
     *count_out = ast->count;
     for (uint32_t i = 0; i < ast->count; i++) {
-        enum status status = bind_exprs(binder, &ast->items[i].expr, 1, &(*order_out)[i].expr);
+        enum status status = bind_rounded(binder, ast->items[i].expr, &(*order_out)[i].expr);
         if (status != STATUS_OK) return status;
         (*order_out)[i].expr = bind_indexed_for(binder, (*order_out)[i].expr, (*order_out)[i].expr);
         (*order_out)[i].is_descending = ast->items[i].descending;
@@ -751,6 +751,8 @@ static enum status finish_block(struct binder *binder, struct bound_select *sele
     if (status == STATUS_OK) status = bind_finish_windows(binder, select);
     if (status != STATUS_OK) return status;
     if (!select->is_grouped) bind_join_subqueries(binder, select);
+    for (uint32_t i = 0; i < select->group_count; i++)
+        select->group[i] = expr_rounded(binder->arena, select->group[i]);
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
         bind_finish_item(binder, &select->items[i]);
     }

@@ -66,17 +66,6 @@ static struct expr *slot_node(struct binder *binder, const struct bound_subquery
     return node;
 }
 
-/* Moves the rounding of a quotient from the subquery's select item to the node that reads it.
- * Arithmetic and comparisons in the outer query can then use all its digits. */
-static void keep_all_places(struct binder *binder, const struct bound_query *query, uint32_t column,
-                            struct expr *node) {
-    struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    struct bound_item *item = select != NULL ? &select->items[column] : NULL;
-    if (item == NULL || item->expr->places != PLACES_CUT) return;
-    item->expr = expr_all_places(binder->arena, item->expr);
-    expr_cut_places(node);
-}
-
 /* ---- scalar, row and EXISTS subqueries ---- */
 
 /* Returns the expression that gives a text column of the query's first row, or NULL. It decides
@@ -98,7 +87,7 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->collation = item->type.collation;
     node->coercibility =
         item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
-    keep_all_places(binder, subquery->query, column, node);
+    node->places = bind_keep_places(subquery->query, column);
     /* MySQL replaces a subquery without tables by its expression. */
     const struct bound_select *select = subquery->query->arms[0].select;
     if (subquery->query->arm_count == 1 && (select == NULL || select->from == NULL))
@@ -151,7 +140,7 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     node->collation = item->type.collation;
     node->flags = item->is_nullable ? EXPR_NULLABLE : 0;
     node->coercibility = bind_item_coercibility(item);
-    keep_all_places(binder, query, column, node);
+    node->places = bind_keep_places(query, column);
     return node;
 }
 

@@ -368,7 +368,7 @@ static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
 
 struct expr *bind_view_column(struct binder *binder, const struct bound_table *table,
                               uint32_t column) {
-    struct expr *copy = copy_of(binder, table->view->select->items[column].expr);
+    struct expr *copy = copy_of(binder, expr_unrounded(table->view->select->items[column].expr));
     /* The view's select item was bound before it was known that an outer join can make it NULL. */
     if (table->is_nullable) copy->flags |= EXPR_NULLABLE;
     return copy;

@@ -176,7 +176,7 @@ static enum status bind_window_key(struct binder *binder, struct ast_expr *ast,
     uint64_t number;
     if (bind_ordinal(ast, &number))
         return diagnostics_error(binder->diagnostics, ER_WINDOW_ILLEGAL_ORDER_BY, window->name);
-    enum status status = bind_exprs(binder, &ast, 1, out);
+    enum status status = bind_rounded(binder, ast, out);
     bool is_timestamp =
         status == STATUS_OK && (*out)->kind == EXPR_COLUMN && (*out)->eval == expr_eval_timestamp;
     if (!is_timestamp) return status;
@@ -431,7 +431,8 @@ static enum status resolve_call(struct binder *binder, struct bound_window_call 
     slot->collation = node->collation;
     slot->coercibility = node->coercibility;
     slot->flags = never_null ? 0 : EXPR_NULLABLE;
-    if (node->places == PLACES_CUT) expr_cut_places(slot);
+    expr_inherit_places(node);
+    slot->places = node->places;
     *out = slot;
     return STATUS_OK;
 }
@@ -440,6 +441,7 @@ static enum status resolve_call(struct binder *binder, struct bound_window_call 
 static enum status buffer_arg(struct binder *binder, struct expr **arg_io) {
     struct expr *arg = *arg_io;
     if ((arg->flags & EXPR_STATEMENT_CONSTANT) != 0) return STATUS_OK;
+    *arg_io = expr_rounded(binder->arena, arg);
     const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
     if (arg->type.kind == COLUMN_BIT && arg->coercibility != COERCE_LITERAL)
         *arg_io = coerce_cast(binder->arena, arg, &number);
@@ -527,8 +529,7 @@ static struct expr *as_slot(struct binder *binder, struct bound_select *select, 
     struct hash_search search = hash_search_open(&binder->scope->window_items, &list, &expr);
     for (uint32_t i; is_repeatable && hash_search_next(&search, &i);) {
         const struct bound_item *item = &select->window_items[i];
-        if (item->expr->places == expr->places && expr_equal(item->expr, expr))
-            return slot_like(binder, expr, item->slot);
+        if (expr_equal(item->expr, expr)) return slot_like(binder, expr, item->slot);
     }
     struct bound_item *item =
         BIND_PUSH(binder->arena, &select->window_items, &select->window_item_count);

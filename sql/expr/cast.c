@@ -40,7 +40,8 @@ static struct slice text_of(const struct expr *expr, struct eval_context *contex
     bool is_typed = value->kind == VALUE_ENUM || value->kind == VALUE_SET ||
                     (type->flags & COLUMN_ZEROFILL) != 0;
     if (is_typed) return value_text_typed(value, type, context->arena);
-    return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
+    const struct value shown = expr_rounded_value(expr->args[0], value, context->arena);
+    return value_text(&shown, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
 }
 
 /* ---- strings ---- */

@@ -32,7 +32,7 @@ static bool needs_no_cast(const struct expr *arg, const struct column_type *type
 static struct expr *cast_of(struct arena *arena, struct expr *arg, const struct column_type *type,
                             enum cast_mode mode) {
     struct expr *cast = expr_new(arena, EXPR_CAST, 1);
-    cast->args[0] = column_kind_is_string(type->kind) ? arg : expr_all_places(arena, arg);
+    cast->args[0] = expr_unrounded(arg); /* A set operation rounds only once. */
     cast->type = *type;
     cast->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
     cast->collation = type->collation;
@@ -112,7 +112,7 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
 static struct expr *number_of_time(struct arena *arena, struct expr *arg) {
     const struct column_type type = coerce_number_type(arg);
     struct expr *cast = cast_of(arena, arg, &type, CAST_QUIET);
-    expr_cut_places(cast);
+    cast->places = PLACES_ALL;
     return cast;
 }
 
@@ -567,7 +567,6 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
     } else {
         all_to_numbers(call, args, count);
     }
-    for (uint32_t i = 0; i < count; i++) args[i] = expr_all_places(call->arena, args[i]);
     return STATUS_OK;
 }
 
@@ -743,7 +742,8 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
         if (is_text && may_lose_characters(args[i], target.collation))
             args[i] =
                 coerce_text_checked(call->arena, args[i], target.collation, coerce_operation(expr));
-        args[i] = coerce_cast(call->arena, args[i], &target);
+        if (target.kind != COLUMN_DECIMAL || args[i]->places != PLACES_ALL)
+            args[i] = coerce_cast(call->arena, args[i], &target);
     }
     return STATUS_OK;
 }

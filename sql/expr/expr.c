@@ -66,35 +66,42 @@ struct expr *expr_constant(struct arena *arena, struct value value,
     return expr;
 }
 
-static expr_eval_function *uncut_eval(const struct expr *expr) {
-    return expr->kind == EXPR_CALL ? expr->function->eval : evals[expr->kind];
+void expr_inherit_places(struct expr *expr) {
+    if (expr->type.kind != COLUMN_DECIMAL || expr->kind == EXPR_CAST) return;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (expr->args[i]->places == PLACES_ALL) expr->places = PLACES_ALL;
 }
 
-static enum status eval_cut(const struct expr *expr, struct eval_context *context,
-                            struct value *out) {
-    enum status status = uncut_eval(expr)(expr, context, out);
-    if (status != STATUS_OK || out->kind != VALUE_DECIMAL) return status;
-    /* A parameter has fewer places than its type. They are filled up if the digits suffice. */
-    struct value value = *out;
-    if (value.scale < expr->type.scale && expr->type.scale == DECIMAL_SCALE_MAX &&
-        value_convert(&value, &expr->type, NULL, context->arena, out) != STATUS_OK)
-        *out = value;
-    if (value.scale <= expr->type.scale) return STATUS_OK;
-    return value_round(&value, expr->type.scale, DECIMAL_HALF_AWAY, context->arena, out);
+struct value expr_rounded_value(const struct expr *expr, const struct value *value,
+                                struct arena *arena) {
+    if (expr->places == PLACES_OF_TYPE || value->kind != VALUE_DECIMAL) return *value;
+    const struct column_type type = column_type_decimal(DECIMAL_PRECISION_MAX, expr->type.scale);
+    struct value rounded;
+    /* A value that has no room for all places of its type keeps fewer. */
+    return value_convert(value, &type, NULL, arena, &rounded) == STATUS_OK ? rounded : *value;
 }
 
-void expr_cut_places(struct expr *expr) {
-    expr->places = PLACES_CUT;
-    expr->eval = eval_cut;
+static enum status eval_rounded(const struct expr *expr, struct eval_context *context,
+                                struct value *out) {
+    enum status status = expr_eval(expr->args[0], context, out);
+    if (status == STATUS_OK) *out = expr_rounded_value(expr, out, context->arena);
+    return status;
 }
 
-struct expr *expr_all_places(struct arena *arena, struct expr *expr) {
-    if (expr->places != PLACES_CUT) return expr;
-    struct expr *all = arena_new(arena, struct expr);
-    *all = *expr;
-    all->places = PLACES_ALL;
-    all->eval = uncut_eval(expr);
-    return all;
+struct expr *expr_rounded(struct arena *arena, struct expr *expr) {
+    if (expr->places != PLACES_ALL) return expr;
+    struct expr *cast = expr_new(arena, EXPR_CAST, 1);
+    cast->args[0] = expr;
+    cast->type = expr->type;
+    cast->coercibility = expr->coercibility;
+    cast->places = PLACES_CUT;
+    cast->eval = eval_rounded;
+    expr_inherit(cast);
+    return cast;
+}
+
+struct expr *expr_unrounded(struct expr *expr) {
+    return expr->places == PLACES_CUT ? expr->args[0] : expr;
 }
 
 bool expr_is_boolean(const struct expr *expr) {

@@ -83,8 +83,8 @@ enum expr_flag {
  * 0.333333333 and shown as 0.3333, and further arithmetic uses all the digits. */
 enum expr_places {
     PLACES_OF_TYPE, /* The values have the scale of the type. */
-    PLACES_CUT,     /* The extra digits are rounded off to the scale of the type. */
-    PLACES_ALL,     /* The extra digits are kept. */
+    PLACES_ALL,     /* The values may have extra digits. */
+    PLACES_CUT,     /* The node is a cast that rounds them off (expr_rounded). */
 };
 
 /* How an EXPR_CAST node treats a value that does not convert exactly. It is stored in `operation`.
@@ -311,11 +311,15 @@ MUST_USE enum status expr_truth(const struct expr *expr, struct eval_context *co
 /* Returns whether the expression is a boolean. JSON shows its result as true or false, and
  * everything else as 1 or 0. */
 bool expr_is_boolean(const struct expr *expr);
-/* Makes the node round its DECIMAL results to the scale of its type (PLACES_CUT). */
-void expr_cut_places(struct expr *expr);
-/* Returns a version of the node that keeps the extra digits of a quotient, for further arithmetic.
- * It is a copy if the node rounds, and otherwise the node itself. */
-struct expr *expr_all_places(struct arena *arena, struct expr *expr);
+/* Notes that a node with a DECIMAL type passes on the extra digits of its arguments. */
+void expr_inherit_places(struct expr *expr);
+/* Returns the expression without extra digits, for a result column or for a key that sorts or
+ * groups. expr_unrounded undoes that. */
+struct expr *expr_rounded(struct arena *arena, struct expr *expr);
+struct expr *expr_unrounded(struct expr *expr);
+/* Returns a value of the expression without extra digits, for use as a string. */
+struct value expr_rounded_value(const struct expr *expr, const struct value *value,
+                                struct arena *arena);
 /* Sets the bit of each slot that the expression reads. `set` needs a bit for every slot of the
  * statement. */
 void expr_slots(const struct expr *expr, uint64_t *set);

@@ -12,7 +12,9 @@
 static enum status arg_convert(const struct expr *source, struct eval_context *context, char shape,
                                struct function_arg *arg) {
     switch (shape) {
-    case 't': return function_text(context, &arg->value, &arg->text);
+    case 't':
+        arg->value = expr_rounded_value(source, &arg->value, context->arena);
+        return function_text(context, &arg->value, &arg->text);
     case 'i': return operand_to_int(source, context, &arg->value, &arg->i);
     case 'd': return operand_to_double(source, context, &arg->value, &arg->d);
     default: return STATUS_OK;
@@ -44,6 +46,7 @@ enum status function_read_text(const struct expr *arg, struct eval_context *cont
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     *out = SLICE_EMPTY;
+    value = expr_rounded_value(arg, &value, context->arena);
     return *is_null_out ? STATUS_OK : function_text(context, &value, out);
 }
 

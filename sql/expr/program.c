@@ -225,7 +225,6 @@ static enum status emit_binary(const struct expr *expr, struct expr_program *pro
                                program_operand *operand_out) {
     struct program_builder *builder = program->builder;
     program_operand operands[2];
-    if (expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
     if (may_divide_by_zero(expr, program)) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_COMPARE &&
         (needs_tolerance(expr->args[0], program) || needs_tolerance(expr->args[1], program)))
@@ -430,7 +429,7 @@ static enum status emit_operation(const struct expr *expr, struct expr_program *
                                   program_operand *operand_out) {
     bool is_of_bytes = (expr->kind == EXPR_ARITHMETIC || expr->kind == EXPR_BIT_NOT) &&
                        column_kind_is_string(expr->type.kind);
-    if (is_of_bytes) return STATUS_UNSUPPORTED;
+    if (is_of_bytes || expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
     switch ((enum expr_kind)expr->kind) {
     case EXPR_COLUMN: return emit_column(expr, program, operand_out);
     case EXPR_AND:

@@ -22,14 +22,12 @@ static enum status resolve_sum(struct function_call *call) {
         expr->type = column_type_real(type.scale);
         return STATUS_OK;
     }
-    expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint32_t digits =
         type.kind == COLUMN_DECIMAL ? type.precision : column_type_display_length(&type, 1);
     if (type.kind != COLUMN_DECIMAL && !column_type_is_unsigned(&type) && digits > 1) digits--;
     uint8_t scale = type.kind == COLUMN_DECIMAL ? type.scale : 0;
     digits = MIN(digits + SUM_DIGITS_MORE, (uint32_t)DECIMAL_PRECISION_MAX);
     expr->type = column_type_decimal((uint8_t)digits, scale);
-    if (expr->args[0]->places == PLACES_ALL) expr->places = PLACES_CUT;
     return STATUS_OK;
 }
 
@@ -45,7 +43,7 @@ static enum status resolve_avg(struct function_call *call) {
     if (type->precision == DECIMAL_PRECISION_MAX) whole = DECIMAL_PRECISION_MAX - scale;
     *type = column_type_decimal((uint8_t)MIN(whole + scale, (uint32_t)DECIMAL_PRECISION_MAX),
                                 (uint8_t)scale);
-    call->expr->places = PLACES_CUT;
+    call->expr->places = PLACES_ALL;
     return status;
 }
 
@@ -69,8 +67,6 @@ static enum status resolve_like_arg(struct function_call *call) {
 static enum status resolve_extreme(struct function_call *call) {
     struct expr **arg = &call->expr->args[0];
     if ((*arg)->type.member_count > 0) *arg = coerce_text(call->arena, *arg, (*arg)->collation);
-    *arg = expr_all_places(call->arena, *arg);
-    if ((*arg)->places == PLACES_ALL) call->expr->places = PLACES_CUT;
     return resolve_like_arg(call);
 }
 

@@ -45,6 +45,7 @@ static bool unit_is_of_time(enum interval_unit unit) {
 static enum status resolve_shift(struct function_call *call) {
     const struct expr *expr = call->expr;
     enum interval_unit unit = unit_of(expr);
+    if (unit > INTERVAL_YEAR) expr->args[1] = expr_rounded(call->arena, expr->args[1]);
     uint8_t fsp = MAX(fsp_of_interval(unit, expr->args[1]), function_fsp_of(expr->args[0]));
     switch (expr->args[0]->type.kind) {
     case COLUMN_DATE:

@@ -371,7 +371,6 @@ static enum number_style style_of(struct eval_context *context, struct slice nam
 static enum status resolve_format(struct function_call *call) {
     uint64_t digits = coerce_text_length(call->expr->args[0]);
     function_type_ascii(call, digits + digits / 3 + FORMAT_PLACES_MAX + 2);
-    call->expr->args[0] = expr_all_places(call->arena, call->expr->args[0]);
     const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
     if (call->expr->args[0]->type.kind == COLUMN_BIT)
         call->expr->args[0] = coerce_cast(call->arena, call->expr->args[0], &number);

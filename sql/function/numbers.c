@@ -54,7 +54,6 @@ static enum status resolve_whole(struct function_call *call) {
     enum status status = resolve_like_arg(call);
     struct column_type *type = &call->expr->type;
     if (status != STATUS_OK || type->kind != COLUMN_DECIMAL) return status;
-    call->expr->args[0] = expr_all_places(call->arena, call->expr->args[0]);
     uint8_t digits = (uint8_t)(type->precision - type->scale);
     *type = digits <= 18 ? column_type_bigint(0) : column_type_decimal((uint8_t)(digits + 1), 0);
     return STATUS_OK;
@@ -73,7 +72,6 @@ static enum status resolve_round(struct function_call *call) {
         if (value_is_null(constant)) return STATUS_OK;
         places = operand_to_int_quiet(constant);
     }
-    expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint8_t digits = (uint8_t)(expr->type.precision - expr->type.scale);
     uint8_t scale = (uint8_t)MAX((int64_t)0, MIN(places, (int64_t)expr->type.scale));
     expr->type = column_type_decimal(

@@ -9,8 +9,6 @@
 /* ---- constructors ---- */
 
 static enum status resolve_point(struct function_call *call) {
-    for (uint32_t i = 0; i < call->expr->arg_count; i++)
-        call->expr->args[i] = expr_all_places(call->arena, call->expr->args[i]);
     spatial_set_type(call, GEOMETRY_POINT);
     return spatial_refuse_args(call);
 }

@@ -131,6 +131,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u16(&writer, (uint16_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
     writer_u8(&writer, session->settings->division_scale);
+    writer_u8(&writer, query->is_expression || query->has_targets);
     writer_u64(&writer, rules_off_of(session));
     writer_u8(&writer, transaction_is_serializable(session));
     writer_u8(&writer, session_auto_is_null_id(session) != 0);
@@ -190,6 +191,7 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
     input.parameter_count = query->parameter_count;
     input.parameter_types = query->parameter_types;
     input.placeholders = query->placeholders;
+    input.is_expression = query->is_expression || query->has_targets;
     return input;
 }
 

@@ -51,6 +51,7 @@ struct query {
     uint8_t is_translated;
     /* The query computes a value for SET, DO, CALL or a statement of a stored program. */
     uint8_t is_expression;
+    uint8_t has_targets; /* It is the SELECT .. INTO of a stored program, without that clause. */
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
     uint8_t is_lenient;
     /* Strict mode applies although the statement is a query, because a stored program assigns its

@@ -38,11 +38,11 @@ static enum status convert(struct session *session, const struct column_definiti
     }
     enum status status = dml_assign(&context, column, value_io, value_io);
     if (status != STATUS_OK) return status;
-    /* A value that already fits has kept the fractional digits and the signedness of its source. */
+    /* A value that already fits has kept the signedness and the fractional digits of its source. */
+    if (value_io->kind == VALUE_INT || value_io->kind == VALUE_UINT)
+        value_io->kind = (uint8_t)column_type_value_kind(&column->type);
     if (value_io->kind == VALUE_DATETIME || value_io->kind == VALUE_TIME)
         value_io->scale = column->type.scale;
-    if (value_io->kind == VALUE_INT && (column->type.flags & COLUMN_UNSIGNED) != 0)
-        value_io->kind = VALUE_UINT;
     *value_io = value_named(value_io, &column->type, session->frame->arena);
     return STATUS_OK;
 }
@@ -251,6 +251,7 @@ static enum status run_statement(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     begin_statement(run, step->fragment.statement);
     struct query query = routine_bind(run, &step->fragment, &run->routine->queries[run->at]);
+    query.has_targets = step->targets.count > 0;
     for (uint32_t i = 0; i < step->targets.count; i++)
         query.is_strict |= step->targets.items[i].user.size == 0;
     enum status status = routine_check_reads(run, &step->fragment);

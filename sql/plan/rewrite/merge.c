@@ -196,7 +196,6 @@ static bool item_is_column(const struct bound_item *item, const struct bound_col
     const struct column_type *a = &item->expr->type, *b = &column->type;
     if ((item->expr->flags & EXPR_HAS_SUBQUERY) != 0 || !plan_is_repeatable(item->expr))
         return false;
-    if (item->expr->places == PLACES_ALL) return false;
     return a->kind == b->kind && a->length == b->length && a->scale == b->scale &&
            a->collation == b->collation;
 }
