@@ -39,6 +39,13 @@ static size_t fixed_to_text(double number, uint8_t scale, uint8_t *memory) {
     int wanted = MIN(scale, DECIMAL_SCALE_MAX);
     int places = number == 0 || wanted <= DBL_DIG ? wanted : MIN(places_of(number), wanted);
     int size = snprintf(text, sizeof(text), "%.*f", places, number);
+    if (fabs(number) >= 0x1p53) { /* The integer part is padded with zeros in the same way. */
+        const struct float_digits shortest = float_digits_shortest(fabs(number));
+        size = number < 0;
+        size += (int)text_format_u64(text + size, shortest.significand);
+        for (int i = 0; i < shortest.exponent; i++) text[size++] = '0';
+        places = 0;
+    }
     CHECK(size > 0 && size + wanted - places + 1 < VALUE_TEXT_BYTES_MAX);
     if (places < wanted && places == 0) text[size++] = '.';
     for (; places < wanted; places++) text[size++] = '0';

@@ -258,11 +258,9 @@ static enum status eval_from_base64(const struct expr *expr, struct eval_context
 /* ---- CONV, BIN and OCT ---- */
 
 /* Resolves CONV, BIN and OCT. They parse their argument as a string of digits, except that a BIT
- * column is taken as its numeric value whatever the source base is. */
+ * column or a hexadecimal literal is taken as its numeric value whatever the source base is. */
 static enum status resolve_conv(struct function_call *call) {
-    const struct expr *arg = call->expr->args[0];
-    bool is_bits = arg->type.kind == COLUMN_BIT && arg->coercibility != COERCE_LITERAL;
-    if (!is_bits) function_texts(call, 0, 1);
+    if (call->expr->args[0]->type.kind != COLUMN_BIT) function_texts(call, 0, 1);
     function_type_ascii(call, 65); /* 64 binary digits and a sign */
     return STATUS_OK;
 }

@@ -1,8 +1,9 @@
 /* networks.c: IP address functions, such as INET_ATON, INET6_NTOA and IS_IPV6.
  *
  * In binary form, an IPv4 address has 4 bytes and an IPv6 address has 16, in network byte order.
- * IPv6 addresses are printed in the shortest form (RFC 5952), in which "::" replaces the longest
- * run of two or more zero groups. IPv4-compatible and IPv4-mapped addresses end in dotted notation.
+ * IPv6 addresses are printed in the shortest form, in which "::" replaces the longest
+ * run of zero groups, even a single one. IPv4-compatible and IPv4-mapped addresses end in dotted
+ * notation.
  */
 #include "base/codec/hex.h"
 #include "sql/function/private.h"
@@ -136,17 +137,16 @@ static bool is_compatible(const uint8_t *bytes) {
 }
 
 /* Returns the start of the longest run of zero groups, preferring the first of equal runs.
- * *size_out is its length, or 0 if no run has at least two groups. */
+ * *size_out is its length, or 0 if there is none. */
 static uint32_t longest_gap(const uint16_t *groups, uint32_t *size_out) {
     uint32_t best = 0, size = 0;
-    *size_out = 1; /* A single zero group is not abbreviated. */
+    *size_out = 0;
     for (uint32_t i = 0; i < IPV6_GROUPS; i++) {
         size = groups[i] == 0 ? size + 1 : 0;
         if (size <= *size_out) continue;
         *size_out = size;
         best = i + 1 - size;
     }
-    if (*size_out == 1) *size_out = 0;
     return best;
 }
 
