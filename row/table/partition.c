@@ -14,6 +14,7 @@
 
 #include "row/format/row_private.h"
 #include "row/type/convert.h"
+#include "row/type/temporal.h"
 
 struct partition_bound {
     struct slice key;
@@ -73,7 +74,7 @@ static const struct value *values_of(const struct key_layout *key,
     struct value *values = arena_array(arena, struct value, partition->value_count);
     for (uint32_t i = 0; i < partition->value_count; i++) {
         const struct column_type *type = &column_of(key, i % key->part_count)->type;
-        const struct convert_options options = {0};
+        const struct convert_options options = {.temporal_flags = TEMPORAL_STORED_BOUND};
         enum status status =
             value_convert(&partition->values[i], type, &options, arena, &values[i]);
         if (status != STATUS_OK) values[i] = partition->values[i];

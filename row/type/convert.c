@@ -9,6 +9,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <stdlib.h>
 
 #include "base/text.h"
 #include "base/work_budget.h"
@@ -67,14 +68,19 @@ struct value column_type_zero(const struct column_type *type) {
 /* --- numbers --- */
 
 static enum status to_integer(const struct conversion *c, struct value *out) {
+    struct value value = *c->value;
+    if (c->options->temporal_flags & TEMPORAL_TRUNCATE_FRACTION) {
+        if (value.kind == VALUE_TIME) value = value_of_int(temporal_time_number(value.i));
+        if (value.kind == VALUE_DATETIME) value = value_of_int(temporal_date_time_number(value.i));
+    }
     if (column_type_is_unsigned(c->type)) {
         uint64_t u, max = column_type_int_max(c->type);
-        enum status status = value_to_uint(c->value, &u);
+        enum status status = value_to_uint(&value, &u);
         *out = value_of_uint(MIN(u, max));
         return u > max ? STATUS_OUT_OF_RANGE : status;
     }
     int64_t i, min = column_type_int_min(c->type), max = (int64_t)column_type_int_max(c->type);
-    enum status status = value_to_int(c->value, &i);
+    enum status status = value_to_int(&value, &i);
     *out = value_of_int(MAX(MIN(i, max), min));
     return i > max || i < min ? STATUS_OUT_OF_RANGE : status;
 }
@@ -142,6 +148,7 @@ static enum status member_number(const struct value *value, uint64_t *out) {
     if (value->kind == VALUE_DECIMAL && value->scale > 0 &&
         value_to_double(value, &real) == STATUS_OK && real != trunc(real))
         whole = value_of_double(trunc(real));
+    if (whole.kind == VALUE_INT) whole.kind = VALUE_UINT; /* -1 has all bits. */
     return value_to_uint(&whole, out);
 }
 
@@ -162,7 +169,12 @@ static enum status to_bit(const struct conversion *c, struct value *out) {
         bits = c->value->u; /* -1 becomes all ones */
     } else {
         const struct value whole = without_real_fraction(c->value);
+        int64_t negative;
         status = value_to_uint(&whole, &bits);
+        if (whole.kind == VALUE_DOUBLE && whole.d < 0) {
+            status = value_to_int(&whole, &negative);
+            bits = (uint64_t)negative;
+        }
     }
     if (bits > max) {
         bits = max;
@@ -351,22 +363,20 @@ static enum status to_set(const struct conversion *c, struct value *out) {
 
 /* --- dates and times --- */
 
-/* Splits a number into its integer part and its fraction in microseconds. */
-static enum status split_number(const struct value *value, int64_t *whole_out, int64_t *us_out) {
-    struct decimal decimal, whole, fraction;
-    enum status status = value_to_decimal(value, &decimal);
+/* Splits a number into its integer part, which saturates, and its fraction in microseconds. Both
+ * have the number's sign, and the fraction may round to a whole second. */
+static int64_t split_number(const struct conversion *c, int64_t *us_out) {
+    struct decimal number, whole, fraction;
+    int64_t integer;
     *us_out = 0;
-    *whole_out = 0;
-    if (status == STATUS_OUT_OF_RANGE || status == STATUS_INVALID) return STATUS_INVALID;
-    status = decimal_round(&decimal, 0, DECIMAL_TOWARD_ZERO, &whole);
-    if (status != STATUS_OK && status != STATUS_TRUNCATED) return STATUS_INVALID;
-    if (decimal_to_int(&whole, whole_out) == STATUS_OUT_OF_RANGE) return STATUS_INVALID;
-    status = decimal_sub(&decimal, &whole, &fraction);
-    if (status != STATUS_OK) return STATUS_INVALID;
-    status = decimal_round(&fraction, FSP_MAX, DECIMAL_TOWARD_ZERO, &fraction);
-    CHECK(status == STATUS_OK || status == STATUS_TRUNCATED);
-    *us_out = (int64_t)fraction.limbs[0];
-    return STATUS_OK;
+    if (value_to_decimal(c->value, &number) == STATUS_INVALID ||
+        decimal_round(&number, 0, DECIMAL_TOWARD_ZERO, &whole) == STATUS_OUT_OF_RANGE)
+        return INT64_MAX;
+    if (decimal_to_int(&whole, &integer) != STATUS_OK ||
+        decimal_sub(&number, &whole, &fraction) != STATUS_OK)
+        return number.negative ? -INT64_MAX : INT64_MAX;
+    *us_out = temporal_us_of_seconds(fraction, c->options->temporal_flags);
+    return integer;
 }
 
 /* Returns whether a JSON document can be converted to a date. Only JSON strings, dates and
@@ -414,27 +424,22 @@ static enum status date_time_of(const struct conversion *c, int64_t *packed_out)
         return moved == STATUS_OK ? status : STATUS_INVALID;
     }
     default: {
-        int64_t number, us;
-        enum status status = split_number(c->value, &number, &us);
-        if (status == STATUS_OK) status = temporal_from_number(number, flags, packed_out);
-        if (status == STATUS_OK) *packed_out += us;
-        return status;
+        int64_t us, number = split_number(c, &us);
+        enum status status =
+            us < 0 ? STATUS_INVALID : temporal_from_number(number, flags, packed_out);
+        const bool has_time = number == 0 || number > 99991231;
+        return status == STATUS_OK && has_time ? temporal_add_fraction(*packed_out, us, packed_out)
+                                               : status;
     }
     }
-}
-
-static enum status to_date(const struct conversion *c, struct value *out) {
-    int64_t packed;
-    enum status status = date_time_of(c, &packed);
-    if (status != STATUS_OK && status != STATUS_TRUNCATED) packed = 0;
-    *out = value_of_temporal(VALUE_DATE, temporal_date_of(packed), 0);
-    return status; /* The time of day is dropped without a warning. MySQL reports it as a note. */
 }
 
 static enum status to_date_time(const struct conversion *c, struct value *out) {
     int64_t packed;
     enum status status = date_time_of(c, &packed);
-    if (status == STATUS_OK || status == STATUS_TRUNCATED) {
+    const bool is_rounded =
+        c->type->kind != COLUMN_DATE || c->options->temporal_flags & TEMPORAL_ROUND_DATE;
+    if (is_rounded && (status == STATUS_OK || status == STATUS_TRUNCATED)) {
         enum status rounded =
             temporal_round_date_time(packed, c->type->scale, c->options->temporal_flags, &packed);
         if (rounded != STATUS_OK) status = rounded;
@@ -442,6 +447,12 @@ static enum status to_date_time(const struct conversion *c, struct value *out) {
     if (status != STATUS_OK && status != STATUS_TRUNCATED) packed = 0;
     *out = value_of_temporal(VALUE_DATETIME, packed, c->type->scale);
     return status;
+}
+
+static enum status to_date(const struct conversion *c, struct value *out) {
+    enum status status = to_date_time(c, out);
+    *out = value_of_temporal(VALUE_DATE, temporal_date_of(out->i), 0);
+    return status; /* The time of day is dropped without a warning. MySQL reports it as a note. */
 }
 
 static enum status to_timestamp(const struct conversion *c, struct value *out) {
@@ -458,17 +469,13 @@ static enum status to_timestamp(const struct conversion *c, struct value *out) {
 }
 
 static enum status to_time(const struct conversion *c, struct value *out) {
-    int64_t us = 0, number, fraction;
+    int64_t us = 0, fraction;
     enum status status = STATUS_OK;
     uint32_t flags = c->options->temporal_flags;
-    struct date_time t;
     switch (c->value->kind) {
     case VALUE_TIME: us = c->value->i; break;
     case VALUE_DATE: break;
-    case VALUE_DATETIME:
-        t = temporal_unpack(c->value->i);
-        us = (((int64_t)t.hour * 60 + t.minute) * 60 + t.second) * US_PER_SECOND + t.microsecond;
-        break;
+    case VALUE_DATETIME: us = temporal_time_of(c->value->i); break;
     case VALUE_TIMESTAMP: us = c->value->i % US_PER_DAY; break;
     case VALUE_JSON:
     case VALUE_STRING:
@@ -477,9 +484,9 @@ static enum status to_time(const struct conversion *c, struct value *out) {
                      : temporal_parse_time(value_scalar_text(c->value), FSP_MAX, flags, &us);
         break;
     default:
-        status = split_number(c->value, &number, &fraction);
-        if (status == STATUS_OK) status = temporal_time_from_number(number, &us);
-        if (status == STATUS_OK) us += number < 0 ? -fraction : fraction;
+        status = temporal_time_from_number(split_number(c, &fraction), &us);
+        if (status == STATUS_OK && llabs(us + fraction) > TIME_US_MAX) status = STATUS_OUT_OF_RANGE;
+        if (status == STATUS_OK) us += fraction;
     }
     *out = value_of_temporal(VALUE_TIME, temporal_round_time(us, c->type->scale, flags),
                              c->type->scale);

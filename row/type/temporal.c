@@ -49,7 +49,7 @@ uint32_t temporal_days_in_month(uint32_t year, uint32_t month) {
 
 bool temporal_date_legal(int64_t packed, uint32_t flags) {
     struct date_time t = temporal_unpack(packed);
-    if (t.year == 0 && t.month == 0 && t.day == 0) return (flags & TEMPORAL_NO_ZERO_DATE) == 0;
+    if (packed == 0) return (flags & TEMPORAL_NO_ZERO_DATE) == 0;
     if (t.month == 0 || t.day == 0) return (flags & TEMPORAL_NO_ZERO_IN_DATE) == 0;
     if (flags & TEMPORAL_ALLOW_INVALID) return true;
     return t.day <= temporal_days_in_month(t.year, t.month);
@@ -144,6 +144,11 @@ static int64_t time_of_day_us(const struct date_time *t) {
     return (((int64_t)t->hour * 60 + t->minute) * 60 + t->second) * US_PER_SECOND + t->microsecond;
 }
 
+int64_t temporal_time_of(int64_t packed) {
+    const struct date_time t = temporal_unpack(packed);
+    return time_of_day_us(&t);
+}
+
 static void set_time_of_day(struct date_time *t, int64_t us) {
     t->microsecond = (uint32_t)(us % US_PER_SECOND);
     int64_t seconds = us / US_PER_SECOND;
@@ -213,6 +218,26 @@ int64_t temporal_round_time(int64_t us, uint8_t fsp, uint32_t flags) {
     return MAX(MIN(rounded, TIME_US_MAX), -TIME_US_MAX);
 }
 
+enum status temporal_add_fraction(int64_t packed, int64_t us, int64_t *packed_out) {
+    *packed_out = packed + MIN(us, US_PER_SECOND - 1);
+    if (us < US_PER_SECOND) return STATUS_OK;
+    const bool is_carried = temporal_date_legal(packed, TEMPORAL_NO_ZEROS) &&
+                            temporal_round_date_time(*packed_out, 0, 0, packed_out) == STATUS_OK;
+    return is_carried ? STATUS_OK : STATUS_INVALID;
+}
+
+int64_t temporal_us_of_seconds(struct decimal seconds, uint32_t flags) {
+    const int64_t limit = seconds.negative ? -INT64_MAX : INT64_MAX;
+    const enum decimal_rounding rounding =
+        flags & TEMPORAL_TRUNCATE_FRACTION ? DECIMAL_TOWARD_ZERO : DECIMAL_HALF_AWAY;
+    const struct decimal million = decimal_from_uint(US_PER_SECOND, 0);
+    int64_t us;
+    if (decimal_mul(&seconds, &million, &seconds) == STATUS_OUT_OF_RANGE ||
+        decimal_round(&seconds, 0, rounding, &seconds) == STATUS_OUT_OF_RANGE)
+        return limit;
+    return decimal_to_int(&seconds, &us) == STATUS_OK ? us : limit;
+}
+
 /* --- dates as numbers, such as 20240131235959 --- */
 
 int64_t temporal_date_number(int64_t packed) {
@@ -248,14 +273,8 @@ enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed
     if (number > 99991231) {
         date = number / 1000000;
         time = number % 1000000;
-        if (number < INT64_C(10000101000000)) { /* The number has the form YYMMDDHHMMSS. */
-            if (date > 991231) return STATUS_INVALID;
-            date += full_year(date / 10000) * 10000 - date / 10000 * 10000;
-        }
-    } else if (number < 10000101) {
-        if (number > 991231) return STATUS_INVALID;
-        date += full_year(date / 10000) * 10000 - date / 10000 * 10000;
     }
+    if (date <= 991231) date = full_year(date / 10000) * 10000 + date % 10000;
     if (date > 99991231) return STATUS_INVALID;
     struct date_time t = {
         .year = (uint32_t)(date / 10000),
@@ -295,8 +314,7 @@ enum status temporal_time_from_number(int64_t number, int64_t *us_out) {
         int64_t packed;
         if (number > 0 && temporal_from_number(number, 0, &packed) == STATUS_OK &&
             number > INT64_C(10000000000)) { /* The number is a datetime, so use its time of day. */
-            struct date_time t = temporal_unpack(packed);
-            *us_out = time_of_day_us(&t);
+            *us_out = temporal_time_of(packed);
             return STATUS_OK;
         }
         *us_out = number < 0 ? -TIME_US_MAX : TIME_US_MAX;
@@ -469,15 +487,10 @@ enum status interval_of(enum interval_unit unit, const struct value *value, stru
         return interval_of_text(fields, value_text(value, memory), out);
     }
     if (unit == INTERVAL_SECOND) { /* Only SECOND keeps a fraction. */
-        struct decimal seconds, micros = decimal_from_uint(US_PER_SECOND, 0);
-        enum status status = value_to_decimal(value, &seconds);
-        if (status == STATUS_INVALID) return STATUS_OK; /* '' and 'x' count as 0. */
-        if (status == STATUS_OK || status == STATUS_TRUNCATED) {
-            status = decimal_mul(&seconds, &micros, &micros);
-        }
-        int64_t us = 0;
-        if (decimal_to_int(&micros, &us) == STATUS_OUT_OF_RANGE) us = INTERVAL_US_LIMIT;
-        interval_add_field(out, &field_us, us);
+        struct decimal seconds;
+        if (value_to_decimal(value, &seconds) != STATUS_INVALID) /* '' and 'x' count as 0. */
+            interval_add_field(out, &field_us,
+                               temporal_us_of_seconds(seconds, TEMPORAL_TRUNCATE_FRACTION));
         return STATUS_OK;
     }
     int64_t number;

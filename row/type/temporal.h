@@ -53,6 +53,12 @@ enum temporal_flag {
     TEMPORAL_ALLOW_INVALID = 4,   /* accept '2024-02-31' (ALLOW_INVALID_DATES) */
     /* TIME_TRUNCATE_FRACTIONAL: truncate fractional seconds instead of rounding them. */
     TEMPORAL_TRUNCATE_FRACTION = 8,
+    /* The text is a partition's stored bound. Release 0.9.0 has placed rows by such bounds, and it
+     * reads a year of one digit as 200x. */
+    TEMPORAL_STORED_BOUND = 16,
+    /* A time is rounded to seconds before a DATE drops it, as a column does and a cast does not. */
+    TEMPORAL_ROUND_DATE = 32,
+    TEMPORAL_NO_ZEROS = TEMPORAL_NO_ZERO_IN_DATE | TEMPORAL_NO_ZERO_DATE,
 };
 /* Returns whether the SQL modes in `flags` accept the packed date. */
 bool temporal_date_legal(int64_t packed, uint32_t flags);
@@ -66,12 +72,14 @@ bool temporal_date_legal(int64_t packed, uint32_t flags);
 #define TEMPORAL_OFFSET_NONE INT32_MIN
 struct temporal_parsed {
     int64_t packed;
-    int32_t offset_minutes; /* the offset from UTC (-839 to 840), or TEMPORAL_OFFSET_NONE */
+    int32_t offset_minutes; /* the offset from UTC (-840 to 840), or TEMPORAL_OFFSET_NONE */
     bool has_time;          /* the string included a time of day */
     uint8_t fsp;            /* fractional digits in the string, at most 6 */
 };
 MUST_USE enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t flags,
                                               struct temporal_parsed *out);
+/* Returns whether a string in the place of a TIME is a datetime. A date alone is not. */
+bool temporal_text_has_date(struct slice text);
 /* Parses a TIME in the form 'D HH:MM:SS.f', 'HH:MM', 'HHMMSS' or 'SS', with an optional sign. A
  * datetime string gives its time of day. Beyond TIME_US_MAX it clamps and returns OUT_OF_RANGE. */
 MUST_USE enum status temporal_parse_time(struct slice text, uint8_t fsp, uint32_t flags,
@@ -108,6 +116,13 @@ int64_t temporal_time_number(int64_t us);
 MUST_USE enum status temporal_round_date_time(int64_t packed, uint8_t fsp, uint32_t flags,
                                               int64_t *packed_out);
 int64_t temporal_round_time(int64_t us, uint8_t fsp, uint32_t flags);
+/* Adds a fraction of up to a second to a datetime that has none. Returns INVALID if a whole second
+ * would carry into a date with a zero part, or past 9999-12-31. */
+MUST_USE enum status temporal_add_fraction(int64_t packed, int64_t us, int64_t *packed_out);
+/* Converts seconds to microseconds, with the same rounding. The result saturates. */
+int64_t temporal_us_of_seconds(struct decimal seconds, uint32_t flags);
+/* Returns the time of day of a packed datetime, in microseconds. */
+int64_t temporal_time_of(int64_t packed);
 
 /* --- calendar arithmetic, in the proleptic Gregorian calendar --- */
 

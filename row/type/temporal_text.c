@@ -31,9 +31,11 @@ static size_t digits_at(struct slice text, size_t at) {
     return count;
 }
 
+/* Reads a number, which stops growing once it is too large for any field. */
 static uint32_t number_at(struct slice text, size_t at, size_t digits) {
     uint32_t number = 0;
-    for (size_t i = 0; i < digits; i++) number = number * 10 + (uint32_t)(text.data[at + i] - '0');
+    for (size_t i = 0; i < digits && number <= 9999; i++)
+        number = number * 10 + (uint32_t)(text.data[at + i] - '0');
     return number;
 }
 
@@ -47,8 +49,18 @@ struct scan {
     uint32_t us; /* the first six digits of the fraction, as microseconds */
     uint32_t fraction_digits;
     bool round_up; /* the seventh fractional digit was 5 or more */
+    bool has_gap;  /* A space or a T followed the day. */
     int32_t offset_minutes;
 };
+
+static bool at_byte(const struct scan *scan, uint8_t byte) {
+    return scan->at < scan->text.size && scan->text.data[scan->at] == byte;
+}
+
+static int64_t fraction_of(const struct scan *scan, uint8_t fsp, uint32_t flags) {
+    return scan->us +
+           (scan->round_up && fsp == FSP_MAX && (flags & TEMPORAL_TRUNCATE_FRACTION) == 0);
+}
 
 /* Reads fractional seconds such as ".123456", if present. Any number of digits is accepted. */
 static void scan_fraction(struct scan *scan) {
@@ -77,96 +89,51 @@ static bool scan_offset(struct scan *scan) {
     int32_t minutes = (int32_t)number_at(text, at + 4, 2);
     int32_t offset = hours * 60 + minutes;
     if (minutes > 59 || offset > 14 * 60) return false;
-    if (text.data[at] == '-' && (offset == 0 || offset >= 14 * 60)) return false;
+    if (text.data[at] == '-' && offset == 0) return false;
     scan->offset_minutes = text.data[at] == '-' ? -offset : offset;
     scan->at = text.size;
     return true;
 }
 
-/* Reads a datetime in the compact form, without separators. Returns false if no form has this many
- * digits. */
-static bool scan_run(struct scan *scan, size_t digits) {
-    bool long_year = digits == 8 || digits >= 14;
-    size_t at = scan->at, end = at + MIN(digits, 14);
-    if (digits < 5 || digits == 13) return false;
-    scan->year_digits = long_year ? 4 : 2;
-    scan->parts[PART_YEAR] = number_at(scan->text, at, scan->year_digits);
-    at += scan->year_digits;
-    scan->part_count = 1;
-    while (at < end && scan->part_count < PART_COUNT) {
-        size_t size = MIN(2, end - at);
-        scan->parts[scan->part_count++] = number_at(scan->text, at, size);
-        at += size;
-    }
-    scan->at = at;
-    return scan->part_count >= 3;
+/* Returns the digits of the year if the text is in the compact form, and otherwise 0. What follows
+ * the first number decides, so '20121-03-04' has a year of five digits. */
+static size_t compact_year_digits(struct slice text) {
+    const size_t digits = digits_at(text, 0);
+    const uint8_t next = digits < text.size ? text.data[digits] : '.';
+    const bool is_compact =
+        next == '.' || next == 'T' || (next == ' ' && digits <= 8) ||
+        (digits + sizeof "+05:30" - 1 == text.size && text.data[digits + 3] == ':');
+    if (digits <= 4 || !is_compact) return 0;
+    return digits == 8 || digits >= 14 ? 4 : 2;
 }
 
-/* Skips the separator between two fields and returns whether a digit follows it. Any punctuation is
- * a separator, and so are spaces and T before the hour. */
+/* Skips the punctuation after a field. Returns false at a space that does not follow the day. */
 static bool scan_separator(struct scan *scan) {
-    struct slice text = scan->text;
-    size_t start = scan->at;
-    bool before_hour = scan->part_count == PART_HOUR;
-    while (scan->at < text.size && !ascii_is_digit(text.data[scan->at])) {
-        uint8_t byte = text.data[scan->at];
-        bool legal = is_punctuation(byte);
-        if (before_hour) legal = is_punctuation(byte) || ascii_is_space(byte) || byte == 'T';
-        if (!legal) break;
-        scan->at++;
+    for (; scan->at < scan->text.size; scan->at++) {
+        const uint8_t byte = scan->text.data[scan->at];
+        if (scan->part_count == PART_HOUR && (byte == 'T' || ascii_is_space(byte)))
+            scan->has_gap = true;
+        else if (!is_punctuation(byte))
+            return !ascii_is_space(byte);
     }
-    if (scan->at > start && scan->at < text.size && ascii_is_digit(text.data[scan->at]))
-        return true;
-    scan->at = start;
-    return false;
-}
-
-static bool scan_separated(struct scan *scan) {
-    scan->part_count = 0;
-    for (;;) {
-        size_t digits = digits_at(scan->text, scan->at);
-        size_t digits_max = scan->part_count == PART_YEAR ? 4 : 2;
-        if (digits == 0 || digits > digits_max) return scan->part_count >= 3;
-        if (scan->part_count == PART_YEAR) scan->year_digits = (uint32_t)digits;
-        scan->parts[scan->part_count++] = number_at(scan->text, scan->at, digits);
-        scan->at += digits;
-        if (scan->part_count == PART_COUNT) return true;
-        uint8_t next = scan->at < scan->text.size ? scan->text.data[scan->at] : 0;
-        bool may_be_offset = scan->part_count > PART_HOUR && (next == '+' || next == '-');
-        if (may_be_offset && scan_offset(scan)) return true;
-        if (!scan_separator(scan)) return scan->part_count >= 3;
-    }
-}
-
-static void scan_year_complete(struct scan *scan) {
-    if (scan->year_digits > 2) return;
-    scan->parts[PART_YEAR] += scan->parts[PART_YEAR] < 70 ? 2000 : 1900;
+    return true;
 }
 
 static bool scan_date_time(struct scan *scan) {
-    size_t digits = digits_at(scan->text, 0);
-    bool read = digits > 4 ? scan_run(scan, digits) : scan_separated(scan);
-    if (!read) return false;
-    if (digits > 4 && scan->part_count == 3 && scan->at < scan->text.size &&
-        (scan->text.data[scan->at] == 'T' || scan->text.data[scan->at] == ' ')) {
-        /* A time may follow a compact date: 'YYYYMMDDTHHMMSS' or 'YYYYMMDD HH:MM:SS'. */
-        struct scan date = *scan;
-        if (scan_separator(scan)) {
-            for (uint32_t part = PART_HOUR; part < PART_COUNT; part++) {
-                size_t run = MIN(digits_at(scan->text, scan->at), 2);
-                if (run == 0) break;
-                scan->parts[scan->part_count++] = number_at(scan->text, scan->at, run);
-                scan->at += run;
-                if (scan->at < scan->text.size && scan->text.data[scan->at] == ':') scan->at++;
-            }
-        } else {
-            *scan = date;
-        }
+    const size_t compact_year = compact_year_digits(scan->text);
+    for (size_t digits; (digits = digits_at(scan->text, scan->at)) > 0;) {
+        if (compact_year > 0)
+            digits = MIN(digits, scan->part_count == PART_YEAR ? compact_year : 2);
+        if (scan->part_count == PART_YEAR) scan->year_digits = (uint32_t)digits;
+        scan->parts[scan->part_count++] = number_at(scan->text, scan->at, digits);
+        scan->at += digits;
+        if (scan->part_count == PART_COUNT) scan_fraction(scan);
+        if (scan->part_count > PART_HOUR && scan_offset(scan)) return true;
+        /* A malformed offset is not ignored like other garbage, because the time would be wrong. */
+        if (scan->part_count == PART_COUNT) return !at_byte(scan, '+') && !at_byte(scan, '-');
+        if (!scan_separator(scan)) return false;
     }
-    if (scan->part_count == PART_COUNT) scan_fraction(scan);
-    if (scan->part_count > PART_HOUR) scan_offset(scan);
-    scan_year_complete(scan);
-    return true;
+    return scan->part_count > PART_DAY;
 }
 
 enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t flags,
@@ -175,19 +142,20 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
     *out = (struct temporal_parsed){.offset_minutes = TEMPORAL_OFFSET_NONE};
     if (!scan_date_time(&scan)) return STATUS_INVALID;
     const uint32_t *p = scan.parts;
-    if (p[PART_MONTH] > 12 || p[PART_DAY] > 31 || p[PART_HOUR] > 23 || p[PART_MINUTE] > 59 ||
-        p[PART_SECOND] > 59) {
+    if (p[PART_YEAR] > 9999 || p[PART_MONTH] > 12 || p[PART_DAY] > 31 || p[PART_HOUR] > 23 ||
+        p[PART_MINUTE] > 59 || p[PART_SECOND] > 59) {
         return STATUS_INVALID;
     }
     struct date_time t = {p[PART_YEAR],   p[PART_MONTH],  p[PART_DAY], p[PART_HOUR],
                           p[PART_MINUTE], p[PART_SECOND], scan.us};
-    if (t.month == 0 && t.day == 0 && scan.year_digits == 2 && t.year == 2000) t.year = 0;
+    const bool lacks_century =
+        scan.year_digits == 2 || (scan.year_digits == 1 && flags & TEMPORAL_STORED_BOUND);
+    if (lacks_century && temporal_pack(&t) != 0) t.year += t.year < 70 ? 2000 : 1900;
     int64_t packed = temporal_pack(&t);
-    if (!temporal_date_legal(packed, flags)) return STATUS_INVALID;
-    if (scan.round_up && (flags & TEMPORAL_TRUNCATE_FRACTION) == 0 && fsp == FSP_MAX) {
-        struct interval one = {0, 0, 1};
-        if (temporal_add_interval(packed, &one, &packed) != STATUS_OK) return STATUS_INVALID;
-    }
+    if (!temporal_date_legal(packed, flags) ||
+        temporal_add_fraction(packed - scan.us, fraction_of(&scan, fsp, flags), &packed) !=
+            STATUS_OK)
+        return STATUS_INVALID;
     if (temporal_round_date_time(packed, fsp, flags, &packed) != STATUS_OK) return STATUS_INVALID;
     out->packed = packed;
     out->offset_minutes = scan.offset_minutes;
@@ -198,18 +166,11 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
 
 /* --- times --- */
 
-/* Returns whether a TIME string begins with a date. It does if it starts with 12 or more digits, or
- * if its first two separators are punctuation other than ':' (and the first is not '.'). */
-static bool looks_like_date_time(struct slice text) {
-    size_t digits = digits_at(text, 0);
-    if (digits >= 12) return true;
-    if (text.size < 12) return false; /* As in MySQL, a date alone is not a valid time. */
-    if (digits == 0 || digits > 4 || digits >= text.size) return false;
-    uint8_t mark = text.data[digits];
-    if (mark == ':' || mark == '.' || !is_punctuation(mark)) return false;
-    size_t second = digits_at(text, digits + 1);
-    size_t at = digits + 1 + second;
-    return second > 0 && at < text.size && is_punctuation(text.data[at]) && text.data[at] != ':';
+bool temporal_text_has_date(struct slice text) {
+    const size_t size_min = sizeof "YYMMDDHHMMSS" - 1;
+    struct scan scan = {.text = trimmed(text)};
+    return scan.text.size >= size_min &&
+           (digits_at(scan.text, 0) >= size_min || (scan_date_time(&scan) && scan.has_gap));
 }
 
 struct time_scan {
@@ -224,10 +185,6 @@ static uint64_t time_number(struct scan *scan) {
         if (number < UINT32_MAX) number = number * 10 + (uint64_t)(scan->text.data[scan->at] - '0');
     }
     return number;
-}
-
-static bool at_byte(const struct scan *scan, uint8_t byte) {
-    return scan->at < scan->text.size && scan->text.data[scan->at] == byte;
 }
 
 static void scan_time_fields(struct time_scan *t) {
@@ -264,28 +221,25 @@ enum status temporal_parse_time(struct slice text, uint8_t fsp, uint32_t flags, 
     struct time_scan t = {.scan = {.text = trimmed(text)}};
     struct scan *s = &t.scan;
     *us_out = 0;
-    if (looks_like_date_time(s->text)) {
+    if (temporal_text_has_date(text)) {
         struct temporal_parsed parsed;
-        enum status status = temporal_parse_date_time(text, fsp, flags, &parsed);
-        if (status == STATUS_OK || status == STATUS_TRUNCATED) {
-            struct date_time d = temporal_unpack(parsed.packed);
-            *us_out =
-                (((int64_t)d.hour * 60 + d.minute) * 60 + d.second) * US_PER_SECOND + d.microsecond;
-            return status;
-        }
+        enum status status =
+            temporal_parse_date_time(text, fsp, flags & TEMPORAL_TRUNCATE_FRACTION, &parsed);
+        *us_out = temporal_time_of(parsed.packed);
+        return status;
     }
     t.negative = at_byte(s, '-');
     if (t.negative || at_byte(s, '+')) s->at++;
     if (digits_at(s->text, s->at) == 0 && !at_byte(s, '.')) return STATUS_INVALID;
     scan_time_fields(&t);
     scan_fraction(s);
-    if (t.minutes > 59 || t.seconds > 59) return STATUS_INVALID;
+    if (t.minutes > 59 || t.seconds > 59 || t.hours > UINT32_MAX) return STATUS_INVALID;
     if (t.days > 1000 || t.hours > 1000000 || t.days * 24 + t.hours > 838) {
         *us_out = t.negative ? -TIME_US_MAX : TIME_US_MAX;
         return STATUS_OUT_OF_RANGE;
     }
     uint64_t seconds = ((t.days * 24 + t.hours) * 60 + t.minutes) * 60 + t.seconds;
-    int64_t us = (int64_t)seconds * US_PER_SECOND + s->us + (s->round_up && fsp == FSP_MAX);
+    int64_t us = (int64_t)seconds * US_PER_SECOND + fraction_of(s, fsp, flags);
     us = temporal_round_time(us, fsp, flags);
     bool too_large = us > TIME_US_MAX;
     us = MIN(us, TIME_US_MAX);

@@ -77,11 +77,6 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
                                  uint32_t column, struct expr *value) {
     const uint8_t target = table->base->definition->columns[column].type.kind;
     const bool is_blob = column_kind_is_blob(target);
-    /* COALESCE(?, d) may pass on a zero date, and only text is checked against sql_mode. */
-    const bool is_date = value->type.kind == COLUMN_DATE || value->type.kind == COLUMN_DATETIME;
-    if (is_date && column_kind_is_temporal(target) && target != COLUMN_YEAR &&
-        value->arg_count > 0 && bind_has_placeholder(value))
-        return coerce_text(binder->arena, value, COLLATION_DEFAULT);
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();

@@ -200,8 +200,8 @@ stored_column(const struct binder *binder, const struct ast_expr *name, const st
     return is_stored ? &table->base->definition->columns[place] : NULL;
 }
 
-/* Binds DEFAULT(c) as the constant in the column's definition. A default that is an expression or
- * the current time is refused. */
+/* Binds DEFAULT(c) as the constant in the column's definition. A default that is an expression is
+ * refused. As in MySQL, the current time counts as no default. */
 static enum status bind_default_of(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out) {
     struct expr *column;
@@ -220,11 +220,15 @@ static enum status bind_default_of(struct binder *binder, const struct ast_expr 
     }
     if (definition->default_kind == DEFAULT_EXPRESSION)
         return diagnostics_error(binder->diagnostics, ER_DEFAULT_AS_VAL_GENERATED);
-    if (definition->default_kind != DEFAULT_VALUE) {
-        return diagnostics_unsupported(binder->diagnostics, "DEFAULT() of an expression");
-    }
-    *out = expr_constant(binder->arena, definition->default_value, &definition->type);
+    struct column_type type = definition->type;
+    struct value value = definition->default_value;
+    if (definition->default_kind == DEFAULT_NOW)
+        value = column_type_is_nullable(&type) ? value_null() : column_type_zero(&type);
+    *out = expr_constant(binder->arena, value, &type);
     (*out)->coercibility = column->coercibility;
+    if (type.kind != COLUMN_TIMESTAMP) return STATUS_OK;
+    type.kind = COLUMN_DATETIME; /* The definition holds UTC. */
+    *out = coerce_cast(binder->arena, *out, &type);
     return STATUS_OK;
 }
 

@@ -205,11 +205,12 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
     return STATUS_OK;
 }
 
-/* Returns the temporal flags for the zero dates that sql_mode forbids. */
-static uint32_t zero_dates(const struct binder *binder) {
+/* Returns the temporal flags of sql_mode. */
+static uint32_t temporal_flags(const struct binder *binder) {
     uint64_t mode = binder->input->sql_mode;
     return ((mode & SQL_MODE_NO_ZERO_IN_DATE) != 0 ? TEMPORAL_NO_ZERO_IN_DATE : 0u) |
-           ((mode & SQL_MODE_NO_ZERO_DATE) != 0 ? TEMPORAL_NO_ZERO_DATE : 0u);
+           ((mode & SQL_MODE_NO_ZERO_DATE) != 0 ? TEMPORAL_NO_ZERO_DATE : 0u) |
+           ((mode & SQL_MODE_ALLOW_INVALID_DATES) != 0 ? TEMPORAL_ALLOW_INVALID : 0u);
 }
 
 /* Binds a literal with a UTC offset, such as TIMESTAMP '2024-01-01 14:00:00+01:00'. Its value
@@ -221,7 +222,7 @@ static struct expr *literal_of_offset(struct binder *binder, struct slice text, 
     cast->args[0] = constant_of(binder, &value);
     cast->type = (struct column_type){
         .kind = COLUMN_DATETIME, .scale = places, .collation = COLLATION_BINARY};
-    cast->operation = CAST_QUIET;
+    cast->operation = CAST_CHECKED;
     cast->coercibility = COERCE_NUMERIC;
     expr_inherit(cast);
     return cast;
@@ -244,7 +245,7 @@ static enum status temporal_literal(struct binder *binder, const struct ast_expr
         value = value_of_temporal(VALUE_TIME, us, (uint8_t)MIN(digits, (size_t)FSP_MAX));
     } else {
         bool is_date = kind == AST_LITERAL_DATE;
-        status = temporal_parse_date_time(text, FSP_MAX, zero_dates(binder), &parsed);
+        status = temporal_parse_date_time(text, FSP_MAX, temporal_flags(binder), &parsed);
         if (status == STATUS_OK && is_date && parsed.has_time) status = STATUS_INVALID;
         if (status == STATUS_OK && !is_date && !parsed.has_time) status = STATUS_INVALID;
         value = value_of_temporal(is_date ? VALUE_DATE : VALUE_DATETIME, parsed.packed,

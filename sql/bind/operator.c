@@ -742,11 +742,28 @@ static struct column_type text_cast_type(const struct expr *arg, const struct co
     return coerce_text_type(chars, type->collation);
 }
 
+/* Converts the operand of CAST(.. AT TIME ZONE ..) to UTC, the only zone that MySQL takes. */
+static enum status at_time_zone(struct binder *binder, const struct ast_expr *ast,
+                                struct expr **arg_io) {
+    const struct slice zone = ast->args[1]->literal.text;
+    const uint8_t kind = (*arg_io)->type.kind;
+    if (!slice_is_word(zone, "UTC") && !slice_is_word(zone, "+00:00"))
+        return diagnostics_error(binder->diagnostics, ER_UNKNOWN_TIME_ZONE,
+                                 bind_text(binder, zone));
+    if (ast->cast.type->kind != AST_TYPE_DATETIME ||
+        (kind != COLUMN_TIMESTAMP && kind != COLUMN_DATETIME && kind != COLUMN_NULL))
+        return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, "AT TIME ZONE");
+    if ((*arg_io)->eval == expr_eval_timestamp) {
+        *arg_io = expr_copy(binder->arena, *arg_io);
+        (*arg_io)->eval = expr_eval_slot;
+    } else {
+        *arg_io = coerce_to_utc(binder->arena, *arg_io);
+    }
+    return STATUS_OK;
+}
+
 enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     if (ast->cast.is_array) return bind_refuse_array(binder->diagnostics);
-    if (ast->cast.has_time_zone) {
-        return diagnostics_unsupported(binder->diagnostics, "CAST with AT TIME ZONE");
-    }
     struct expr *arg;
     struct column_type type;
     enum status status = bind_exprs(binder, ast->args, 1, &arg);
@@ -754,6 +771,7 @@ enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct 
         status = bind_cast_type(ast->cast.type, binder->input->connection_collation, binder->arena,
                                 binder->diagnostics, &type);
     }
+    if (status == STATUS_OK && ast->cast.has_time_zone) status = at_time_zone(binder, ast, &arg);
     if (status != STATUS_OK) return status;
     if (column_type_is_spatial(&type))
         return diagnostics_unsupported(binder->diagnostics, "CAST to a spatial type");

@@ -104,10 +104,12 @@ static bool is_time_of_day(const struct value *value) {
 static struct value parse_date(const struct value *value, const struct time_zone *zone) {
     const struct slice text = value_slice(value);
     struct temporal_parsed parsed;
-    struct value local;
+    struct value local = *value;
     if (temporal_parse_date_time(text, FSP_MAX, 0, &parsed) != STATUS_OK) return *value;
-    if (timezone_text_has_offset(text))
-        return timezone_of_text(zone, text, &local) ? time_of(VALUE_DATETIME, local.i) : *value;
+    if (parsed.offset_minutes != TEMPORAL_OFFSET_NONE)
+        return timezone_apply_offset(zone, 0, &local) == STATUS_OK
+                   ? time_of(VALUE_DATETIME, local.i)
+                   : *value;
     if (!parsed.has_time && is_time_of_day(value)) return *value;
     return time_of(parsed.has_time ? VALUE_DATETIME : VALUE_DATE, parsed.packed);
 }
@@ -128,7 +130,7 @@ static struct value parse_time(const struct value *value, const struct column_ty
     const bool is_text = value->kind == VALUE_STRING;
     struct value time;
     if (!is_text && !value_is_number(value)) return *value;
-    if (type->kind != COLUMN_TIME || (is_text && timezone_text_has_offset(value_slice(value))))
+    if (type->kind != COLUMN_TIME || timezone_has_offset(value))
         return is_text ? parse_date(value, context->zone) : number_as_date(value, context->arena);
     if (value_convert(value, type, NULL, context->arena, &time) != STATUS_OK) return *value;
     return time_of(VALUE_TIME, time.i);

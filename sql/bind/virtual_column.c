@@ -35,6 +35,7 @@ static bool expression_varies(const struct table_definition *definition, const s
                definition->columns[column].type.kind == COLUMN_TIMESTAMP;
     }
     if (ast->kind == AST_EXPR_DIVIDE) return true; /* It reads div_precision_increment. */
+    if (ast->kind == AST_EXPR_CAST && ast->cast.has_time_zone) return true;
     if (ast->kind == AST_EXPR_EXTRACT && ast->unit == AST_UNIT_WEEK) return true;
     if (ast->kind == AST_EXPR_CALL && function_reads_settings(ast->call.name)) return true;
     for (uint32_t i = 0; i < ast->arg_count; i++)

@@ -62,28 +62,44 @@ static bool members_match(const struct column_type *type, struct slice bytes, st
     return true;
 }
 
+static bool is_strict(const struct ddl_table *table) {
+    return table->session->settings->sql_mode &
+           (SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES);
+}
+
+/* Returns whether a default is a well-formed date with a zero month or day. */
+static bool has_zeros(const struct value *given, uint8_t kind, struct arena *arena) {
+    static const struct column_type type = {.kind = COLUMN_DATETIME};
+    struct value date;
+    return (kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP) &&
+           value_convert(given, &type, NULL, arena, &date) == STATUS_OK &&
+           !temporal_date_legal(date.i, TEMPORAL_NO_ZEROS);
+}
+
 static enum status literal_value(struct ddl_table *table, const struct value *given,
                                  struct column_definition *column) {
     struct session *session = table->session;
-    const struct convert_options options = {.temporal_flags = session->settings->temporal_flags,
-                                            .now_epoch_us = session->command->now_us};
+    const struct zoned_conversion conversion = {
+        session->settings->zone,
+        {.temporal_flags = session->settings->temporal_flags,
+         .now_epoch_us = session->command->now_us},
+        table->arena};
     struct column_type type = column->type;
     struct value source = *given, converted;
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     /* MySQL shows a default member with an emoji as a hexadecimal literal (LITERAL-1). */
     if (type.member_count > 0 && source.kind == VALUE_BIT)
         source = value_of_binary(value_text(given, memory));
-    if (type.kind == COLUMN_TIMESTAMP) type.kind = COLUMN_DATETIME;
-    enum status status = value_convert(&source, &type, &options, table->arena, &converted);
+    enum status status = timezone_convert(&conversion, &source, &type, &converted);
     if (status != STATUS_OK && type.member_count > 0 && source.kind == VALUE_STRING &&
         source.collation == COLLATION_BINARY &&
         members_match(&type, value_slice(&source), table->arena, &converted))
         status = STATUS_OK;
-    if (status != STATUS_OK) return refuse_default(table, column);
-    if (column->type.kind == COLUMN_TIMESTAMP) {
-        source = converted;
-        status = timezone_to_timestamp(session->settings->zone, &source, &converted);
-        if (status != STATUS_OK) return refuse_default(table, column);
+    if (status != STATUS_OK) {
+        if (is_strict(table) || !has_zeros(given, type.kind, table->arena))
+            return refuse_default(table, column);
+        diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_WARN_DATA_OUT_OF_RANGE,
+                         ddl_text(table, column->name), 1L);
     }
     column->default_value = value_copy(&converted, table->arena);
     return STATUS_OK;
@@ -94,9 +110,7 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
 static enum status refuse_long_default(struct ddl_table *table, const struct value *given,
                                        struct column_definition *column) {
     const char *name = ddl_text(table, column->name);
-    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
-    bool is_strict = (table->session->settings->sql_mode & strict) != 0;
-    if (is_strict || given->kind != VALUE_STRING || given->size > 0)
+    if (is_strict(table) || given->kind != VALUE_STRING || given->size > 0)
         return diagnostics_error(table->diagnostics, ER_BLOB_CANT_HAVE_DEFAULT, name);
     diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_BLOB_CANT_HAVE_DEFAULT, name);
     column->default_kind = DEFAULT_NONE;

@@ -10,7 +10,9 @@
  */
 #include "row/table/partition.h"
 #include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/ddl/ndb.h"
+#include "sql/expr/timezone.h"
 
 /* The context for building one partition of a list. */
 struct partition_builder {
@@ -67,8 +69,11 @@ static bool drops_time(const struct value *text, const struct value *date, struc
 static enum status take_column_value(const struct partition_builder *list, uint32_t column,
                                      struct value *value) {
     const struct column_type *type = type_of(list, column);
-    struct convert_options options = {0};
-    struct value converted;
+    struct arena *arena = list->table->arena;
+    const struct zoned_conversion conversion = {.zone = list->table->session->settings->zone,
+                                                .arena = arena};
+    const struct convert_options as_stored = {.temporal_flags = TEMPORAL_STORED_BOUND};
+    struct value converted, reread;
     /* A temporal or hexadecimal literal counts as a string. */
     if (value->kind == VALUE_DATE || value->kind == VALUE_TIME || value->kind == VALUE_DATETIME) {
         uint8_t *memory = arena_array(list->table->arena, uint8_t, VALUE_TEXT_BYTES_MAX);
@@ -78,12 +83,16 @@ static enum status take_column_value(const struct partition_builder *list, uint3
     bool is_number = value_is_number(value);
     bool is_of_kind = column_kind_is_integer(type->kind) ? is_number : is_text;
     if (value_is_null(value)) return STATUS_OK;
-    enum status status = is_of_kind
-                             ? value_convert(value, type, &options, list->table->arena, &converted)
-                             : STATUS_INVALID;
+    enum status status =
+        is_of_kind ? timezone_convert(&conversion, value, type, &converted) : STATUS_INVALID;
     if (status != STATUS_OK || drops_time(value, &converted, list->table->arena))
         return refuse(list->table, ER_WRONG_TYPE_COLUMN_VALUE_ERROR);
-    if (!column_kind_is_temporal(type->kind)) *value = value_copy(&converted, list->table->arena);
+    if (!column_kind_is_temporal(type->kind)) *value = value_copy(&converted, arena);
+    /* A date is stored as it was written, unless that has another meaning outside the session. */
+    else if (value_convert(value, type, &as_stored, arena, &reread) != STATUS_OK ||
+             reread.i != converted.i)
+        *value = value_of_string(value_text(&converted, arena_alloc(arena, VALUE_TEXT_BYTES_MAX)),
+                                 COLLATION_UTF8MB4_BIN);
     return STATUS_OK;
 }
 

@@ -84,6 +84,9 @@ static enum status fill_default(struct insertion *insertion, uint32_t column) {
     enum status status =
         dml_default(insertion->execution, definition,
                     expressions != NULL ? expressions[column] : NULL, &insertion->values[column]);
+    if (status == STATUS_OK && definition->default_kind == DEFAULT_VALUE &&
+        insertion->execution->context->copy == NULL)
+        status = dml_check_date(insertion->execution, definition, &insertion->values[column]);
     publish(insertion, column);
     return status;
 }

@@ -33,6 +33,9 @@ enum dml_null dml_null_of(const struct execution *execution, uint64_t row_count)
 MUST_USE enum status dml_convert(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,
                                  const struct value *given, struct value *out);
+/* Reports a date of the column's type if sql_mode forbids it, and replaces it by the zero date. */
+MUST_USE enum status dml_check_date(struct execution *execution,
+                                    const struct column_definition *column, struct value *value_io);
 /* Converts the value of a column that ALTER TABLE copies, whose old type is `from`. Unlike INSERT,
  * it converts to and from BIT by number, and looks a number up among the names of an ENUM or SET.
  * NULL for a NOT NULL column is reported as WARN_DATA_TRUNCATED (1265), as MySQL's copy does. */

@@ -13,7 +13,9 @@
 #include "cluster/monitor/tables.h"
 #include "row/table/partition.h"
 #include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/dml/foreign_key.h"
+#include "sql/expr/timezone.h"
 
 /* Evaluates the keys, partitions, limit and parameters of a pushed-down change. Returns END if it
  * is already clear that no row can match. */
@@ -73,16 +75,18 @@ static enum status value_refused(struct execution *execution, enum status status
 }
 
 /* Returns whether a shard would store the same temporal value as this session. Shards do not know
- * the sql_mode, so they accept zero dates and round fractional seconds. */
+ * its time zone or its sql_mode, so they accept zero dates and round fractional seconds. */
 static bool is_stored_alike(struct eval_context *eval, const struct expr *expr,
                             const struct column_type *type) {
     if ((expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
-        return expr->type.kind == type->kind && expr->type.scale <= type->scale;
-    const struct convert_options options = {.temporal_flags = eval->temporal_flags};
+        return expr->type.kind == type->kind && expr->type.scale <= type->scale &&
+               (type->kind == COLUMN_TIME || type->kind == COLUMN_YEAR ||
+                (eval->temporal_flags & TEMPORAL_NO_ZEROS) == 0);
+    const struct zoned_conversion conversion = timezone_conversion_of(eval);
     struct value given, here, there;
     if (expr_eval(expr, eval, &given) != STATUS_OK) return false;
     if (given.kind == VALUE_TIME && type->kind != COLUMN_TIME) return false; /* It needs today. */
-    return value_convert(&given, type, &options, eval->arena, &here) == STATUS_OK &&
+    return timezone_convert(&conversion, &given, type, &here) == STATUS_OK &&
            value_convert(&given, type, NULL, eval->arena, &there) == STATUS_OK && here.i == there.i;
 }
 
@@ -92,6 +96,9 @@ static bool dates_are_stored_alike(struct eval_context *eval, const struct bound
         const struct column_type *type =
             &target->table->base->definition->columns[set->column].type;
         if (column_kind_is_temporal(type->kind) && !is_stored_alike(eval, set->value, type))
+            return false;
+        if (eval->temporal_flags & TEMPORAL_TRUNCATE_FRACTION &&
+            column_kind_is_temporal(set->value->type.kind) && column_kind_is_integer(type->kind))
             return false;
     }
     return true;

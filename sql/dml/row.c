@@ -245,25 +245,6 @@ static enum status convert_geometry(struct eval_context *eval,
     return STATUS_OK;
 }
 
-static enum status convert_timestamp(struct execution *execution,
-                                     const struct column_definition *column,
-                                     const struct convert_options *options,
-                                     const struct value *given, struct value *out) {
-    struct column_type local = column->type;
-    if (given->kind != VALUE_TIMESTAMP) local.kind = COLUMN_DATETIME;
-    struct value shown;
-    enum status status = value_convert(given, &local, options, execution->eval->arena, &shown);
-    if (given->kind == VALUE_TIMESTAMP) {
-        *out = shown;
-        return status;
-    }
-    enum status zoned = timezone_to_timestamp(execution->eval->zone, &shown, out);
-    /* NOT_FOUND means a local time that the zone skips. It still converts to a timestamp. */
-    bool is_lost = zoned != STATUS_OK && zoned != STATUS_NOT_FOUND;
-    if (is_lost) *out = value_of_temporal(VALUE_TIMESTAMP, 0, column->type.scale);
-    return status != STATUS_OK ? status : zoned;
-}
-
 /* Returns whether the conversion dropped decimal places, the time of day of a value stored in a
  * DATE, or trailing spaces. MySQL reports these with a warning of level Note, even in strict mode.
  */
@@ -279,21 +260,15 @@ static bool is_shortened(struct execution *execution, const struct column_defini
     }
     if (type->kind == COLUMN_DATE &&
         (given->kind == VALUE_STRING || given->kind == VALUE_DATETIME)) {
-        struct column_type moment = {.kind = COLUMN_DATETIME, .scale = FSP_MAX};
-        struct convert_options options = {.temporal_flags = execution->eval->temporal_flags};
+        struct column_type moment = {.kind = COLUMN_DATETIME};
+        const struct zoned_conversion conversion = timezone_conversion_of(execution->eval);
         struct value full;
-        return value_convert(given, &moment, &options, execution->eval->arena, &full) ==
-                   STATUS_OK &&
+        return timezone_convert(&conversion, given, &moment, &full) == STATUS_OK &&
                full.i != out->i;
     }
     if (type->kind != COLUMN_VARCHAR || given->kind != VALUE_STRING) return false;
     return charset_length(collation_charset(given->collation)->id, value_slice(given)) >
            type->length;
-}
-
-static bool takes_dates(const struct column_definition *column) {
-    uint8_t kind = column->type.kind;
-    return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
 }
 
 /* Returns whether a JSON column refuses the value without a CAST. */
@@ -318,6 +293,19 @@ static bool is_ill_formed(struct execution *execution, const struct value *given
                                   execution->eval->waiter) != given->size;
 }
 
+/* As in MySQL, a date such as February 31 is copied unless a mode against zero dates is set. */
+enum status dml_check_date(struct execution *execution, const struct column_definition *column,
+                           struct value *value_io) {
+    const uint32_t flags = execution->eval->temporal_flags;
+    const struct value date = *value_io;
+    const bool is_date = date.kind == VALUE_DATE || date.kind == VALUE_DATETIME ||
+                         (date.kind == VALUE_TIMESTAMP && date.i == 0);
+    if (!is_date || (flags & TEMPORAL_NO_ZEROS) == 0 || temporal_date_legal(date.i, flags))
+        return STATUS_OK;
+    value_io->i = 0;
+    return report_conversion(execution, column, &date, STATUS_INVALID);
+}
+
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
@@ -328,23 +316,14 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         *out = *given;
         /* CHECK constraints and triggers must see the value in the column's collation. */
         if (out->kind == VALUE_STRING) out->collation = column->type.collation;
-        return STATUS_OK;
+        /* A generated column is computed again by sessions that do not change its inputs. */
+        return column->options & COLUMN_GENERATED ? STATUS_OK
+                                                  : dml_check_date(execution, column, out);
     }
     if (needs_json_cast(column, given))
         return report_conversion(execution, column, given, STATUS_INVALID);
-    struct value moment;
-    bool is_moment = given->kind == VALUE_STRING && takes_dates(column) &&
-                     timezone_text_has_offset(value_slice(given)) &&
-                     timezone_of_text(execution->eval->zone, value_slice(given), &moment);
-    if (is_moment) given = &moment;
-    struct convert_options options = {
-        .temporal_flags = execution->eval->temporal_flags,
-        .now_epoch_us = time_zone_from_utc(execution->eval->zone, execution->eval->now_epoch_us),
-        .waiter = execution->eval->waiter};
-    enum status status =
-        column->type.kind == COLUMN_TIMESTAMP
-            ? convert_timestamp(execution, column, &options, given, out)
-            : value_convert(given, &column->type, &options, execution->eval->arena, out);
+    const struct zoned_conversion conversion = timezone_conversion_of(execution->eval);
+    enum status status = timezone_convert(&conversion, given, &column->type, out);
     if (status != STATUS_OK && arena_over_budget(execution->eval->arena))
         return diagnostics_over_budget(execution->eval->diagnostics);
     if (status != STATUS_OK) return report_conversion(execution, column, given, status);
@@ -438,6 +417,11 @@ enum status dml_convert_for_alter(struct execution *execution,
                                   const struct column_type *from, const struct value *given,
                                   struct value *out) {
     const struct column_type *to = &column->type;
+    /* A date that keeps its type is not checked, because MySQL makes many such changes in place. */
+    if (column_kind_is_temporal(to->kind) && value_fits(given, to)) {
+        *out = *given;
+        return STATUS_OK;
+    }
     if (!value_is_null(given) && !(is_strict(execution) && is_cut(given, from, to))) {
         /* InnoDB keeps the numbers of members whenever it changes a table in place. */
         const bool is_kept =

@@ -14,7 +14,12 @@ static enum status assign(struct execution *execution, struct dml_update *update
     enum status status;
     /* Only DEFAULT can be assigned to a generated column, and that changes nothing. */
     if (column->options & COLUMN_GENERATED) return STATUS_OK;
-    if (assignment->value->kind == EXPR_DEFAULT) {
+    /* SET d = d keeps even a date that sql_mode forbids. It serves to suppress ON UPDATE. */
+    const struct expr *value = assignment->value;
+    if (value->kind == EXPR_COLUMN && value->table == update->table &&
+        value->column == assignment->column && column_kind_is_temporal(column->type.kind))
+        return STATUS_OK;
+    if (value->kind == EXPR_DEFAULT) {
         status = dml_default(execution, column, NULL, own);
     } else {
         enum dml_null on_null = dml_has_triggers(execution) ? DML_NULL_LATER : update->on_null;

@@ -26,27 +26,12 @@ static enum status report_json(struct eval_context *eval, const struct column_de
 
 static enum status convert(struct eval_context *eval, const struct column_definition *column,
                            struct value given, struct value *out) {
-    const struct convert_options options = {.temporal_flags = eval->temporal_flags,
-                                            .now_epoch_us =
-                                                time_zone_from_utc(eval->zone, eval->now_epoch_us),
-                                            .waiter = eval->waiter};
-    struct column_type type = column->type;
-    struct value moment;
-    bool is_local = type.kind == COLUMN_TIMESTAMP && given.kind != VALUE_TIMESTAMP;
-    if (is_local) type.kind = COLUMN_DATETIME;
-    bool has_offset = given.kind == VALUE_STRING &&
-                      (type.kind == COLUMN_DATE || type.kind == COLUMN_DATETIME) &&
-                      timezone_text_has_offset(value_slice(&given));
-    if (has_offset && timezone_of_text(eval->zone, value_slice(&given), &moment)) given = moment;
-    enum status status = value_convert(&given, &type, &options, eval->arena, out);
+    const struct zoned_conversion conversion = timezone_conversion_of(eval);
+    enum status status = timezone_convert(&conversion, &given, &column->type, out);
     if (arena_over_budget(eval->arena)) return diagnostics_over_budget(eval->diagnostics);
-    if (status != STATUS_OK && type.kind == COLUMN_JSON) return report_json(eval, column, &given);
-    if (!is_local) return STATUS_OK;
-    const struct value local = *out;
-    status = timezone_to_timestamp(eval->zone, &local, out);
-    /* NOT_FOUND means a local time that the zone skips. It still converts to a timestamp. */
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) *out = column_type_zero(&column->type);
-    return STATUS_OK;
+    return status != STATUS_OK && column->type.kind == COLUMN_JSON
+               ? report_json(eval, column, &given)
+               : STATUS_OK;
 }
 
 static enum status compute(struct eval_context *eval, const struct column_definition *column,

@@ -21,8 +21,7 @@
  *       number that is not a date must compare with the date's digits (YYYYMMDDhhmmss). It becomes
  *       the last datetime whose digits are smaller, so the column needs no cast and its index stays
  *       usable.
- *   - A comparison accepts a zero month or day whatever sql_mode is. NO_ZERO_DATE makes the string
- *     '0000-00-00' invalid.
+ *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
 #include "base/codec/hex.h"
 #include "base/yielding_copy.h"
@@ -339,20 +338,19 @@ static uint32_t flags_of(const struct expr *expr, const struct eval_context *con
     /* The binder names the other operand's kind if the value is a bound (allow_invalid_bound). */
     if (mode_of(expr) == CAST_WARNING && expr->ordinal != 0)
         return (flags & TEMPORAL_NO_ZERO_DATE) | TEMPORAL_ALLOW_INVALID;
+    const uint32_t lenient = flags & ~(uint32_t)TEMPORAL_NO_ZEROS;
+    if (value->kind == VALUE_DATE || value->kind == VALUE_DATETIME)
+        return lenient | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
-    if (is_compared && value->kind == VALUE_STRING) return flags & TEMPORAL_NO_ZERO_DATE;
-    if (mode_of(expr) != CAST_EXPLICIT) return 0;
-    bool is_date = value->kind == VALUE_DATE || value->kind == VALUE_DATETIME;
-    return is_date ? flags & ~(uint32_t)TEMPORAL_NO_ZERO_DATE : flags;
+    return mode_of(expr) == CAST_EXPLICIT || (is_compared && value->kind == VALUE_STRING) ? flags
+                                                                                          : lenient;
 }
 
-static struct convert_options
-options_of(const struct expr *expr, const struct eval_context *context, const struct value *value) {
-    struct convert_options options = {.temporal_flags = flags_of(expr, context, value)};
-    if (value->kind == VALUE_TIME) { /* A TIME becomes a time of today's date. */
-        options.now_epoch_us = time_zone_from_utc(context->zone, context->now_epoch_us);
-    }
-    return options;
+static enum status convert(const struct expr *expr, const struct eval_context *context,
+                           const struct value *value, struct value *out) {
+    struct zoned_conversion conversion = timezone_conversion_of(context);
+    conversion.options.temporal_flags = flags_of(expr, context, value);
+    return timezone_convert(&conversion, value, &expr->type, out);
 }
 
 /* Converts a local date or datetime to UTC, for comparison with a TIMESTAMP column. It also accepts
@@ -384,7 +382,6 @@ struct column_type expr_cast_target(const struct expr *cast) {
 
 static enum status cast_to_other(const struct expr *expr, struct eval_context *context,
                                  const struct value *value, struct value *out) {
-    struct convert_options options = options_of(expr, context, value);
     struct value source = *value;
     bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
     if (is_named && column_kind_is_temporal(expr->type.kind) && expr->type.kind != COLUMN_YEAR) {
@@ -394,13 +391,10 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     if (expr->type.kind == COLUMN_YEAR &&
         (value->kind == VALUE_FLOAT || value->kind == VALUE_DOUBLE))
         source = value_of_int(operand_to_int_quiet(value));
-    bool has_offset = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
-                      (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
-    /* Converting a string with a UTC offset needs the session's time zone. Constant folding has
-     * none, so this cast is left for execution. */
-    if (has_offset && context->zone == NULL) return STATUS_UNSUPPORTED;
-    if (has_offset) (void)timezone_of_text(context->zone, value_slice(value), &source);
-    enum status status = value_convert(&source, &expr->type, &options, context->arena, out);
+    /* Only CAST(.. AT TIME ZONE ..) shows a TIMESTAMP in UTC. */
+    if (value->kind == VALUE_TIMESTAMP && mode_of(expr) != CAST_EXPLICIT)
+        source = timezone_to_local(context->zone, value);
+    enum status status = convert(expr, context, &source, out);
     if (status == STATUS_UNSUPPORTED) {
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }
@@ -447,11 +441,9 @@ static enum status report_unstored(const struct expr *expr, struct eval_context 
 
 static enum status cast_as_stored(const struct expr *expr, struct eval_context *context,
                                   const struct value *value, struct value *out) {
-    struct convert_options options = options_of(expr, context, value);
-    options.waiter = context->waiter;
     const struct value given =
         value_for_column(value, &expr->args[0]->type, &expr->type, context->arena);
-    enum status status = value_convert(&given, &expr->type, &options, context->arena, out);
+    enum status status = convert(expr, context, &given, out);
     bool is_strict = mode_of(expr) == CAST_STORED_STRICT && (context->mode & EVAL_IGNORE) == 0;
     return status == STATUS_OK || !is_strict ? STATUS_OK
                                              : report_unstored(expr, context, value, status);
@@ -497,15 +489,21 @@ static bool is_rounded_up(const struct expr *expr, struct eval_context *context,
     return expr_eval(expr, context, &cut) != STATUS_OK || cut.i != value->i;
 }
 
+/* Returns whether the cast of a constant depends on the session's time zone or on the date. */
+static bool needs_zone(const struct expr *cast) {
+    const struct expr *arg = cast->args[0];
+    return cast->type.kind == COLUMN_TIMESTAMP || arg->type.kind == COLUMN_TIMESTAMP ||
+           arg->type.kind == COLUMN_TIME ||
+           (column_kind_is_temporal(cast->type.kind) && timezone_has_offset(&arg->value));
+}
+
 struct expr *expr_fold(struct arena *arena, struct expr *expr) {
     static const struct session_facts no_facts;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         if (expr->args[i]->kind != EXPR_CONSTANT) return expr;
     }
     bool is_foldable = expr->eval != NULL && (expr->flags & EXPR_NOT_DETERMINISTIC) == 0;
-    bool needs_now = expr->kind == EXPR_CAST && (expr->type.kind == COLUMN_TIMESTAMP ||
-                                                 expr->args[0]->type.kind == COLUMN_TIME);
-    if (!is_foldable || needs_now) return expr;
+    if (!is_foldable || (expr->kind == EXPR_CAST && needs_zone(expr))) return expr;
     struct diagnostics diagnostics;
     diagnostics_open(&diagnostics, arena, 0);
     struct eval_context context = {.packet_bytes_max = FOLDED_BYTES_MAX,

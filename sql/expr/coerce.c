@@ -535,6 +535,18 @@ static void constants_to_years(struct function_call *call, struct expr **args, u
             args[i] = year_or_number(call->arena, args[i]);
 }
 
+/* Returns whether strings are read as times beside a TIME. MySQL does that for the result of
+ * a subquery and for a TIME column, but an operator converts only a constant for the column. */
+static bool texts_are_times(const struct expr *expr, struct expr *const *args, uint32_t count) {
+    bool has_column = false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (args[i]->kind == EXPR_SLOT && (args[i]->origin == NULL || coerce_is_text(args[i])))
+            return true;
+        has_column |= args[i]->kind == EXPR_COLUMN && args[i]->type.kind == COLUMN_TIME;
+    }
+    return has_column && (!is_operator(expr) || others_are_constant(args, count, FAMILY_TIME));
+}
+
 enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_t count) {
     struct expr **args = call->expr->args + from;
     CHECK(from + count <= call->expr->arg_count);
@@ -554,6 +566,9 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
         json_to_texts(call, args, count);
         set = families_of(args, count);
     }
+    if (set == (FAMILY_BIT(FAMILY_TEXT) | FAMILY_BIT(FAMILY_TIME)) &&
+        !texts_are_times(call->expr, args, count))
+        set = FAMILY_BIT(FAMILY_TEXT);
     if (set == FAMILY_BIT(FAMILY_TEXT)) return all_to_texts(call, from, count);
     bool has_date = (set & FAMILY_BIT(FAMILY_DATE)) != 0;
     bool has_time = (set & FAMILY_BIT(FAMILY_TIME)) != 0;
@@ -658,6 +673,9 @@ static void type_mix_add(struct type_mix *mix, const struct expr *arg) {
 static enum status common_text(struct function_call *call, struct expr *const *args, uint32_t count,
                                uint64_t chars) {
     enum status status = coerce_collation(call, args, count);
+    for (uint32_t i = 0; i < count && call->expr->collation == COLLATION_BINARY; i++)
+        if (column_kind_is_text(args[i]->type.kind))
+            chars = MAX(chars, column_type_bytes_max(&args[i]->type));
     if (status == STATUS_OK) call->expr->type = coerce_text_type(chars, call->expr->collation);
     return status;
 }

@@ -15,6 +15,7 @@
 #include "sql/expr/timezone.h"
 
 #include "row/type/temporal.h"
+#include "sql/expr/expr.h"
 #include "sql/expr/tzif.h"
 
 #define TYPES_MAX       256
@@ -334,20 +335,54 @@ enum status timezone_to_timestamp(const struct time_zone *zone, const struct val
 
 #define OFFSET_BYTES 6 /* the length of "+01:00" */
 
-bool timezone_text_has_offset(struct slice text) {
+bool timezone_has_offset(const struct value *value) {
+    struct slice text = value->kind == VALUE_STRING ? value_slice(value) : SLICE_EMPTY;
+    while (text.size > 0 && ascii_is_space(text.data[text.size - 1])) text.size--;
     if (text.size < OFFSET_BYTES) return false;
     const uint8_t *offset = text.data + text.size - OFFSET_BYTES;
     return (offset[0] == '+' || offset[0] == '-') && offset[3] == ':';
 }
 
-bool timezone_of_text(const struct time_zone *zone, struct slice text, struct value *out) {
+enum status timezone_apply_offset(const struct time_zone *zone, uint32_t flags,
+                                  struct value *value_io) {
     struct temporal_parsed parsed;
-    enum status status = temporal_parse_date_time(text, FSP_MAX, TEMPORAL_NO_ZERO_IN_DATE, &parsed);
-    if (status != STATUS_OK || parsed.offset_minutes == TEMPORAL_OFFSET_NONE) return false;
+    if (!timezone_has_offset(value_io) ||
+        temporal_parse_date_time(value_slice(value_io), FSP_MAX, flags, &parsed) != STATUS_OK ||
+        parsed.offset_minutes == TEMPORAL_OFFSET_NONE)
+        return STATUS_OK;
     int64_t ahead_us = (int64_t)parsed.offset_minutes * 60 * US_PER_SECOND, packed;
     int64_t utc_us = temporal_to_epoch_us(parsed.packed) - ahead_us;
-    if (temporal_from_epoch_us(time_zone_from_utc(zone, utc_us), &packed) != STATUS_OK)
-        return false;
-    *out = value_of_temporal(VALUE_DATETIME, packed, parsed.fsp);
-    return true;
+    if (!temporal_date_legal(parsed.packed, flags | TEMPORAL_NO_ZEROS) ||
+        temporal_from_epoch_us(time_zone_from_utc(zone, utc_us), &packed) != STATUS_OK)
+        return STATUS_INVALID;
+    *value_io = value_of_temporal(VALUE_DATETIME, packed, parsed.fsp);
+    return STATUS_OK;
+}
+
+struct zoned_conversion timezone_conversion_of(const struct eval_context *context) {
+    return (struct zoned_conversion){
+        context->zone,
+        {context->temporal_flags | TEMPORAL_ROUND_DATE, context->now_epoch_us, context->waiter},
+        context->arena};
+}
+
+enum status timezone_convert(const struct zoned_conversion *conversion, const struct value *value,
+                             const struct column_type *type, struct value *out) {
+    const struct time_zone *zone = conversion->zone;
+    struct convert_options options = conversion->options;
+    struct value local = *value;
+    if (local.kind == VALUE_TIME)
+        options.now_epoch_us = time_zone_from_utc(zone, options.now_epoch_us);
+    if (column_kind_is_temporal(type->kind) && type->kind != COLUMN_YEAR &&
+        timezone_apply_offset(zone, options.temporal_flags, &local) != STATUS_OK) {
+        *out = column_type_zero(type);
+        return STATUS_INVALID;
+    }
+    if (type->kind != COLUMN_TIMESTAMP || local.kind == VALUE_TIMESTAMP || value_is_null(&local))
+        return value_convert(&local, type, &options, conversion->arena, out);
+    const struct column_type date_time = {.kind = COLUMN_DATETIME, .scale = type->scale};
+    const enum status status =
+        value_convert(&local, &date_time, &options, conversion->arena, &local);
+    const enum status zoned = timezone_to_timestamp(zone, &local, out);
+    return status != STATUS_OK ? status : zoned;
 }

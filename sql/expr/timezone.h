@@ -10,7 +10,7 @@
 #ifndef SQL_EXPR_TIMEZONE_H
 #define SQL_EXPR_TIMEZONE_H
 
-#include "row/type/value.h"
+#include "row/type/convert.h"
 
 struct time_zone;
 
@@ -31,11 +31,27 @@ int32_t time_zone_offset(const struct time_zone *zone, int64_t epoch_s);
 int64_t time_zone_from_utc(const struct time_zone *zone, int64_t epoch_us);
 int64_t time_zone_to_utc(const struct time_zone *zone, int64_t local_us);
 
-/* Returns whether the string ends in a UTC offset, as '14:00:00+01:00' does. */
-bool timezone_text_has_offset(struct slice text);
-/* Converts a string such as '2024-01-01 14:00:00+01:00' to a DATETIME in the zone. Returns false if
- * it is not a valid datetime with an offset. */
-bool timezone_of_text(const struct time_zone *zone, struct slice text, struct value *out);
+/* Returns whether the value is a string that ends in a UTC offset, as '14:00:00+01:00' does. */
+bool timezone_has_offset(const struct value *value);
+/* Converts a string such as '2024-01-01 14:00:00+01:00' to a DATETIME in the zone. Leaves values
+ * without a valid offset unchanged. `flags` is an enum temporal_flag. Returns STATUS_INVALID if the
+ * date has a zero part, or leaves the calendar. */
+MUST_USE enum status timezone_apply_offset(const struct time_zone *zone, uint32_t flags,
+                                           struct value *value_io);
+
+struct zoned_conversion {
+    const struct time_zone *zone;
+    struct convert_options options; /* Here now_epoch_us is in UTC. */
+    struct arena *arena;
+};
+/* Works like value_convert for a session in a time zone. It applies a string's offset, and for a
+ * TIMESTAMP it also has the results of timezone_to_timestamp. */
+MUST_USE enum status timezone_convert(const struct zoned_conversion *conversion,
+                                      const struct value *value, const struct column_type *type,
+                                      struct value *out);
+struct eval_context;
+/* Returns the conversion with which a statement stores values in columns. */
+struct zoned_conversion timezone_conversion_of(const struct eval_context *context);
 /* Converts a TIMESTAMP value to a DATETIME in the zone. The zero timestamp gives the zero date. */
 struct value timezone_to_local(const struct time_zone *zone, const struct value *timestamp);
 /* Converts a local DATE or DATETIME to a TIMESTAMP. The zero date gives the zero timestamp. Returns

@@ -24,8 +24,6 @@
 /* A number of at least this size is read as a date-time, such as 20240131235959. A TIME has at most
  * 7 digits. */
 #define DATE_TIME_NUMBER_MIN 1e10
-/* As in MySQL, a shorter string is read as a time, so '2024-01-31' is 00:20:24 and garbage. */
-#define DATE_TIME_BYTES_MIN 12
 
 static struct slice shown(struct eval_context *context, const struct value *value) {
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
@@ -48,45 +46,21 @@ static bool has_month_and_day(int64_t packed) {
 
 /* ---- dates ---- */
 
-/* Splits a number into its integer part and its fraction in microseconds. Returns false if the
- * number is out of range. */
-static bool split_number(const struct value *value, int64_t *number_out, uint32_t *us_out) {
-    struct decimal decimal, whole, fraction;
-    *us_out = 0;
-    bool is_exact = value->kind == VALUE_INT || value->kind == VALUE_UINT ||
-                    value->kind == VALUE_YEAR || value->kind == VALUE_BIT;
-    if (is_exact) return value_to_int(value, number_out) == STATUS_OK;
-    enum status status = value_to_decimal(value, &decimal);
-    if (status != STATUS_OK && status != STATUS_TRUNCATED) return false;
-    status = decimal_round(&decimal, 0, DECIMAL_TOWARD_ZERO, &whole);
-    if (decimal_to_int(&whole, number_out) != STATUS_OK) return false;
-    if (decimal_sub(&decimal, &whole, &fraction) != STATUS_OK) return false;
-    struct decimal million = decimal_from_uint(US_PER_SECOND, 0);
-    int64_t us = 0;
-    status = decimal_mul(&fraction, &million, &fraction);
-    if (status == STATUS_OK) status = decimal_to_int(&fraction, &us); /* TRUNCATED means rounded. */
-    if (status != STATUS_OK && status != STATUS_TRUNCATED) return false;
-    /* *us_out is a full second if a fraction such as .9999999 was rounded up. */
-    *us_out = (uint32_t)(us < 0 ? -us : us);
-    return true;
-}
-
 static uint32_t flags_of(const struct eval_context *context, enum function_zero_dates need) {
-    uint32_t flags = context->temporal_flags & TEMPORAL_TRUNCATE_FRACTION;
-    if (need != ZERO_DATES_BY_SQL_MODE) return flags;
-    return context->temporal_flags;
+    const uint32_t flags = context->temporal_flags;
+    return need == ZERO_DATES_BY_SQL_MODE ? flags : flags & ~(uint32_t)TEMPORAL_NO_ZEROS;
 }
 
-/* Converts a parsed date-time that has an explicit UTC offset to the session's time zone. A
- * date-time without an offset is unchanged. */
-static enum status to_session_zone(const struct eval_context *context,
-                                   const struct temporal_parsed *parsed, int64_t *packed_out) {
-    *packed_out = parsed->packed;
-    if (parsed->offset_minutes == TEMPORAL_OFFSET_NONE) return STATUS_OK;
-    if (!has_month_and_day(parsed->packed)) return STATUS_INVALID;
-    int64_t utc_us =
-        temporal_to_epoch_us(parsed->packed) - parsed->offset_minutes * 60 * US_PER_SECOND;
-    return temporal_from_epoch_us(time_zone_from_utc(context->zone, utc_us), packed_out);
+/* Converts a value to a TIME(6) or DATETIME(6), as a column of that type would. */
+static enum status convert(const struct eval_context *context, const struct value *value,
+                           enum column_kind kind, uint32_t flags, int64_t *out) {
+    const struct column_type type = {.kind = (uint8_t)kind, .scale = FSP_MAX};
+    struct zoned_conversion conversion = timezone_conversion_of(context);
+    struct value converted;
+    conversion.options.temporal_flags = flags;
+    enum status status = timezone_convert(&conversion, value, &type, &converted);
+    *out = converted.i;
+    return status;
 }
 
 static enum status moment_of_text(struct eval_context *context, const struct value *value,
@@ -94,33 +68,14 @@ static enum status moment_of_text(struct eval_context *context, const struct val
     struct temporal_parsed parsed;
     if (is_json_number(value)) return STATUS_INVALID;
     flags |= context->temporal_flags & TEMPORAL_NO_ZERO_DATE;
-    enum status status = temporal_parse_date_time(shown(context, value), FSP_MAX, flags, &parsed);
+    const struct value text = value_of_binary(shown(context, value));
+    enum status status = temporal_parse_date_time(value_slice(&text), FSP_MAX, flags, &parsed);
     if (status == STATUS_INVALID) return status;
     out->has_time = parsed.has_time;
     out->fsp = parsed.fsp;
-    return to_session_zone(context, &parsed, &out->packed) == STATUS_OK ? status : STATUS_INVALID;
-}
-
-static enum status moment_of_number(const struct value *value, uint32_t flags,
-                                    struct temporal_arg *out) {
-    int64_t number;
-    uint32_t us;
-    if (!split_number(value, &number, &us)) return STATUS_INVALID;
-    enum status status = temporal_from_number(number, flags, &out->packed);
-    if (status != STATUS_OK) return status;
-    struct date_time t = temporal_unpack(out->packed);
-    out->has_time = number > 99991231 || us != 0;
-    out->fsp = us != 0 ? FSP_MAX : 0;
-    t.microsecond = MIN(us, (uint32_t)US_PER_SECOND - 1);
-    out->packed = temporal_pack(&t);
-    return STATUS_OK;
-}
-
-static enum status moment_of_today(const struct eval_context *context, int64_t us,
-                                   int64_t *packed_out) {
-    int64_t now = time_zone_from_utc(context->zone, context->now_epoch_us);
-    int64_t today = now - ((now % US_PER_DAY) + US_PER_DAY) % US_PER_DAY;
-    return temporal_from_epoch_us(today + us, packed_out);
+    out->packed = parsed.packed;
+    if (parsed.offset_minutes == TEMPORAL_OFFSET_NONE) return status;
+    return convert(context, &text, COLUMN_DATETIME, flags, &out->packed);
 }
 
 /* Converts any value to a date-time. Returns TRUNCATED if garbage follows a valid date. */
@@ -135,12 +90,13 @@ static enum status moment_of(struct eval_context *context, const struct value *v
         return STATUS_OK;
     case VALUE_DATETIME: out->packed = value->i; return STATUS_OK;
     case VALUE_TIMESTAMP: out->packed = timezone_to_local(context->zone, value).i; return STATUS_OK;
-    case VALUE_TIME: return moment_of_today(context, value->i, &out->packed);
     case VALUE_STRING:
     case VALUE_JSON:
     case VALUE_ENUM:
     case VALUE_SET: return moment_of_text(context, value, flags, out);
-    default: return moment_of_number(value, flags, out);
+    default:
+        out->has_time = value->kind == VALUE_TIME || operand_to_double_quiet(value) >= 1e8;
+        return convert(context, value, COLUMN_DATETIME, flags, &out->packed);
     }
 }
 
@@ -178,38 +134,17 @@ enum status function_read_date_time(const struct expr *arg, struct eval_context 
 
 /* ---- times ---- */
 
-static int64_t time_of_packed(int64_t packed) {
-    struct date_time t = temporal_unpack(packed);
-    return (((int64_t)t.hour * 60 + t.minute) * 60 + t.second) * US_PER_SECOND + t.microsecond;
-}
-
-static enum status time_of_number(const struct value *value, int64_t *us_out) {
-    int64_t number;
-    uint32_t us;
-    if (!split_number(value, &number, &us)) return STATUS_INVALID;
-    if (temporal_time_from_number(number, us_out) != STATUS_OK) return STATUS_INVALID;
-    *us_out += operand_to_double_quiet(value) < 0 ? -(int64_t)us : us;
-    return STATUS_OK;
-}
-
 static enum status time_of(struct eval_context *context, const struct value *value,
                            int64_t *us_out) {
-    switch ((enum value_kind)value->kind) {
-    case VALUE_TIME: *us_out = value->i; return STATUS_OK;
-    case VALUE_DATE: *us_out = 0; return STATUS_OK;
-    case VALUE_DATETIME: *us_out = time_of_packed(value->i); return STATUS_OK;
-    case VALUE_TIMESTAMP:
-        *us_out = time_of_packed(timezone_to_local(context->zone, value).i);
-        return STATUS_OK;
-    case VALUE_STRING:
-    case VALUE_JSON:
-    case VALUE_ENUM:
-    case VALUE_SET:
-        if (is_json_number(value)) return STATUS_INVALID;
-        return temporal_parse_time(shown(context, value), FSP_MAX,
-                                   flags_of(context, ZERO_DATES_ALLOWED), us_out);
-    default: return time_of_number(value, us_out);
-    }
+    struct value source = *value;
+    if (is_json_number(value)) return STATUS_INVALID;
+    if (value->kind == VALUE_TIMESTAMP) source = timezone_to_local(context->zone, value);
+    if (value->kind == VALUE_STRING || value->kind == VALUE_JSON)
+        source = value_of_binary(shown(context, value));
+    enum status status =
+        convert(context, &source, COLUMN_TIME, flags_of(context, ZERO_DATES_ALLOWED), us_out);
+    /* Only a string is clamped to the range of TIME. */
+    return status == STATUS_OK || source.kind == VALUE_STRING ? status : STATUS_INVALID;
 }
 
 static enum status to_time(const struct expr *arg, struct eval_context *context,
@@ -230,18 +165,6 @@ enum status function_read_time(const struct expr *arg, struct eval_context *cont
     return *is_null_out ? STATUS_OK : to_time(arg, context, &value, us_out, is_null_out);
 }
 
-/* Returns whether a string should be parsed as a date and not as a time. It must begin with at
- * least 12 digits, or with digits followed by '-' or '/'. */
-static bool looks_like_date(struct slice text) {
-    size_t at = 0, start;
-    while (at < text.size && text.data[at] == ' ') at++;
-    start = at;
-    while (at < text.size && text.data[at] >= '0' && text.data[at] <= '9') at++;
-    size_t digits = at - start;
-    if (digits >= 12) return true;
-    return digits > 0 && at < text.size && (text.data[at] == '-' || text.data[at] == '/');
-}
-
 /* Returns whether a value should be read as a date and not as a time. A number qualifies if it has
  * too many digits for a time. */
 static bool is_date_like(const struct value *value) {
@@ -250,9 +173,11 @@ static bool is_date_like(const struct value *value) {
     case VALUE_DATE:
     case VALUE_DATETIME:
     case VALUE_TIMESTAMP: return true;
-    case VALUE_JSON: return looks_like_date(value_scalar_text(value));
+    case VALUE_JSON:
+        return json_root_kind(value_slice(value)) == JSON_DATE ||
+               temporal_text_has_date(value_scalar_text(value));
     case VALUE_STRING:
-        return value->size >= DATE_TIME_BYTES_MIN && looks_like_date(value_slice(value));
+        return temporal_text_has_date(slice_part(value_slice(value), 0, SHOWN_BYTES));
     case VALUE_INT:
     case VALUE_UINT:
     case VALUE_DOUBLE:
@@ -272,7 +197,7 @@ enum status function_read_temporal(const struct expr *arg, struct eval_context *
     status =
         is_date_like(&value) ? moment_of(context, &value, ZERO_DATES_ALLOWED, out) : STATUS_INVALID;
     if (status == STATUS_OK || status == STATUS_TRUNCATED) {
-        out->us = time_of_packed(out->packed);
+        out->us = temporal_time_of(out->packed);
         return status == STATUS_OK ? STATUS_OK : report_garbage(context, &value, out);
     }
     *out = (struct temporal_arg){.has_time = true, .is_time = true};
@@ -284,10 +209,12 @@ enum status function_read_temporal(const struct expr *arg, struct eval_context *
 static uint8_t fsp_of_text(struct slice text) {
     struct temporal_parsed parsed;
     enum status status = temporal_parse_date_time(text, FSP_MAX, 0, &parsed);
-    if (looks_like_date(text) && status == STATUS_OK) return parsed.fsp;
+    if (temporal_text_has_date(text) && status != STATUS_INVALID) return parsed.fsp;
     const uint8_t *point = text.size == 0 ? NULL : memrchr(text.data, '.', text.size);
     if (point == NULL) return 0;
-    return (uint8_t)MIN(text.size - (size_t)(point - text.data) - 1, (size_t)FSP_MAX);
+    uint8_t fsp = 0;
+    while (fsp < FSP_MAX && ++point < text.data + text.size && ascii_is_digit(*point)) fsp++;
+    return fsp;
 }
 
 uint8_t function_fsp_of(const struct expr *arg) {

@@ -229,7 +229,7 @@ struct date_scan {
     /* Each of these fields is 0 unless STR_TO_DATE's input gave it. The weekday counts from 1 for
      * Monday. */
     uint32_t day_of_year, week, week_year, weekday;
-    bool has_week, has_week_year, is_iso_week; /* ISO weeks start on Monday. */
+    uint8_t week_letter, week_year_letter; /* the specifiers that gave them */
     /* `has_half` means that AM or PM was read. `is_twelve` means that the hour is on a 12-hour
      * clock. */
     bool has_half, is_afternoon, is_twelve;
@@ -332,15 +332,15 @@ static bool scan_week(struct date_scan *scan, uint8_t letter) {
     case 'V':
     case 'u':
     case 'v':
-        scan->has_week = true;
-        scan->is_iso_week = letter >= 'a';
-        return scan_number(scan, 2, &scan->week) && scan->week <= 53;
+        scan->week_letter = letter;
+        return scan_number(scan, 2, &scan->week) && scan->week <= 53 &&
+               (scan->week > 0 || letter == 'U' || letter == 'u');
     case 'X':
-    case 'x': scan->has_week_year = true; return scan_number(scan, 4, &scan->week_year);
+    case 'x': scan->week_year_letter = letter; return scan_number(scan, 4, &scan->week_year);
     case 'a': scan->weekday = scan_name(scan, LOCALE_DAYS_SHORT, 7); break;
     case 'W': scan->weekday = scan_name(scan, LOCALE_DAYS, 7); break;
     default: /* %w counts from 0 for Sunday. */
-        if (!scan_number(scan, 1, &scan->weekday)) return false;
+        if (!scan_number(scan, 1, &scan->weekday) || scan->weekday > 6) return false;
         if (scan->weekday == 0) scan->weekday = 7;
     }
     return scan->weekday >= 1 && scan->weekday <= 7;
@@ -418,14 +418,16 @@ static bool scan_pattern(struct date_scan *scan, struct slice pattern) {
     return true;
 }
 
-/* Computes the date from a week number and a weekday. The week's year comes from %X or %x if the
- * format has one, and otherwise from %Y. */
+/* Computes the date from a week number and a weekday. The year of %V must come from %X, that of
+ * %v from %x, and that of %U or %u from %Y. */
 static bool date_from_week(struct date_scan *scan) {
-    uint32_t year = scan->has_week_year ? scan->week_year : scan->t.year;
+    const uint8_t letter = scan->week_letter;
+    if (scan->week_year_letter != (letter == 'V' ? 'X' : letter == 'v' ? 'x' : 0)) return false;
+    uint32_t year = scan->week_year_letter != 0 ? scan->week_year : scan->t.year;
     int64_t first = temporal_day_number(year, 1, 1);
     uint32_t weekday = temporal_weekday(first); /* The weekday of January 1st, with 0 for Monday. */
     int64_t day;
-    if (scan->is_iso_week) {
+    if (letter == 'u' || letter == 'v') { /* ISO weeks start on Monday. */
         day = first - weekday + (weekday <= 3 ? 0 : 7);
         day += ((int64_t)scan->week - 1) * 7 + scan->weekday - 1;
     } else {
@@ -450,7 +452,7 @@ static bool complete_date(struct date_scan *scan) {
         scan->t.day = t.day;
         return t.year != 0;
     }
-    if (scan->has_week && scan->weekday > 0) return date_from_week(scan);
+    if (scan->week_letter != 0 && scan->weekday > 0) return date_from_week(scan);
     return true;
 }
 
@@ -529,7 +531,10 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
         return function_time_result(expr, context, seconds * US_PER_SECOND + t->microsecond, out);
     }
     int64_t packed = temporal_pack(t);
-    if (!temporal_date_legal(packed, context->temporal_flags)) {
+    /* For this function, NO_ZERO_DATE forbids each zero part, even the year. */
+    const bool has_zero = t->year == 0 || t->month == 0 || t->day == 0;
+    if (!temporal_date_legal(packed, context->temporal_flags) ||
+        (has_zero && context->temporal_flags & TEMPORAL_NO_ZERO_DATE)) {
         return report_parse_failure(expr, context, in.args[0].text);
     }
     *out = function_date_time_result(expr, packed);

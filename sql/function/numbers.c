@@ -389,11 +389,14 @@ static enum status resolve_extreme(struct function_call *call) {
     for (uint32_t i = 0; i < call->expr->arg_count; i++) {
         const struct column_type *own = &args[i]->type;
         has_other |= !is_date(own->kind);
+        if (coerce_is_text(args[i]) && (args[i]->flags & EXPR_STATEMENT_CONSTANT) == 0)
+            type.scale = FSP_MAX;
         if (!is_date(own->kind)) continue;
         if (type.kind != COLUMN_DATETIME)
             type.kind = own->kind == COLUMN_DATE ? COLUMN_DATE : COLUMN_DATETIME;
         type.scale = MAX(type.scale, own->scale);
     }
+    if (type.kind == COLUMN_DATE) type.scale = 0;
     for (uint32_t i = 0; i < call->expr->arg_count && has_other && is_date(type.kind); i++) {
         const uint8_t kind = args[i]->type.kind;
         enum status status = STATUS_OK;

@@ -354,7 +354,8 @@ static enum status eval_time(const struct expr *expr, struct eval_context *conte
     *out = value_null();
     enum status status = function_read_time(expr->args[0], context, &us, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    return function_time_result(expr, context, us, out);
+    return function_time_result(
+        expr, context, temporal_round_time(us, expr->type.scale, context->temporal_flags), out);
 }
 
 static enum status eval_timestamp(const struct expr *expr, struct eval_context *context,
@@ -421,20 +422,6 @@ static enum status eval_make_date(const struct expr *expr, struct eval_context *
     return STATUS_OK;
 }
 
-/* Converts a number of seconds to microseconds. On overflow, the result is INT64_MAX with the sign
- * of the input. */
-static enum status micros_of(const struct expr *source, struct eval_context *context,
-                             const struct value *seconds, int64_t *us_out) {
-    struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);
-    enum status status = operand_to_decimal(source, context, seconds, &decimal);
-    if (status != STATUS_OK) return status;
-    *us_out = decimal.negative ? -INT64_MAX : INT64_MAX;
-    if (decimal_mul(&decimal, &million, &decimal) != STATUS_OUT_OF_RANGE) {
-        status = decimal_to_int(&decimal, us_out);
-    }
-    return STATUS_OK;
-}
-
 static enum status resolve_from_seconds(struct function_call *call) {
     function_type_temporal(call, COLUMN_TIME,
                            function_fsp_of_seconds(call->expr->args[call->expr->arg_count - 1]));
@@ -444,13 +431,16 @@ static enum status resolve_from_seconds(struct function_call *call) {
 static enum status eval_make_time(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct function_input in;
-    int64_t us;
+    struct decimal seconds;
     enum status status = function_read(expr, context, "iiv", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(expr->args[2], context, &in.args[2].value, &us);
+    status = operand_to_decimal(expr->args[2], context, &in.args[2].value, &seconds);
     if (status != STATUS_OK) return status;
+    int64_t us = temporal_us_of_seconds(seconds, context->temporal_flags);
     int64_t hour = in.args[0].i, minute = in.args[1].i;
-    if (minute < 0 || minute > 59 || us < 0 || us >= 60 * US_PER_SECOND) return STATUS_OK;
+    if (minute < 0 || minute > 59 || us < 0 ||
+        temporal_us_of_seconds(seconds, TEMPORAL_TRUNCATE_FRACTION) >= 60 * US_PER_SECOND)
+        return STATUS_OK;
     int64_t hours = MIN(hour < 0 ? -MAX(hour, -INT64_C(1000000)) : hour, INT64_C(1000000));
     us += (hours * 60 + minute) * 60 * US_PER_SECOND;
     return function_time_result(expr, context, hour < 0 ? -us : us, out);
@@ -459,11 +449,12 @@ static enum status eval_make_time(const struct expr *expr, struct eval_context *
 static enum status eval_sec_to_time(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
     struct function_input in;
-    int64_t us;
+    struct decimal seconds;
     enum status status = function_read(expr, context, "v", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(expr->args[0], context, &in.args[0].value, &us);
+    status = operand_to_decimal(expr->args[0], context, &in.args[0].value, &seconds);
     if (status != STATUS_OK) return status;
+    int64_t us = temporal_us_of_seconds(seconds, context->temporal_flags);
     if (us > TIME_US_MAX || us < -TIME_US_MAX) {
         status = expr_report_truncated(context, "time", &in.args[0].value);
         us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;

@@ -18,29 +18,17 @@ static enum status resolve_from_unix(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Converts Unix time in seconds to microseconds. *us_out is negative if the argument is negative or
- * too large. */
-static enum status micros_of(const struct expr *source, struct eval_context *context,
-                             const struct value *seconds, int64_t *us_out) {
-    struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);
-    enum status status = operand_to_decimal(source, context, seconds, &decimal);
-    *us_out = -1;
-    if (status != STATUS_OK || decimal.negative) return status;
-    if (decimal_mul(&decimal, &million, &decimal) == STATUS_OUT_OF_RANGE) return STATUS_OK;
-    if (decimal_to_int(&decimal, us_out) == STATUS_OUT_OF_RANGE) *us_out = -1;
-    if (*us_out / US_PER_SECOND > UNIX_SECONDS_MAX) *us_out = -1;
-    return STATUS_OK;
-}
-
 static enum status eval_from_unix(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct function_input in;
     struct temporal_arg moment = {.has_time = true};
-    int64_t us;
+    struct decimal seconds;
     enum status status = function_read(expr, context, "vt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(expr->args[0], context, &in.args[0].value, &us);
-    if (status != STATUS_OK || us < 0) return status;
+    status = operand_to_decimal(expr->args[0], context, &in.args[0].value, &seconds);
+    const int64_t us = temporal_us_of_seconds(seconds, context->temporal_flags);
+    if (status != STATUS_OK || seconds.negative || us / US_PER_SECOND > UNIX_SECONDS_MAX)
+        return status;
     int64_t local = time_zone_from_utc(context->zone, us);
     if (temporal_from_epoch_us(local, &moment.packed) != STATUS_OK) return STATUS_OK;
     if (expr->arg_count == 1) {

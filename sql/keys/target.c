@@ -218,17 +218,6 @@ static bool lost_spaces(const struct value *given, const struct column_type *typ
            !collation_equal(type->collation, value_slice(given), value_slice(converted));
 }
 
-static enum status convert_timestamp(struct session *session, const struct value *given,
-                                     const struct column_type *type, struct value *out) {
-    const struct convert_options options = {.temporal_flags = session->settings->temporal_flags};
-    struct column_type local_type = *type;
-    struct value local;
-    local_type.kind = COLUMN_DATETIME;
-    enum status status = value_convert(given, &local_type, &options, session->frame->arena, &local);
-    return status == STATUS_OK ? timezone_to_timestamp(session->settings->zone, &local, out)
-                               : status;
-}
-
 static enum status refuse_value(struct session *session, const struct column_definition *column,
                                 const struct value *given, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -261,9 +250,9 @@ enum status key_convert_value(struct session *session, const struct column_defin
     }
     const struct convert_options options = {.temporal_flags = session->settings->temporal_flags,
                                             .waiter = session->waiter};
-    enum status status = type->kind == COLUMN_TIMESTAMP && value.kind != VALUE_TIMESTAMP
-                             ? convert_timestamp(session, &value, type, out)
-                             : value_convert(&value, type, &options, session->frame->arena, out);
+    const struct zoned_conversion conversion = {session->settings->zone, options,
+                                                session->frame->arena};
+    enum status status = timezone_convert(&conversion, &value, type, out);
     if (status == STATUS_OK && /* KEYS-TARGET-2 */
         (was_rounded(&value, out) || loses_time(&value, type, &options, session->frame->arena)))
         status = STATUS_TRUNCATED;

@@ -16,6 +16,7 @@
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/expr/json/args.h"
+#include "sql/expr/timezone.h"
 
 static enum status value_of_place(const struct column_type *type, const struct json *place,
                                   struct eval_context *context, struct value *out) {
@@ -104,6 +105,9 @@ enum status json_column_convert(const struct json_column *column, const struct j
         column_kind_is_integer(type->kind) || type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT;
     if (is_whole && !make_integer(place, &value)) return STATUS_INVALID;
     if (!is_table && !value_suits(type, place, &value)) return STATUS_INVALID;
+    if (column_kind_is_temporal(type->kind) &&
+        timezone_apply_offset(context->zone, context->temporal_flags, &value) != STATUS_OK)
+        return STATUS_INVALID;
     struct convert_options options = {.temporal_flags = context->temporal_flags,
                                       .now_epoch_us = context->now_epoch_us};
     if (!is_table) options.temporal_flags |= TEMPORAL_TRUNCATE_FRACTION;

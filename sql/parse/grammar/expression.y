@@ -102,7 +102,9 @@ primary(A) ::= column(L) ARROW_TEXT text(P). { A = build_arrow(p, AST_EXPR_JSON_
 primary(A) ::= CASE(T) case_operand(O) whens(W) else_opt(E) END. { A = build_case(p, &T, O, W, E); }
 primary(A) ::= CAST(T) LP expr(E) AS cast_type(Y) RP. { A = build_cast(p, &T, E, Y); }
 primary(A) ::= CAST(T) LP expr(E) AS cast_type(Y) ARRAY RP. { A = build_cast(p, &T, E, Y); A->cast.is_array = true; }
-primary(A) ::= CAST(T) LP expr(E) AT TIME ZONE text(Z) AS cast_type(Y) RP. { A = build_cast_zone(p, &T, E, Z, Y); }
+primary(A) ::= CAST(T) LP expr(E) AT TIME zone_word text(Z) AS cast_type(Y) RP. { A = build_cast_zone(p, &T, E, Z, Y); }
+zone_word ::= ZONE.
+zone_word ::= ZONE INTERVAL.
 primary(A) ::= CONVERT(T) LP expr(E) COMMA cast_type(Y) RP. { A = build_cast(p, &T, E, Y); }
 primary(A) ::= CONVERT(T) LP expr(E) USING charset_name(N) RP. {
     A = build_unary(p, AST_EXPR_CONVERT_USING, &T, E);
@@ -347,5 +349,7 @@ cast_char(A) ::= cast_char(A) BINARY. { A->is_binary = true; }
 cast_char(A) ::= cast_char(A) BYTE. { build_type_byte(A); }
 cast_char(A) ::= cast_char(A) ASCII. { A->charset = SLICE_LITERAL("latin1"); }
 cast_char(A) ::= cast_char(A) UNICODE. { A->charset = SLICE_LITERAL("ucs2"); }
-cast_word(A) ::= BINARY|DATE|TIME|DATETIME|YEAR|DECIMAL|FLOAT|DOUBLE|JSON|POINT|LINESTRING|POLYGON|MULTIPOINT
+cast_word(A) ::= DOUBLE(T). { A = build_type_word(&T); }
+cast_word(A) ::= DOUBLE PRECISION. { A = AST_TYPE_DOUBLE; }
+cast_word(A) ::= BINARY|DATE|TIME|DATETIME|YEAR|DECIMAL|FLOAT|JSON|POINT|LINESTRING|POLYGON|MULTIPOINT
         |MULTILINESTRING|MULTIPOLYGON|GEOMETRYCOLLECTION(T). { A = build_type_word(&T); }

@@ -129,6 +129,15 @@ Test(temporal, sql_modes_refuse_zeros_and_allow_invalid_days) {
     cr_assert_eq(temporal_parse_date_time(invalid, 0, TEMPORAL_ALLOW_INVALID, &p), STATUS_OK);
 }
 
+Test(temporal, only_a_stored_bound_gives_a_year_of_one_digit_a_century) {
+    const struct slice text = SLICE_LITERAL("9-3-8");
+    struct temporal_parsed p;
+    cr_assert_eq(temporal_parse_date_time(text, 0, 0, &p), STATUS_OK);
+    cr_assert_eq(p.packed, date_time_of("0009-03-08"));
+    cr_assert_eq(temporal_parse_date_time(text, 0, TEMPORAL_STORED_BOUND, &p), STATUS_OK);
+    cr_assert_eq(p.packed, date_time_of("2009-03-08"));
+}
+
 Test(temporal, time_zone_offsets_are_reported) {
     struct temporal_parsed p;
     enum status status =
@@ -136,7 +145,7 @@ Test(temporal, time_zone_offsets_are_reported) {
     cr_assert_eq(status, STATUS_OK);
     cr_assert_eq(p.offset_minutes, -330);
     status = temporal_parse_date_time(SLICE_LITERAL("2024-01-01 00:00:00+14:01"), 0, 0, &p);
-    cr_assert_eq(status, STATUS_TRUNCATED);
+    cr_assert_eq(status, STATUS_INVALID);
     cr_assert_eq(p.offset_minutes, TEMPORAL_OFFSET_NONE);
 }
 

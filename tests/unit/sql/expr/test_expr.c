@@ -70,7 +70,7 @@ Test(expr, comparisons_find_a_common_type) {
         {"DATE'2024-01-02' = 20240102", "1"},
         {"TIMESTAMP'2024-01-02 00:00:00' = DATE'2024-01-02'", "1"},
         {"DATE'2024-01-02' = 'rubbish'", "error 1525: Incorrect DATE value: 'rubbish'"},
-        {"TIME'10:00:00' = '10:00'", "1"},
+        {"TIME'10:00:00' = '10:00'", "0"},
         {"(1, 2) = (1, 2)", "1"},
         {"(1, 2) = (1, 3)", "0"},
         {"(1, NULL) = (2, 3)", "0"},
