@@ -2,9 +2,10 @@
 write their tests.
 
 A file is a list of commands. A command that starts with `--` ends with its line, and any other
-command ends with the delimiter. Player runs the commands against a server and records what
-mysqltest would print, as one Step for each statement. Commands that act on the server's machine
-(exec, perl, files, restarts) raise Unsupported, which ends the file.
+command ends with the delimiter. Reader splits a file into commands, and Interpreter runs its
+variables, conditions and loops. Interpreter has two subclasses. Player runs the statements on one
+server and records what mysqltest would print, as one Step for each statement. The other one, in
+tests/long/sql/mysql_lockstep.py, compares two servers.
 """
 import os
 import re
@@ -23,13 +24,13 @@ WORDS = """append_file cat_file change_user character_set chmod connect connecti
     enable_result_log enable_rpl_parse enable_service_connection enable_session_track_info enable_view_protocol
     enable_warnings end error eval evalp exec exec_in_background execw exit file_exists force_cpdir force_rmdir horizontal_results
     if inc let list_files list_files_append_file list_files_write_file lowercase_result mkdir move_file optimizer_trace perl ping
+    assert disable_testcase enable_testcase expr output partially_sorted_result
     query query_attributes query_horizontal query_vertical real_sleep reap remove_file remove_files_wildcard replace_column
     replace_numeric_round replace_regex replace_result require reset_connection result_format rmdir save_master_pos send send_eval
     send_kill send_quit send_shutdown shutdown_server skip skip_if_hypergraph sleep sorted_result source start_timer
     sync_slave_with_master sync_with_master system vertical_results wait_for_slave_to_stop while write_file write_line""".split()
-NOTHING_HERE = re.compile(r"(en|dis)able_(async_client|connect_log|cursor_protocol|non_blocking_api|prepare_warnings|ps2?_protocol"
-                          r"|reconnect|rpl_parse|service_connection|session_track_info|view_protocol|abort_on_error)$|start_timer$"
-                          r"|remove_files?(_wildcard)?$|write_file$|append_file$|mkdir$|rmdir$|result_format$|end_timer$|character_set$|ping$|lowercase_result$|optimizer_trace$")
+NOTHING_HERE = re.compile(r"((start|end)_timer|remove_files?(_wildcard)?|(write|append)_file|mkdir|rmdir|result_format|character_set|ping"
+                          r"|lowercase_result|optimizer_trace|delimiter|(real_)?sleep)$")
 # These include files only check whether a test applies to the server.
 ASKED = re.compile(r"(have_(innodb|utf8|ucs|utf16|utf32|latin|cp|sjis|gb|big5|euc|ujis|case|log_bin|sequence|metadata|partition|csv|profiling)"
                    r"|not_(embedded|windows|valgrind|msan|asan)|no_(valgrind_without_big|view_protocol|protocol)|long_test|default_"
@@ -53,6 +54,7 @@ class Reader:
 
     def __init__(self, text):
         self.lines, self.at, self.delimiter = text.split("\n"), 0, ";"
+        self.depth = 0  # the open parentheses of a condition, which may have several lines
 
     def block(self, is_inner=False):
         commands = []
@@ -104,7 +106,7 @@ class Reader:
         return command
 
     def statement(self, start):
-        parts, quote = [], None
+        parts, quote, self.depth = [], None, 0
         while self.at < len(self.lines):
             line = self.lines[self.at] if quote else self.lines[self.at].lstrip()
             end, quote = self.end_of(line, quote, parts)
@@ -128,8 +130,8 @@ class Reader:
     def end_of(self, line, quote, parts):
         """Finds the end of the command in the line. Returns where its text ends and where the rest
         begins, and the quote that is still open."""
-        head = re.match(r"(if|while)\s*\(", "".join(parts) + line)
-        depth, i = 0, 0
+        head = re.match(r"(if|while)\s*\(", parts[0] if parts else line)
+        i = 0
         while i < len(line):
             c = line[i]
             if quote:
@@ -142,82 +144,64 @@ class Reader:
             elif c in "'\"`":
                 quote = c
             elif head and c in "()":
-                depth += 1 if c == "(" else -1
-                if depth == 0:
+                self.depth += 1 if c == "(" else -1
+                if self.depth == 0:
                     return (i + 1, i + 1), None
             i += 1
         return None, quote
 
 
-class Step:
-    """The output of one command: its echo and the lines after it. `state` is None, or the number
-    and SQLSTATE of an error."""
+class Interpreter:
+    """Runs the commands that need no server. The command WORD is run by the method do_WORD. A subclass adds such methods,
+    and also query(sql), send(sql), and rows_of(sql), which returns the names of the columns and the rows."""
 
-    def __init__(self, echo, sql="", expected_errors=()):
-        self.echo, self.sql, self.output, self.error, self.expected_errors = echo, sql, [], None, expected_errors
+    ROUNDS_MAX = STATEMENTS_MAX + 1  # A loop is left after so many rounds.
 
-
-class Player:
-    """Runs commands for a limited time. connect(user, password, database) must return a new
-    connection."""
-
-    def __init__(self, connect, root, error_numbers, seconds):
-        self.connect, self.root, self.error_numbers = connect, root, error_numbers
-        self.until = time.monotonic() + seconds
-        self.variables = {"mysql_errno": "0", "DEFAULT_ENGINE": "InnoDB", "MYSQL_TEST_DIR": root, "MYSQLTEST_VARDIR": "/nowhere",
-                          "ENGINE": "InnoDB", "engine_type": "InnoDB"}
-        self.steps, self.connections, self.pending = [], {}, {}
-        self.current = None
+    def __init__(self, root, seconds):
+        self.root, self.until = root, time.monotonic() + seconds
+        self.variables, self.delimiter, self.statements = {}, ";", 0
         self.shows = {"query_log": True, "result_log": True, "warnings": True, "info": False, "metadata": False}
-        self.is_vertical = False
-        self.next = {}
-        self.statements = 0
+        self.next = {}  # the commands that apply to the next statement only, with their arguments
 
     def play(self, path):
         with open(path, encoding="latin-1") as file:
             reader = Reader(file.read())
-        self.run(reader.block(), reader)
+        self.run(reader.block())
 
-    def run(self, commands, reader):
+    def run(self, commands):
         for command in commands:
             self.delimiter = command.delimiter
-            self.command(command, reader)
+            self.command(command)
 
-    # ---- commands ----
-
-    def command(self, command, reader):
-        word, text = command.word, command.text
-        if word in ("", "query"):
-            return self.query(text, text)
-        if word in ("eval", "evalp"):
-            text = self.expand(text)
-            return self.query(text, text)
+    def command(self, command):
+        word, text = command.word or "query", command.text
         if word in ("if", "while"):
-            return self.branch(command, reader)
-        if NOTHING_HERE.match(word):
-            return None
-        if re.match(r"(en|dis)able_", word):
-            what = word.split("_", 1)[1]
-            if what in self.shows:
-                self.shows[what] = word.startswith("enable")
-            return None
-        if word in ("replace_column", "replace_result", "replace_regex", "error"):
+            self.branch(command)
+        elif word in ("replace_column", "replace_result", "replace_regex", "error"):
             self.next[word] = self.expand(text) if word != "replace_regex" else text
-            return None
-        action = getattr(self, f"do_{word}", None)
-        if action is None:
-            raise Unsupported(f"{word} {text}"[:80])
-        return action(text)
+        elif re.match(r"(en|dis)able_", word):
+            self.shows[word.split("_", 1)[1]] = word.startswith("enable")
+        elif hasattr(self, f"do_{word}"):
+            getattr(self, f"do_{word}")(text)
+        elif not NOTHING_HERE.match(word):
+            self.unsupported(command)
 
-    def branch(self, command, reader):
-        condition = command.text.strip()[1:-1]
-        while self.is_true(condition):
-            self.run(command.block, reader)
-            self.statements += 1
-            if command.word == "if":
+    def unsupported(self, command):
+        """Handles a command that acts on the server's machine, such as exec, perl or a restart."""
+        raise Unsupported(f"{command.word} {command.text}"[:80])
+
+    def count_statement(self):
+        self.statements += 1
+        if self.statements > STATEMENTS_MAX or time.monotonic() > self.until:
+            raise Unsupported("too many statements")
+
+    def branch(self, command):
+        condition = command.text.rstrip("{ ")[1:-1]
+        for _ in range(1 if command.word == "if" else self.ROUNDS_MAX):
+            if not self.is_true(condition):
                 return
-            if self.statements > STATEMENTS_MAX:
-                raise Unsupported("a loop without an end")
+            self.run(command.block)
+            self.count_statement()
 
     def is_true(self, condition):
         condition = condition.strip()
@@ -228,14 +212,13 @@ class Player:
             left, way, right = self.value(compared.group(1)), compared.group(2), self.value(compared.group(3)).strip("'\"")
             if way in ("==", "!="):
                 return (left.lower() == right.lower()) == (way == "==")
-            left, right = int(left or 0), int(right or 0)
+            left, right = integer_of(left), integer_of(right)
             return {"<": left < right, ">": left > right, "<=": left <= right, ">=": left >= right}[way]
-        value = self.value(condition)
-        return value != "" and value != "0"
+        return not re.fullmatch(r"\s*(-?0\b.*)?", self.value(condition), re.S)
 
     def do_let(self, text):
-        name, value = re.match(r"\$?(\w+)\s*=\s*(.*)$", text, re.S).groups()
-        self.variables[name] = self.value(value)
+        name, _, value = text.partition("=")
+        self.variables[self.expand(name.strip().removeprefix("$"))] = self.value(value)
 
     def value(self, text):
         text = text.strip()
@@ -255,11 +238,80 @@ class Player:
             return self.variables.get(match.group(1), "")
         return re.sub(r"(?<!\\)\$(\w+)", known, text).replace("\\$", "$")
 
-    def do_inc(self, text):
-        self.variables[text.strip("$ ")] = str(int(self.variables.get(text.strip("$ "), "0") or 0) + 1)
+    def do_inc(self, text, step=1):
+        name = text.strip("$; ")
+        self.variables[name] = str(integer_of(self.variables.get(name, "")) + step)
 
     def do_dec(self, text):
-        self.variables[text.strip("$ ")] = str(int(self.variables.get(text.strip("$ "), "0") or 0) - 1)
+        self.do_inc(text, -1)
+
+    def do_query(self, text):
+        if not text:
+            return
+        self.count_statement()
+        if self.next.pop("sends", False):
+            self.send(text)
+        else:
+            self.query(text)
+
+    def do_eval(self, text):
+        self.do_query(self.expand(text))
+
+    do_evalp = do_query_horizontal = do_eval
+
+    def do_query_vertical(self, text):
+        self.next["vertical"] = True
+        self.do_eval(text)
+
+    def do_send(self, text):
+        self.next["sends"] = True
+        self.do_query(text)
+
+    def do_send_eval(self, text):
+        self.do_send(self.expand(text))
+
+    def do_sorted_result(self, _):
+        self.next["sorted"] = True
+
+    do_partially_sorted_result = do_sorted_result
+
+    def do_skip(self, text):
+        raise Unsupported(f"skip {text}")
+
+    do_exit = do_skip
+
+    def login_of(self, text):
+        """Reads the arguments of `connect`. Returns the connection's name, the user, the password and the database."""
+        parts = [part.strip().strip("'\"") for part in self.expand(text).strip("(); \t\n").split(",")] + [""] * 5
+        return parts[0], parts[2] or "root", parts[3], None if parts[4] == "*NO-ONE*" else parts[4] or "test"
+
+    def replace_columns(self, row):
+        """Returns the row as a preceding replace_column wants it."""
+        pairs = re.findall(r"(\d+)\s+('[^']*'|\"[^\"]*\"|\S+)", self.next.get("replace_column", ""))
+        replacements = {int(number): new.strip("'\"") for number, new in pairs}
+        return tuple(replacements.get(number, value) for number, value in enumerate(row, 1))
+
+
+class Step:
+    """The output of one command: its echo and the lines after it. `state` is None, or the number
+    and SQLSTATE of an error."""
+
+    def __init__(self, echo, sql="", expected_errors=()):
+        self.echo, self.sql, self.output, self.error, self.expected_errors = echo, sql, [], None, expected_errors
+
+
+class Player(Interpreter):
+    """Runs commands for a limited time. connect(user, password, database) must return a new
+    connection."""
+
+    def __init__(self, connect, root, error_numbers, seconds):
+        super().__init__(root, seconds)
+        self.connect, self.error_numbers = connect, error_numbers
+        self.variables = {"mysql_errno": "0", "DEFAULT_ENGINE": "InnoDB", "MYSQL_TEST_DIR": root, "MYSQLTEST_VARDIR": "/nowhere",
+                          "ENGINE": "InnoDB", "engine_type": "InnoDB"}
+        self.steps, self.connections, self.pending = [], {}, {}
+        self.current = None
+        self.is_vertical = False
 
     def do_echo(self, text):
         self.steps.append(Step(self.expand(text)))
@@ -284,39 +336,17 @@ class Player:
         while time.monotonic() < until and not self.is_true(f"`{self.variables.get('wait_condition', 'SELECT 1')}`"):
             time.sleep(0.05)
 
-    def do_delimiter(self, _):
-        pass
-
-    def do_disable_parsing(self, _):
-        pass
-
-    def do_sleep(self, _):
-        pass
-
-    do_real_sleep = do_sleep
-
-    def do_sorted_result(self, _):
-        self.next["sorted"] = True
-
     def do_vertical_results(self, _):
         self.is_vertical = True
 
     def do_horizontal_results(self, _):
         self.is_vertical = False
 
-    def do_query_vertical(self, text):
-        self.next["vertical"] = True
-        self.query(self.expand(text), self.expand(text))
-
-    def do_query_horizontal(self, text):
-        self.query(self.expand(text), self.expand(text))
-
     # ---- connections ----
 
     def do_connect(self, text):
-        parts = [self.expand(part).strip().strip("'\"") for part in text.strip("() \n").split(",")] + [""] * 5
-        self.current = parts[0]
-        self.connections[self.current] = self.connect(parts[2] or "root", parts[3], None if parts[4] == "*NO-ONE*" else parts[4] or "test")
+        self.current, *login = self.login_of(text)
+        self.connections[self.current] = self.connect(*login)
         self.steps.append(Step(f"connect  {text.strip('() ')};"))
 
     def do_connection(self, text):
@@ -342,16 +372,6 @@ class Player:
 
     def do_reset_connection(self, _):
         self.do_change_user("")
-
-    def do_send(self, text):
-        text = text or None
-        if text is None:
-            self.next["sends"] = True
-            return
-        self.send(text)
-
-    def do_send_eval(self, text):
-        self.send(self.expand(text))
 
     def send(self, text):
         step = self.step_of(text)
@@ -381,15 +401,8 @@ class Player:
         self.steps.append(step)
         return step
 
-    def query(self, echo, text):
-        if not text:
-            return
-        self.statements += 1
-        if self.statements > STATEMENTS_MAX or time.monotonic() > self.until:
-            raise Unsupported("too many statements")
-        if self.next.pop("sends", False):
-            return self.send(text)
-        self.answer(self.step_of(echo), lambda connection: self.start(connection, text))
+    def query(self, text):
+        self.answer(self.step_of(text), lambda connection: self.start(connection, text))
 
     @staticmethod
     def start(connection, text):
@@ -423,11 +436,7 @@ class Player:
         if result.description is None or not self.shows["result_log"]:
             return
         names = [field[0] for field in result.description]
-        rows = [[text_of(value) for value in row] for row in result.rows]
-        for number, new in re.findall(r"(\d+)\s+('[^']*'|\"[^\"]*\"|\S+)", self.next.get("replace_column", "")):
-            for row in rows:
-                if int(number) <= len(row):
-                    row[int(number) - 1] = new.strip("'\"")
+        rows = [self.replace_columns(map(text_of, row)) for row in result.rows]
         if self.is_vertical or self.next.get("vertical"):
             lines = [f"{name}\t{value}" for row in rows for name, value in zip(names, row)]
         else:
@@ -462,10 +471,10 @@ class Player:
             return [], []
         return [field[0] for field in result.description], [[text_of(value) for value in row] for row in result.rows]
 
-    def do_skip(self, text):
-        raise Unsupported(f"skip {text}")
 
-    do_exit = do_die = do_skip
+def integer_of(text):
+    digits = re.match(r"\s*-?\d+", text)
+    return int(digits.group(0)) if digits else 0
 
 
 def text_of(value):
