@@ -66,6 +66,7 @@ foreach script : [
     'sql/equivalent_queries.sh',
     'sql/examined_rows.sh',
     'sql/mariadb_suite.py',
+    'sql/mysql_suite.py',
     'sql/placeholder_values.sh',
     'sql/plan_quality.py',
     'sql/type_conversions.sh',
