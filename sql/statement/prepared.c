@@ -142,7 +142,6 @@ static enum status prepared_parse(struct session *session, struct prepared_state
 
 static enum status prepared_new(struct session *session, struct slice text,
                                 struct prepared_statement **out) {
-    session->counts.tallies[TALLY_stmt_prepare]++;
     struct arena arena;
     enum quota_verdict verdict = quota_check(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
     uint64_t total = session->server->quotas.limits[QUOTA_PREPARED_STATEMENTS].total;
@@ -150,6 +149,7 @@ static enum status prepared_new(struct session *session, struct slice text,
         return diagnostics_error(session->frame->diagnostics, ER_MAX_PREPARED_STMT_COUNT_REACHED,
                                  (unsigned long)total);
     if (verdict != QUOTA_FITS) return quota_refuse(session, QUOTA_PREPARED_STATEMENTS, verdict);
+    session->counts.tallies[TALLY_stmt_prepare]++;
     arena_open(&arena, session_source(session), 0);
     struct prepared_statement *prepared = arena_new(&arena, struct prepared_statement);
     prepared->arena = arena;
@@ -410,8 +410,30 @@ static void refresh_types(struct session *session, struct prepared_statement *pr
     frame_pop(session);
 }
 
+/* Returns a CALL in which the variables of EXECUTE .. USING replace the arguments `?`, so that they
+ * receive the values of OUT parameters. */
+static const struct ast_statement *call_with_variables(struct arena *arena,
+                                                       const struct ast_statement *ast,
+                                                       const struct ast_identifiers *variables) {
+    struct ast_statement *copy = arena_new(arena, struct ast_statement);
+    struct ast_call_statement *call = arena_new(arena, struct ast_call_statement);
+    *call = *ast->call;
+    call->args.items = arena_array(arena, struct ast_expr *, call->args.count);
+    for (uint32_t i = 0; i < call->args.count; i++) {
+        const struct ast_expr *arg = call->args.items[i] = ast->call->args.items[i];
+        if (arg->kind != AST_EXPR_PARAMETER) continue;
+        call->args.items[i] = arena_new(arena, struct ast_expr);
+        *call->args.items[i] =
+            (struct ast_expr){.kind = AST_EXPR_USER_VARIABLE,
+                              .variable.name = variables->items[arg->parameter.ordinal]};
+    }
+    *copy = *ast;
+    copy->call = call;
+    return copy;
+}
+
 static enum status run_in_frame(struct session *session, const struct prepared_statement *prepared,
-                                const struct value *given) {
+                                const struct ast_statement *ast, const struct value *given) {
     struct frame *frame = session->frame;
     struct query query = query_of(session, prepared, given);
     frame->parameters = query.parameters;
@@ -424,17 +446,17 @@ static enum status run_in_frame(struct session *session, const struct prepared_s
     }
     enum status status =
         binlog_check_parse_mode(session, prepared->ast->kind, prepared->parse_mode);
-    return status == STATUS_OK ? statement_dispatch(session, prepared->ast) : status;
+    return status == STATUS_OK ? statement_dispatch(session, ast) : status;
 }
 
 static enum status prepared_run(struct session *session, struct prepared_statement *prepared,
-                                const struct value *given) {
+                                const struct ast_statement *ast, const struct value *given) {
     struct frame *frame = frame_push(session);
     /* Names use the database of the time of PREPARE (PREPARED-3). */
     frame->database = frame->selected = prepared->database;
     prepared->is_executing = 1;
     if (!has_current_types(session, prepared)) refresh_types(session, prepared);
-    enum status status = run_in_frame(session, prepared, given);
+    enum status status = run_in_frame(session, prepared, ast, given);
     frame_pop(session);
     prepared->is_executing = 0;
     if (prepared->is_close_pending) prepared_free(prepared);
@@ -447,7 +469,7 @@ static enum status cursor_run(struct session *session, struct prepared_statement
     struct result_sink *sink = session->frame->sink;
     result_cursor_open(&prepared->cursor, session);
     session->frame->sink = &prepared->cursor.recorder.sink;
-    enum status status = prepared_run(session, prepared, values);
+    enum status status = prepared_run(session, prepared, prepared->ast, values);
     session->frame->sink = sink;
     bool has_rows = status == STATUS_OK && session->frame->answer->has_rows;
     if (has_rows) status = memory_require(session, 0);
@@ -527,7 +549,7 @@ void session_execute(struct session *session, struct prepared_statement *prepare
     if (status == STATUS_OK) status = statement_admit(session);
     if (status == STATUS_OK)
         status = may_have_cursor ? cursor_run(session, prepared, kept)
-                                 : prepared_run(session, prepared, kept);
+                                 : prepared_run(session, prepared, prepared->ast, kept);
     answer_send(session, status);
     statement_end(session);
 }
@@ -646,7 +668,9 @@ enum status execute_run(struct session *session, const struct ast_statement *sta
         /* The value is copied, because the executed statement may change the variable. */
         values[i] = value_copy(&value, arena);
     }
-    return prepared_run(session, prepared, values);
+    const struct ast_statement *ast = prepared->ast;
+    if (ast->kind == AST_CALL) ast = call_with_variables(arena, ast, &execute->variables);
+    return prepared_run(session, prepared, ast, values);
 }
 
 enum status deallocate_run(struct session *session, const struct ast_statement *statement) {
