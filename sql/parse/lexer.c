@@ -170,12 +170,14 @@ static bool is_line_comment(const struct lexer *lexer) {
 /* Skips white space and comments up to the next token. Returns false if a comment is unterminated.
  */
 static bool skip_blank(struct lexer *lexer) {
+    bool has_comment = false; /* LEXER-4 */
     while (lexer->at < lexer->end) {
         uint8_t byte = lexer->at[0];
         if (is_class(byte, CLASS_SPACE)) {
             lexer->at++;
         } else if (byte == '/' && peek(lexer, 1) == '*') {
-            if (peek(lexer, 2) == '+' && takes_hint(lexer->previous)) return true;
+            if (peek(lexer, 2) == '+' && takes_hint(lexer->previous) && !has_comment) return true;
+            has_comment = true;
             if (!skip_comment(lexer)) return false;
         } else if (byte == '*' && lexer->in_executable && peek(lexer, 1) == '/') {
             lexer->at += 2;

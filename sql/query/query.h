@@ -147,8 +147,6 @@ void into_end(const struct into *into, struct exec_result *result);
 
 /* ---- time_limit.c ---- */
 
-/* Finds MAX_EXECUTION_TIME(n) among the optimizer hints. Returns false if it is absent. */
-bool time_limit_of_hints(struct slice hints, uint64_t *limit_ms_out);
 /* Starts the time limit of a SELECT, unless an outer statement has already started one. */
 void time_limit_begin(struct session *session, const struct ast_statement *statement);
 /* Removes the time limit. If the limit cancelled the statement, reports ER_QUERY_TIMEOUT (3024) and

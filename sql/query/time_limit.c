@@ -5,6 +5,7 @@
  * interrupts every wait and, because operators yield regularly, computation too. The client
  * receives ER_QUERY_TIMEOUT (3024), whichever error the interrupted code reported.
  */
+#include "sql/parse/hint.h"
 #include "sql/query/query.h"
 
 static const struct ast_select *first_block(const struct ast_query *query) {
@@ -21,41 +22,15 @@ static const struct ast_select *first_block(const struct ast_query *query) {
     return NULL;
 }
 
-static bool is_word_byte(uint8_t byte) {
-    return byte == '_' || (byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z') ||
-           (byte >= 'a' && byte <= 'z');
-}
-
-static size_t skip_spaces(struct slice text, size_t at) {
-    while (at < text.size && (text.data[at] == ' ' || (text.data[at] >= 9 && text.data[at] <= 13)))
-        at++;
-    return at;
-}
-
-/* Parses "(n)" at offset `at` into *out. Returns false if the text there has another form. */
-static bool read_argument(struct slice text, size_t at, uint64_t *out) {
-    at = skip_spaces(text, at);
-    if (at == text.size || text.data[at] != '(') return false;
-    at = skip_spaces(text, at + 1);
-    size_t first = at;
-    for (*out = 0; at < text.size && text.data[at] >= '0' && text.data[at] <= '9'; at++)
-        *out = MIN(*out * 10 + (uint64_t)(text.data[at] - '0'), (uint64_t)UINT32_MAX);
-    bool has_digits = at > first;
-    at = skip_spaces(text, at);
-    return has_digits && at < text.size && text.data[at] == ')';
-}
-
-bool time_limit_of_hints(struct slice hints, uint64_t *limit_ms_out) {
-    const struct slice name = SLICE_LITERAL("MAX_EXECUTION_TIME");
-    for (size_t at = 0; at < hints.size;) {
-        size_t end = at;
-        while (end < hints.size && is_word_byte(hints.data[end])) end++;
-        if (slice_equal_nocase(slice_part(hints, at, end - at), name) &&
-            read_argument(hints, end, limit_ms_out))
-            return true;
-        at = MAX(end, at + 1);
-    }
-    return false;
+/* Returns the argument of the first MAX_EXECUTION_TIME among the hints, or else `limit_ms`. */
+static uint64_t hinted_limit_ms(struct session *session, struct slice hints, uint64_t limit_ms) {
+    struct hint hint;
+    uint64_t hinted_ms;
+    while (hint_next(&hints, session->frame->arena, session->waiter, &hint) == STATUS_OK)
+        if (hint.kind == HINT_MAX_EXECUTION_TIME && hint.item_count == 1 &&
+            text_to_uint(hint.items[0].text, &hinted_ms) == STATUS_OK)
+            return MIN(hinted_ms, (uint64_t)UINT32_MAX);
+    return limit_ms;
 }
 
 void time_limit_begin(struct session *session, const struct ast_statement *statement) {
@@ -63,9 +38,8 @@ void time_limit_begin(struct session *session, const struct ast_statement *state
     uint64_t limit_ms = session->settings->max_execution_ms;
     if (statement->kind != AST_SELECT || waiter->limit_us != UINT64_MAX) return;
     const struct ast_select *select = first_block(statement->query);
-    uint64_t hinted_ms;
-    if (select != NULL && select->hints.size > 0 && time_limit_of_hints(select->hints, &hinted_ms))
-        limit_ms = hinted_ms;
+    if (select != NULL && select->hints.size > 0)
+        limit_ms = hinted_limit_ms(session, select->hints, limit_ms);
     if (limit_ms > 0) waiter->limit_us = waiter->now_us + limit_ms * 1000;
 }
 
