@@ -50,11 +50,14 @@ static struct slice characteristics(struct session *session) {
     if (transaction->next_isolation != AST_ISOLATION_UNSET)
         buffer_printf(&out, "SET TRANSACTION ISOLATION LEVEL %s; ",
                       levels[transaction->next_isolation]);
+    const char *access = transaction->next_access == AST_ACCESS_UNSET ? ""
+                         : transaction->next_access == AST_READ_ONLY  ? " READ ONLY"
+                                                                      : " READ WRITE";
     if (transaction->is_begun)
-        buffer_printf(&out, "START TRANSACTION%s;", transaction->is_read_only ? " READ ONLY" : "");
+        buffer_printf(&out, "START TRANSACTION%s;",
+                      transaction->is_read_only ? " READ ONLY" : access);
     else if (transaction->next_access != AST_ACCESS_UNSET)
-        buffer_printf(&out, "SET TRANSACTION READ %s;",
-                      transaction->next_access == AST_READ_ONLY ? "ONLY" : "WRITE");
+        buffer_printf(&out, "SET TRANSACTION%s;", access);
     struct slice text = buffer_slice(&out);
     if (text.size > 0 && text.data[text.size - 1] == ' ') text.size--;
     return text;

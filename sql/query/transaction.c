@@ -234,6 +234,15 @@ void transaction_roll_back(struct session *session) {
     roll_back_at_once(session);
 }
 
+/* Ends a transaction that has done nothing, so SET TRANSACTION still applies to the next one. */
+static void discard_unused(struct session *session) {
+    struct transaction *transaction = transaction_of(session);
+    const uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
+    transaction_roll_back(session);
+    transaction->next_isolation = isolation;
+    transaction->next_access = access;
+}
+
 void transaction_lose_deadlock(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     if (transaction->is_running) {
@@ -310,11 +319,7 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     enum status refused = writes ? admit_write(session) : STATUS_OK;
     if (refused == STATUS_OK && writes) refused = binlog_admit_write(session);
     if (refused != STATUS_OK) {
-        /* The statement has not begun, so SET TRANSACTION still applies to the next one. */
-        const uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
-        if (!transaction->is_explicit) transaction_roll_back(session);
-        transaction->next_isolation = isolation;
-        transaction->next_access = access;
+        if (!transaction->is_explicit) discard_unused(session);
         return refused;
     }
     txn_begin_statement(transaction->txn);
@@ -580,7 +585,7 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     if (status == STATUS_OK) status = table_lock_release_for_begin(session);
     if (status != STATUS_OK) return status;
     transaction->next_isolation = isolation;
-    transaction->next_access = access;
+    transaction->next_access = begin->access != AST_ACCESS_UNSET ? (uint8_t)begin->access : access;
     transaction_open(session, TXN_EXPLICIT, begin->access);
     transaction->is_explicit = transaction->is_begun = 1;
     if (!begin->with_snapshot) return STATUS_OK;
@@ -634,9 +639,18 @@ enum status end_run(struct session *session, const struct ast_statement *stateme
 
 /* ---- XA branches ---- */
 
+/* With autocommit off, SAVEPOINT opens a transaction here, but not in MySQL. */
+static bool has_only_savepoints(const struct transaction *transaction) {
+    return !transaction->is_begun && !transaction->is_running && !transaction->has_used_table &&
+           txn_is_untouched(transaction->txn);
+}
+
 enum status transaction_begin_branch(struct session *session, struct slice name) {
     struct transaction *transaction = transaction_of(session);
     CHECK(transaction->branch_phase == BRANCH_IS_NONE && name.size <= BRANCH_NAME_MAX);
+    if (transaction->txn != NULL && !has_only_savepoints(transaction))
+        return diagnostics_error(session->frame->diagnostics, ER_XAER_OUTSIDE);
+    if (transaction->txn != NULL) discard_unused(session);
     transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
     transaction->is_explicit = transaction->is_begun = 1;
     /* Count this as a statement, so that the next one is not retried in a new transaction, which

@@ -138,7 +138,7 @@ uint16_t transaction_flags(const struct session *session);
 /* ---- XA ---- */
 
 /* Opens a transaction as the XA branch `name`. Suspends the fiber. Fails with ER_XAER_DUPID (1440)
- * if the name is in use. */
+ * if the name is in use, and with ER_XAER_OUTSIDE (1400) inside another transaction. */
 MUST_USE enum status transaction_begin_branch(struct session *session, struct slice name);
 /* Returns the name of the session's XA branch, which is empty if it has none. */
 struct slice transaction_branch(const struct session *session);

@@ -54,8 +54,7 @@ static enum status start_run(struct session *session, const struct ast_xa *xa, s
     }
     if (xa->is_join || xa->is_resume) return refuse(session, ER_XAER_INVAL);
     if (transaction->branch_phase != BRANCH_IS_NONE) return transaction_refuse_phase(session);
-    if (transaction->txn != NULL || table_lock_is_held(session))
-        return refuse(session, ER_XAER_OUTSIDE);
+    if (table_lock_is_held(session)) return refuse(session, ER_XAER_OUTSIDE);
     return transaction_begin_branch(session, name);
 }
 

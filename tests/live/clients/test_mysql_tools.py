@@ -229,6 +229,8 @@ TRACKED = {
                           r"^INSERT INTO tools.t VALUES \(9, NULL\): .*5=T___W___"),
     "transaction characteristics": (["SET session_track_transaction_info='CHARACTERISTICS'", "START TRANSACTION READ ONLY", "COMMIT"],
                                     "^START TRANSACTION READ ONLY: 4=START TRANSACTION READ ONLY; 5=T"),
+    "access mode": (["SET session_track_transaction_info='CHARACTERISTICS'", "SET TRANSACTION READ WRITE", "BEGIN", "COMMIT"],
+                    "^BEGIN: 4=START TRANSACTION READ WRITE; 5=T"),
 }
 
 
