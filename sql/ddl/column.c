@@ -242,6 +242,22 @@ void ddl_warn_of_collation(struct ddl_table *table, const struct column_definiti
         collation_find(column->type.collation)->name, ddl_text(table, column->name));
 }
 
+static void warn_deprecated(struct ddl_table *table, const char *what) {
+    diagnostics_warn_text(table->diagnostics, ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT,
+                          "%s is deprecated in MySQL", what);
+}
+
+static void warn_of_number(struct ddl_table *table, const struct ast_type *ast,
+                           enum column_kind kind) {
+    if (ast->is_zerofill) warn_deprecated(table, "The ZEROFILL attribute");
+    if (column_kind_is_integer(kind) && ast->has_length)
+        warn_deprecated(table, "Integer display width");
+    if (column_kind_is_real(kind) && ast->has_decimals)
+        warn_deprecated(table, "Specifying number of digits for floating point data types");
+    if ((column_kind_is_real(kind) || kind == COLUMN_DECIMAL) && ast->is_unsigned)
+        warn_deprecated(table, "UNSIGNED for decimal and floating point data types");
+}
+
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
     uint8_t hints = 0;
@@ -260,6 +276,7 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
     if (status == STATUS_OK && ast->has_srid)
         status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;
+    warn_of_number(table, ast->type, out->type.kind);
     apply_session(table->session, ast, &out->type);
     ddl_warn_of_collation(table, out);
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;

@@ -87,7 +87,7 @@ void ast_print_type(struct buffer *out, const struct ast_type *type) {
     if (type->has_length) buffer_printf(out, "(%llu", (unsigned long long)type->length);
     if (type->has_decimals) buffer_printf(out, ",%u", type->decimals);
     if (type->has_length) buffer_append_text(out, ")");
-    if (type->is_unsigned) buffer_append_text(out, " unsigned");
+    if (type->is_unsigned || type->is_zerofill) buffer_append_text(out, " unsigned");
     if (type->is_zerofill) buffer_append_text(out, " zerofill");
     if (type->charset.size > 0) {
         buffer_append_text(out, " character set ");

@@ -29,11 +29,12 @@ static enum status installation_read(void *context, struct slice *bytes_out) {
 }
 
 enum status restore_print_warnings(struct job *job, const char *object) {
+    const struct slice deprecated = SLICE_LITERAL("1681"); /* such as a display width */
     struct slice fields[3];
     if (sql_link_warning_count(&job->link) == 0) return STATUS_OK;
     enum status status = sql_link_query(&job->link, SLICE_LITERAL("SHOW WARNINGS"));
     while (status == STATUS_OK && (status = sql_link_next(&job->link, fields, 3)) == STATUS_OK)
-        if (slice_equal(fields[0], SLICE_LITERAL("Warning")))
+        if (slice_equal(fields[0], SLICE_LITERAL("Warning")) && !slice_equal(fields[1], deprecated))
             log_warning("%s: %s.", object, arena_text(&job->arena, fields[2]));
     return status == STATUS_END ? STATUS_OK : status;
 }

@@ -23,8 +23,6 @@
 #include "tool/compare/listing.h"
 #include "tool/import/load.h"
 
-enum { WARNING_WITHOUT_REPLACEMENT = 1681 }; /* ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT */
-
 static enum status link_run(struct load_link *link, const char *statement) {
     return sql_link_run(&link->job.link, slice_of_text(statement));
 }
@@ -147,7 +145,7 @@ static enum status record_insert(struct load_link *link, enum load_record_kind k
 static bool warning_is_harmless(uint64_t number) {
     switch (number) {
     case ER_WARN_DEPRECATED_SYNTAX:
-    case WARNING_WITHOUT_REPLACEMENT:
+    case ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT:
     case ER_DUP_ENTRY:                /* The file says INSERT IGNORE. */
     case ER_INVALID_CHARACTER_STRING: /* A BLOB's literal. A text column adds its own warning. */
     case ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN: return true; /* MariaDB dumps such values. */

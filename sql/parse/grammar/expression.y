@@ -310,7 +310,7 @@ type(A) ::= SET LP members(V) RP. { A = build_type_values(p, AST_TYPE_SET, V); }
 type(A) ::= SERIAL. { A = build_type(p, AST_TYPE_SERIAL, (struct type_size){0}); }
 type(A) ::= type(A) UNSIGNED. { A->is_unsigned = true; }
 type(A) ::= type(A) SIGNED.
-type(A) ::= type(A) ZEROFILL. { A->is_zerofill = A->is_unsigned = true; }
+type(A) ::= type(A) ZEROFILL. { A->is_zerofill = true; }
 type(A) ::= type(A) charset_word charset_name(N). { A->charset = N; }
 type(A) ::= type(A) BINARY. { A->is_binary = true; }
 type(A) ::= type(A) BYTE. { build_type_byte(A); }
