@@ -156,14 +156,32 @@ static struct value parse(const struct placeholder *placeholder, const struct va
     return context->has_variables ? *value : parse_count(value_slice(value), type);
 }
 
+/* A date column takes '12:00:00' for 2012-00-00. This returns such a text as that date, so that the
+ * column's error shows how it was read. The usual form of a date is not parsed. */
+static struct value as_incomplete_date(const struct column_type *type, struct value value,
+                                       struct arena *arena) {
+    const struct slice text = value_slice(&value);
+    struct temporal_parsed parsed;
+    if (text.size <= 4 || text.size > PARSED_TEXT_BYTES_MAX || text.data[4] == '-' ||
+        temporal_parse_date_time(text, FSP_MAX, 0, &parsed) != STATUS_OK ||
+        parsed.offset_minutes != TEMPORAL_OFFSET_NONE ||
+        temporal_date_legal(parsed.packed, TEMPORAL_NO_ZERO_IN_DATE))
+        return value;
+    value = time_of(parsed.has_time ? VALUE_DATETIME : VALUE_DATE, parsed.packed);
+    if (type->kind == COLUMN_DATE) value.scale = 0;
+    return text_of(&value, arena);
+}
+
 /* Returns a value that is stored as a whole. Text stays unparsed, so that the column checks it
  * against the SQL mode, and a date that some mode forbids becomes text for the same reason. */
 static struct value stored_form(const struct column_type *type, struct value value,
                                 struct arena *arena) {
+    const bool takes_dates = type->kind == COLUMN_DATE || type->kind == COLUMN_DATETIME;
+    if (takes_dates && value.kind == VALUE_STRING) return as_incomplete_date(type, value, arena);
     const bool is_date = value.kind == VALUE_DATE || value.kind == VALUE_DATETIME;
     /* MySQL writes a time into a string column without its fraction. */
     if ((is_date || value.kind == VALUE_TIME) && column_kind_is_string(type->kind)) value.scale = 0;
-    if (!is_date || (type->kind != COLUMN_DATE && type->kind != COLUMN_DATETIME) ||
+    if (!is_date || !takes_dates ||
         temporal_date_legal(value.i, TEMPORAL_NO_ZERO_IN_DATE | TEMPORAL_NO_ZERO_DATE))
         return value;
     return text_of(&value, arena);

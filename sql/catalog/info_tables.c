@@ -351,7 +351,8 @@ static void put_numeric(struct info_row *row, const struct column_type *type) {
         info_uint(row, type->precision);
         info_uint(row, type->scale);
     } else if (column_kind_is_real(type->kind)) {
-        info_uint(row, type->kind == COLUMN_FLOAT ? 12 : 22);
+        const bool is_declared = type->scale != SCALE_NOT_FIXED && type->length > 0;
+        info_uint(row, is_declared ? type->length : type->kind == COLUMN_FLOAT ? 12 : 22);
         if (type->scale == SCALE_NOT_FIXED)
             info_null(row);
         else

@@ -144,24 +144,24 @@ static void print_action(struct buffer *out, const char *when, uint8_t action) {
 }
 
 void foreign_key_print(struct buffer *out, const struct table_definition *child,
-                       const struct foreign_key_definition *foreign_key) {
+                       const struct foreign_key_definition *foreign_key, uint8_t quote) {
     buffer_append(out, SLICE_LITERAL("CONSTRAINT "));
-    quote_name(out, foreign_key->name);
+    quote_name_with(out, foreign_key->name, quote);
     buffer_append(out, SLICE_LITERAL(" FOREIGN KEY ("));
     for (uint16_t i = 0; i < foreign_key->part_count; i++) {
         if (i > 0) buffer_append(out, SLICE_LITERAL(", "));
-        quote_name(out, child->columns[foreign_key->columns[i]].name);
+        quote_name_with(out, child->columns[foreign_key->columns[i]].name, quote);
     }
     buffer_append(out, SLICE_LITERAL(") REFERENCES "));
     if (!slice_equal(foreign_key->database, child->database)) {
-        quote_name(out, foreign_key->database);
+        quote_name_with(out, foreign_key->database, quote);
         buffer_append_byte(out, '.');
     }
-    quote_name(out, foreign_key->table);
+    quote_name_with(out, foreign_key->table, quote);
     buffer_append(out, SLICE_LITERAL(" ("));
     for (uint16_t i = 0; i < foreign_key->part_count; i++) {
         if (i > 0) buffer_append(out, SLICE_LITERAL(", "));
-        quote_name(out, foreign_key->parent_columns[i]);
+        quote_name_with(out, foreign_key->parent_columns[i], quote);
     }
     buffer_append_byte(out, ')');
     print_action(out, "DELETE", foreign_key->on_delete);
@@ -179,6 +179,6 @@ const char *foreign_key_text(const struct table_definition *child, struct slice 
     /* A generated name contains the table's name, which is a hidden one during a rebuild. */
     struct foreign_key_definition named = *foreign_key;
     if (named.ordinal != 0) named.name = table_foreign_key_name(shown, named.ordinal, arena);
-    foreign_key_print(&text, child, &named);
+    foreign_key_print(&text, child, &named, '`');
     return arena_text(arena, buffer_slice(&text));
 }

@@ -61,7 +61,7 @@ const struct foreign_key_definition **foreign_keys_by_name(const struct table_de
 /* Appends the constraint as SHOW CREATE TABLE prints it, for example: CONSTRAINT `c` FOREIGN KEY
  * (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
 void foreign_key_print(struct buffer *out, const struct table_definition *child,
-                       const struct foreign_key_definition *foreign_key);
+                       const struct foreign_key_definition *foreign_key, uint8_t quote);
 /* Returns the constraint as error messages quote it, with the child's database and the table name
  * `shown` in front. */
 const char *foreign_key_text(const struct table_definition *child, struct slice shown,

@@ -18,6 +18,7 @@
 #include "base/grow.h"
 #include "cluster/counters.h"
 #include "row/type/convert.h"
+#include "sql/common/engine.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/insert.h"
 
@@ -46,6 +47,10 @@ enum status insertion_raise_counter(struct insertion *insertion) {
  * out the rows since the first. INSERT .. SELECT doubles the number each time. */
 static uint64_t rows_to_draw(const struct insertion *insertion) {
     const struct counter_state *counter = &insertion->counter;
+    /* MyISAM leaves no gap for the earlier rows, which have given their own values. */
+    if (insertion->plan->query == NULL && counter->has_explicit &&
+        engine_is_replaced(insertion->table->definition))
+        return MAX(insertion->plan->row_count - insertion->row_at, (uint64_t)1);
     if (insertion->plan->query != NULL) return counter->draw_size;
     uint64_t done = insertion->row_at - MIN(counter->first_draw_row, insertion->row_at);
     return MAX(insertion->plan->row_count - done, (uint64_t)1);

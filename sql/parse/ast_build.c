@@ -38,6 +38,9 @@ void build_mysql_error(struct parser *p, enum mysql_error number, ...) {
  * quotes up to 80 bytes from `at` on. */
 static void error_near(struct parser *p, const char *what, const uint8_t *at) {
     const uint8_t *text_end = p->text.data + p->text.size;
+    /* As in MySQL, white space at the end is no part of the statement. */
+    while (text_end > p->text.data + p->offset && ascii_is_space(text_end[-1])) text_end--;
+    at = MIN(at, text_end);
     int line = 1;
     for (const uint8_t *byte = p->text.data + p->offset; byte < at; byte++) line += *byte == '\n';
     int size = (int)MIN(text_end - at, 80);

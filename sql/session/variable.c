@@ -132,7 +132,9 @@ struct value variable_default(enum variable variable) {
     struct slice text = slice_of_text(info->text);
     uint64_t number = 0;
     double real = 0;
-    if (slice_equal(text, SLICE_LITERAL("NULL"))) return value_null();
+    /* SHOW VARIABLES prints a NULL as '', which for secure_file_priv would allow all files. */
+    if (slice_equal(text, SLICE_LITERAL("NULL")) && variable != VARIABLE_secure_file_priv)
+        return value_null();
     switch ((enum variable_type)info->type) {
     case VARIABLE_BOOL: return value_of_int(slice_equal(text, SLICE_LITERAL("ON")));
     case VARIABLE_INT:

@@ -262,7 +262,8 @@ struct shown_keys show_keys(struct session *session, const struct table_definiti
     }
     for (uint32_t i = 0; i < shown.foreign_key_count; i++) {
         struct buffer out = buffer_of(arena);
-        foreign_key_print(&out, &shown, foreign_keys[i]);
+        foreign_key_print(&out, &shown, foreign_keys[i],
+                          session->settings->sql_mode & SQL_MODE_ANSI_QUOTES ? '"' : '`');
         keys.items[keys.count++] =
             (struct shown_key){"FOREIGN KEY", foreign_keys[i]->name, buffer_slice(&out)};
     }
