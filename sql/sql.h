@@ -239,6 +239,8 @@ void sql_log_login(struct sql_server *server, const struct sql_access *access);
 void sql_log_logout(struct sql_server *server, const struct sql_access *access);
 /* Adds a command that runs no statement to the general log, under MySQL's name for it. */
 void session_log_command(struct session *session, const char *name, struct slice argument);
+/* Notes a COM_PING, which starts the idle time in the process list anew. */
+void session_ping(struct session *session);
 
 /* ---- result sinks: server/ sends results to the client, and sim/ and tests record them ---- */
 
@@ -253,6 +255,7 @@ enum result_status {
     RESULT_IN_TRANSACTION = 0x0001,
     RESULT_AUTOCOMMIT = 0x0002,
     RESULT_MORE_RESULTS = 0x0008,
+    RESULT_NO_INDEX_USED = 0x0020,
     RESULT_CURSOR_EXISTS = 0x0040,
     RESULT_LAST_ROW_SENT = 0x0080,
     RESULT_NO_BACKSLASH_ESCAPES = 0x0200,
@@ -405,6 +408,9 @@ struct pipeline {
      * the offset past it. Returns false if that command is incomplete or of another kind. */
     bool (*peek)(struct pipeline *pipeline, size_t *offset_io, struct arena *arena,
                  struct pipelined_command *command_out);
+    /* (fiber) Returns a query attribute of the running command, or NULL if it has no such name. */
+    struct value (*find_attribute)(struct pipeline *pipeline, struct slice name,
+                                   struct arena *arena);
 };
 /* Lets the session look ahead in `pipeline`, which must outlive it. */
 void session_set_pipeline(struct session *session, struct pipeline *pipeline);

@@ -10,12 +10,15 @@
 
 static void read_query(const struct protocol *protocol, struct reader *reader,
                        struct command_query *query) {
+    query->attributes = SLICE_EMPTY;
     if (protocol_has(protocol, CAPABILITY_QUERY_ATTRIBUTES)) {
+        struct reader start = *reader;
         uint64_t count = reader_lenenc(reader);
         uint64_t set_count = reader_lenenc(reader);
         if (set_count != 1 || count > STATEMENT_PARAMETERS_MAX) reader_fail(reader);
         parameters_skip(reader, count);
         if (reader->failed) return;
+        query->attributes = reader_take(&start, reader_left(&start) - reader_left(reader));
     }
     query->text = reader_take(reader, reader_left(reader));
 }

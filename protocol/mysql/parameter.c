@@ -98,6 +98,7 @@ struct parameter_reader {
     struct reader *reader;
     struct arena *arena;
     uint16_t collation;
+    bool is_attribute; /* MySQL prints its time with all digits, and its offset as in +2:00. */
 };
 
 /* Decodes a little-endian integer, and extends its sign unless its type is unsigned. */
@@ -148,11 +149,12 @@ static struct value date_time_as_text(const struct parameter_reader *from, enum 
     char time[40] = "", fraction[16] = "", zone[24] = "", text[128];
     if (kind != VALUE_DATE)
         snprintf(time, sizeof time, " %02u:%02u:%02u", t->hour, t->minute, t->second);
-    if (t->microsecond != 0) snprintf(fraction, sizeof fraction, ".%06u", t->microsecond);
+    if (t->microsecond != 0 || (from->is_attribute && kind != VALUE_DATE))
+        snprintf(fraction, sizeof fraction, ".%06u", t->microsecond);
     if (offset != TEMPORAL_OFFSET_NONE) {
         int32_t minutes = offset < 0 ? -offset : offset;
-        snprintf(zone, sizeof zone, "%c%02d:%02d", offset < 0 ? '-' : '+', minutes / 60,
-                 minutes % 60);
+        snprintf(zone, sizeof zone, "%c%0*d:%02d", offset < 0 ? '-' : '+',
+                 from->is_attribute ? 1 : 2, minutes / 60, minutes % 60);
     }
     snprintf(text, sizeof text, "%04u-%02u-%02u%s%s%s", t->year, t->month, t->day, time, fraction,
              zone);
@@ -235,22 +237,51 @@ static bool bit_is_set(struct slice map, size_t index) {
     return (map.data[index / 8] >> (index % 8) & 1) != 0;
 }
 
-void parameters_skip(struct reader *reader, uint64_t count) {
-    if (count == 0 || reader->failed) return;
-    struct slice nulls = reader_take(reader, NULL_MAP_SIZE(count));
+/* Reads the start of a list up to its values. Returns a reader of the types and names. */
+static struct reader take_named_types(struct reader *reader, uint64_t count,
+                                      struct slice *nulls_out) {
+    *nulls_out = reader_take(reader, NULL_MAP_SIZE(count));
     if (reader_u8(reader) == 0) reader_fail(reader);
-    struct reader types = *reader;
+    const struct reader types = *reader;
     for (uint64_t i = 0; i < count && !reader->failed; i++) {
         (void)reader_u16(reader);
         (void)reader_lenenc_slice(reader);
     }
+    return types;
+}
+
+static struct slice take_typed_value(struct reader *reader, uint16_t type) {
+    if (!wire_type_has_values(wire_type_of(type))) reader_fail(reader);
+    return take_value(reader, wire_type_of(type));
+}
+
+void parameters_skip(struct reader *reader, uint64_t count) {
+    if (count == 0 || reader->failed) return;
+    struct slice nulls;
+    struct reader types = take_named_types(reader, count, &nulls);
     for (uint64_t i = 0; i < count && !reader->failed; i++) {
-        struct wire_type type = wire_type_of(reader_u16(&types));
+        const uint16_t type = reader_u16(&types);
         (void)reader_lenenc_slice(&types);
-        if (bit_is_set(nulls, i)) continue;
-        if (!wire_type_has_values(type)) reader_fail(reader);
-        (void)take_value(reader, type);
+        if (!bit_is_set(nulls, i)) (void)take_typed_value(reader, type);
     }
+}
+
+static struct value find_attribute(struct parameter_reader *from, uint64_t count,
+                                   const struct parameter_binding *binding, struct slice name) {
+    struct slice nulls;
+    struct reader types = take_named_types(from->reader, count, &nulls);
+    for (uint64_t i = 0; i < count && !from->reader->failed; i++) {
+        const uint16_t type = reader_u16(&types);
+        const bool is_it = slice_equal(reader_lenenc_slice(&types), name) && i >= binding->count;
+        const bool is_long_data =
+            i < binding->count && binding->long_data != NULL && binding->long_data[i] != 0;
+        const bool is_sent = !is_long_data && !bit_is_set(nulls, i);
+        const struct slice bytes = is_sent ? take_typed_value(from->reader, type) : SLICE_EMPTY;
+        if (is_it)
+            return is_sent && !from->reader->failed ? decode_value(from, type, bytes)
+                                                    : value_null();
+    }
+    return value_null();
 }
 
 /* ---- Lists ---- */
@@ -310,7 +341,7 @@ enum status protocol_decode_execute(const struct protocol *protocol,
     CHECK(command->kind == COMMAND_STMT_EXECUTE);
     CHECK(binding->count <= STATEMENT_PARAMETERS_MAX);
     struct reader reader = reader_of(command->execute.bytes);
-    struct parameter_reader from = {&reader, arena, binding->collation};
+    struct parameter_reader from = {&reader, arena, binding->collation, .is_attribute = false};
     uint64_t count = read_count(protocol, command, &reader, binding->count);
     *list_out = (struct parameter_list){0};
     /* Bound the client's count before memory is allocated for it (PARAMETER-1). */
@@ -328,4 +359,22 @@ enum status protocol_decode_execute(const struct protocol *protocol,
     for (uint32_t i = 0; i < binding->count; i++) binding->types[i] = list_out->items[i].type;
     binding->has_types = 1;
     return read_values(&from, nulls, list_out);
+}
+
+struct value protocol_find_attribute(const struct protocol *protocol,
+                                     const struct client_command *command,
+                                     const struct parameter_binding *binding, struct slice name,
+                                     struct arena *arena) {
+    const bool is_query = command->kind == COMMAND_QUERY;
+    if (!protocol_has(protocol, CAPABILITY_QUERY_ATTRIBUTES) ||
+        (!is_query && command->kind != COMMAND_STMT_EXECUTE))
+        return value_null();
+    struct reader reader = reader_of(is_query ? command->query.attributes : command->execute.bytes);
+    struct parameter_reader from = {&reader, arena, binding->collation, .is_attribute = true};
+    const uint64_t count =
+        is_query ? reader_lenenc(&reader) : read_count(protocol, command, &reader, binding->count);
+    if (is_query) (void)reader_lenenc(&reader); /* Skip the number of sets, which is 1. */
+    if (count > STATEMENT_PARAMETERS_MAX) return value_null();
+    const struct value value = find_attribute(&from, count, binding, name);
+    return reader.failed ? value_null() : value;
 }

@@ -223,6 +223,7 @@ struct verification {
 
 struct command_query {
     struct slice text;
+    struct slice attributes; /* The encoded query attributes, for protocol_find_attribute. */
 };
 
 /* Bits of execute.flags. The other bits have no effect in MySQL either. */
@@ -385,6 +386,12 @@ MUST_USE enum status protocol_decode_execute(const struct protocol *protocol,
                                              const struct client_command *command,
                                              struct parameter_binding *binding, struct arena *arena,
                                              struct parameter_list *list_out);
+/* Returns the value of a command's first query attribute with this name, or NULL. A string may
+ * point into the command. For a COMMAND_QUERY, `binding` has only the collation. */
+struct value protocol_find_attribute(const struct protocol *protocol,
+                                     const struct client_command *command,
+                                     const struct parameter_binding *binding, struct slice name,
+                                     struct arena *arena);
 /* Returns whether bytes wait in the input after the running command. */
 bool protocol_has_input(const struct protocol *protocol);
 /* Decodes a later command without consuming it. *offset_io is 0 for the one after the running

@@ -392,6 +392,11 @@ static void on_set_option(struct connection *connection, uint16_t option) {
     reply_rows_end(connection->protocol, session_status_flags(connection->session), 0);
 }
 
+static void on_ping(struct connection *connection) {
+    session_ping(connection->session);
+    reply_plain_ok(connection);
+}
+
 static void on_reset(struct connection *connection) {
     command_forget_statements(connection);
     session_reset(connection->session);
@@ -447,7 +452,7 @@ static void command_dispatch(struct connection *connection, struct task *task,
         session_query(connection->session, SLICE_LITERAL("SHOW PROCESSLIST"), sink);
         return;
     case COMMAND_PROCESS_KILL: on_kill(connection, command->connection_id); return;
-    case COMMAND_PING: reply_plain_ok(connection); return;
+    case COMMAND_PING: on_ping(connection); return;
     case COMMAND_STMT_PREPARE: on_prepare(connection, command->text); return;
     case COMMAND_STMT_EXECUTE: on_execute(connection, task, command); return;
     case COMMAND_STMT_SEND_LONG_DATA: on_long_data(connection, command); return;
@@ -506,6 +511,23 @@ static bool pipeline_peek(struct pipeline *pipeline, size_t *offset_io, struct a
     return command.kind == COMMAND_QUERY;
 }
 
+static struct value pipeline_find_attribute(struct pipeline *pipeline, struct slice name,
+                                            struct arena *arena) {
+    struct connection *connection = CONTAINER_OF(pipeline, struct connection, pipeline);
+    const struct client_command *command = connection->command;
+    struct parameter_binding binding = {.collation = connection->collation_id};
+    if (command->kind == COMMAND_QUERY)
+        waiter_count(&connection->waiter, command->query.attributes.size);
+    if (command->kind == COMMAND_STMT_EXECUTE) {
+        waiter_count(&connection->waiter, command->execute.bytes.size);
+        const struct statement *statement =
+            map_find(&connection->statements, command->execute.statement_id);
+        if (statement == NULL) return value_null();
+        binding = statement->binding;
+    }
+    return protocol_find_attribute(connection->protocol, command, &binding, name, arena);
+}
+
 /* ---- any command ---- */
 
 /* Waits until the client has read its pending replies. A client may send commands without reading,
@@ -520,7 +542,9 @@ void command_execute(struct connection *connection, struct task *task,
                      const struct client_command *command) {
     struct front *front = connection->front;
     front->counters->threads_running++;
-    connection->pipeline = (struct pipeline){pipeline_has_input, pipeline_peek};
+    connection->pipeline =
+        (struct pipeline){pipeline_has_input, pipeline_peek, pipeline_find_attribute};
+    connection->command = command;
     session_set_pipeline(connection->session, &connection->pipeline);
     bool is_queued = session_has_queued(connection->session);
     bool is_binary = is_queued && command->kind == COMMAND_STMT_EXECUTE;

@@ -56,6 +56,7 @@ struct connection {
             struct protocol_effect effect;
             struct result result;
             struct pipeline pipeline; /* Shows the session the commands that wait (command.c). */
+            const struct client_command *command; /* Valid while that command runs. */
             /* Maps the id of a prepared statement to its struct statement (command.c). */
             struct map statements;
             uint16_t collation_id;

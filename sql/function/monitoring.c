@@ -3,6 +3,7 @@
 
 #include <unicode/uversion.h>
 
+#include "row/type/convert.h"
 #include "sql/common/redact.h"
 #include "sql/function/private.h"
 #include "sql/parse/parse.h"
@@ -218,6 +219,28 @@ static enum status eval_load_file(const struct expr *expr, struct eval_context *
     return status;
 }
 
+static enum status resolve_attribute(struct function_call *call) {
+    call->expr->args[0] = coerce_text(call->arena, call->expr->args[0], COLLATION_DEFAULT);
+    function_set_text(call, UINT32_MAX, COLLATION_DEFAULT, COERCE_IMPLICIT);
+    return STATUS_OK;
+}
+
+/* Evaluates MYSQL_QUERY_ATTRIBUTE_STRING. An attribute that is no valid text gives NULL. */
+static enum status eval_attribute(const struct expr *expr, struct eval_context *context,
+                                  struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    if (status != STATUS_OK || in.is_null || context->facts->find_attribute == NULL) return status;
+    struct value value =
+        context->facts->find_attribute(context->session, in.args[0].text, context->arena);
+    if (value.kind == VALUE_TIME || value.kind == VALUE_DATETIME) value.scale = FSP_MAX;
+    const struct convert_options options = {.waiter = context->waiter};
+    if (value_is_null(&value) ||
+        value_convert(&value, &expr->type, &options, context->arena, out) != STATUS_OK)
+        *out = value_null();
+    return STATUS_OK;
+}
+
 /* Evaluates PS_CURRENT_THREAD_ID. Tessera reports the connection id as the thread id. */
 static enum status eval_current_thread(const struct expr *expr, struct eval_context *context,
                                        struct value *out) {
@@ -270,6 +293,8 @@ static const struct function functions[] = {
     {"ICU_VERSION", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL, resolve_shown, eval_icu_version, 0},
     {"LOAD_FILE", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION, resolve_load_file,
      eval_load_file, 0},
+    {"MYSQL_QUERY_ATTRIBUTE_STRING", FUNCTION_SCALAR, 1, 1,
+     NULLABLE | FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS, resolve_attribute, eval_attribute, 0},
     {"PS_CURRENT_THREAD_ID", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL | FUNCTION_READS_SESSION,
      function_resolve_int, eval_current_thread, 0},
     {"PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_WAITS, function_resolve_int,

@@ -180,6 +180,8 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
 static void result_keep(struct attempt *attempt, const struct eval_context *eval) {
     struct session *session = attempt->session;
     const struct exec_result *result = &attempt->result;
+    if (attempt->entry->plan->reads.table_scans > 0)
+        session->frame->answer->end_flags |= RESULT_NO_INDEX_USED;
     session->frame->answer->affected_rows = result->affected_rows;
     session->frame->answer->last_insert_id = result->last_insert_id;
     session->frame->answer->info = result->info;

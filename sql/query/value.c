@@ -13,6 +13,7 @@
 #include "sql/catalog/role.h"
 #include "sql/function/function.h"
 #include "sql/parse/ast_make.h"
+#include "sql/query/read_group.h"
 #include "sql/session/named_lock.h"
 #include "sql/session/user_variable.h"
 
@@ -29,6 +30,11 @@ static struct slice current_user(const struct session *session, struct arena *ar
     return buffer_slice(&name);
 }
 
+static struct value find_attribute(void *session, struct slice name, struct arena *arena) {
+    struct pipeline *pipeline = ((struct session *)session)->read_group->pipeline;
+    return pipeline == NULL ? value_null() : pipeline->find_attribute(pipeline, name, arena);
+}
+
 static const struct session_facts *facts_of(struct session *session, struct arena *arena) {
     const struct recall *recall = session->frame->recall;
     struct session_facts *facts = arena_new(arena, struct session_facts);
@@ -38,6 +44,7 @@ static const struct session_facts *facts_of(struct session *session, struct aren
         .role = role_current(session),
         .database = session->frame->selected,
         .version = SLICE_LITERAL(SQL_VERSION),
+        .find_attribute = find_attribute,
         .connection_id =
             session_follows_binlog(session)
                 ? settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_thread_id).u

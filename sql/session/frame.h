@@ -49,7 +49,7 @@ struct answer {
     struct slice info;
     uint8_t has_rows;
     uint8_t has_more;   /* More result sets of the same client statement follow. */
-    uint16_t end_flags; /* Extra RESULT_* flags, for cursors and OUT parameters. */
+    uint16_t end_flags; /* Extra RESULT_* flags, for scans, cursors and OUT parameters. */
     struct session_track *tracks;
     uint32_t track_count, track_capacity;
     uint8_t is_state_tracked;

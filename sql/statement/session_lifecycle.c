@@ -334,6 +334,8 @@ enum status session_use(struct session *session, struct slice database, struct r
     return status;
 }
 
+void session_ping(struct session *session) { statement_show(session, COMMAND_SLEEPS, SLICE_EMPTY); }
+
 void session_refuse_for_memory(struct session *session, struct result_sink *sink) {
     statement_begin(session, sink, SLICE_EMPTY, COMMAND_QUERY);
     answer_send(session, memory_refuse(session));

@@ -14,6 +14,7 @@
  */
 #include "sql/statement/statement.h"
 
+#include "base/text.h"
 #include "cluster/binlog/client.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/built_in.h"
@@ -24,11 +25,13 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/ddl/ddl.h"
+#include "sql/parse/lexer.h"
 #include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
+#include "sql/session/encryption.h"
 #include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/stage.h"
@@ -164,10 +167,21 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_RESTART] = {NULL, needs_for_shutdown, 0},
 };
 
+/* The statements of MySQL's plugins fail as they do in a MySQL without the plugin. An encrypted
+ * cluster must not claim that its key is missing. */
+static enum status refuse_unsupported(struct session *session, const char *name) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (strstr(name, "GROUP_REPLICATION") != NULL)
+        return diagnostics_error(diagnostics, ER_GROUP_REPLICATION_CONFIGURATION);
+    if (strcmp(name, "ALTER INSTANCE ROTATE") == 0 && !encryption_is_on(session->server))
+        return diagnostics_error(diagnostics, ER_CANNOT_FIND_KEY_IN_KEYRING);
+    return diagnostics_unsupported(diagnostics, name);
+}
+
 enum status statement_authorize(struct session *session, const struct ast_statement *statement) {
     statement_authorizer *needs = rules[statement->kind].needs;
     if (needs == NULL) /* Access is denied by default (AUTHORIZE-1). */
-        return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
+        return refuse_unsupported(session, ast_statement_name(statement));
     return needs(session, statement);
 }
 
@@ -377,6 +391,19 @@ static uint32_t flags_of(const struct statement_rule *rule, const struct ast_sta
     return is_own ? rule->flags & ~(uint32_t)RULE_COMMITS : rule->flags;
 }
 
+/* Recognizes INSTALL and UNINSTALL for the one component of MySQL that is a part of Tessera. */
+static bool names_built_in_component(struct slice text) {
+    struct lexer lexer = lexer_of(text, 0, 0);
+    const struct token verb = lexer_next(&lexer), noun = lexer_next(&lexer),
+                       name = lexer_next(&lexer);
+    const struct slice quoted = slice_of(name.data, name.size);
+    return text_mentions(slice_of(verb.data, verb.size), "INSTALL") &&
+           slice_is_word(slice_of(noun.data, noun.size), "COMPONENT") && name.size > 2 &&
+           slice_is_word(slice_part(quoted, 1, name.size - 2),
+                         "file://component_query_attributes") &&
+           statement_is_blank(text, (size_t)(name.data + name.size - text.data));
+}
+
 bool statement_is_ddl(const struct ast_statement *statement) {
     return (flags_of(&rules[statement->kind], statement) & RULE_DDL) == RULE_DDL;
 }
@@ -487,6 +514,11 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
     if (statement->kind == AST_EMPTY) return STATUS_OK;
+    if (statement->kind == AST_UNSUPPORTED && names_built_in_component(statement->source)) {
+        diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "Nothing has changed, because query attributes are built in");
+        return STATUS_OK;
+    }
     enum status expired = statement_check_password(session, statement->kind);
     if (expired != STATUS_OK) return expired;
     if (routine_is_inner(session)) {

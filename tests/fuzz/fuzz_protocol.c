@@ -37,6 +37,8 @@ static void decode(struct fuzz *fuzz, const struct client_command *command) {
         enum status row = reply_row(fuzz->protocol, ROW_TEXT, &type, &list.items[i].value, 1);
         CHECK(row == STATUS_OK);
     }
+    (void)protocol_find_attribute(fuzz->protocol, command, &fuzz->binding, SLICE_EMPTY,
+                                  &fuzz->arena);
     arena_reset(&fuzz->arena);
 }
 

@@ -3,12 +3,14 @@ built byte by byte. MySQL 8.4 gives the same answers, except where a test says o
 import contextlib
 import struct
 
+import pymysql
 import pytest
 
 import raw_client as wire
+from live import wait_until
 from raw_client import DEPRECATE_EOF, QUERY_ATTRIBUTES, Parameter, RawClient, Refused, sized
 
-WRONG_ARGUMENTS, OUT_OF_RANGE, WRONG_VALUE, NO_CURSOR, MALFORMED = 1210, 1264, 1292, 1421, 1835
+WRONG_ARGUMENTS, OUT_OF_RANGE, WRONG_VALUE, NO_CURSOR, TOO_MANY_STATEMENTS, MALFORMED = 1210, 1264, 1292, 1421, 1461, 1835
 CURSOR, COUNT_AVAILABLE = 1, 8
 NULL = Parameter(wire.NULL, is_null=True)
 
@@ -51,6 +53,66 @@ def stored(client, column, parameter):
     client.query("DELETE FROM t")
     client.execute(client.prepare(f"INSERT INTO t ({column}) VALUES (?)"), [parameter])
     return client.query(f"SELECT {column} FROM t")[0][0]
+
+
+def test_a_statement_reads_its_own_query_attributes(cluster):
+    attributes = [text(b"t-17")._replace(name=b"trace"), NULL._replace(name=b"none"), number(-3)._replace(name=b"hops"),
+                  packed(wire.TIMESTAMP, "HBBBBBIh", 2031, 4, 5, 6, 7, 8, 0, 180)._replace(name=b"sent")]
+    calls = ", ".join(f"mysql_query_attribute_string('{name}')" for name in ("trace", "none", "hops", "sent", ""))
+    expected = (b"t-17", None, b"-3", b"2031-04-05 06:07:08.000000+3:00", None)
+    with contextlib.closing(RawClient(cluster.port, QUERY_ATTRIBUTES)) as client:
+        assert client.query(f"SELECT {calls}", b"\4\1" + wire.encode(attributes, named=True)) == [expected]
+        assert client.query(f"SELECT {calls}") == [(None,) * 5]
+        statement = client.prepare(f"SELECT ?, ?, {calls}")
+        client.send_long_data(statement, 0, b"long")
+        assert client.execute(statement, [Parameter(wire.BLOB), text(b"short"), *attributes]) == [(b"long", b"short", *expected)]
+
+
+def test_pipelined_reads_do_not_share_query_attributes(cluster):
+    cluster.mysql("CREATE DATABASE traced; CREATE TABLE traced.t (k VARCHAR(5) PRIMARY KEY); INSERT INTO traced.t VALUES ('a'), ('b')")
+    sql, keys = b"SELECT k FROM traced.t WHERE k = mysql_query_attribute_string('key')", [b"a", b"b"] * 3
+    payloads = [bytes([wire.COM_QUERY, 1, 1]) + wire.encode([text(key)._replace(name=b"key")], named=True) + sql for key in keys]
+    with contextlib.closing(RawClient(cluster.port, QUERY_ATTRIBUTES)) as client:
+        client.socket.sendall(b"".join(struct.pack("<I", len(payload)) + payload for payload in payloads))
+        assert [client.read_result(client.text_row) for _ in keys] == [[(key,)] for key in keys]
+
+
+def test_the_status_tells_of_a_scan_without_an_index(client):
+    client.query("SELECT f FROM t")
+    assert client.status & wire.NO_INDEX_USED
+    client.query("SELECT 1")
+    assert not client.status & wire.NO_INDEX_USED
+
+
+def test_a_statement_beyond_the_limit_is_not_counted_as_prepared(client):
+    client.query("SET GLOBAL max_prepared_stmt_count = 0")
+    try:
+        with refusal(TOO_MANY_STATEMENTS):
+            client.prepare("SELECT 1")
+    finally:
+        client.query("SET GLOBAL max_prepared_stmt_count = DEFAULT")
+    assert client.query("SHOW STATUS LIKE 'Com_stmt_prepare'") == [(b"Com_stmt_prepare", b"0")]
+
+
+def test_a_ping_ends_the_idle_time(cluster):
+    def idle_seconds():
+        return int(observer.query(f"SELECT time FROM information_schema.processlist WHERE id = {int(id)}")[0][0])
+
+    def is_fresh_after_ping():
+        idle.write(bytes([wire.COM_PING]))
+        idle.read()
+        return idle_seconds() == 0
+
+    with contextlib.closing(RawClient(cluster.port)) as idle, contextlib.closing(RawClient(cluster.port)) as observer:
+        (id,), = idle.query("SELECT CONNECTION_ID()")
+        assert wait_until(lambda: idle_seconds() > 0)
+        assert wait_until(is_fresh_after_ping)
+
+
+def test_a_syntax_error_at_the_end_is_in_the_last_line_with_text(cluster):
+    with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root") as connection:
+        with pytest.raises(pymysql.ProgrammingError, match="near '' at line 2"):
+            connection.query("SELECT 1\nFROM \n\n")
 
 
 @pytest.mark.parametrize("flags", [0, COUNT_AVAILABLE, 2, 4, 0x80])

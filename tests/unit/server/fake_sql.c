@@ -418,6 +418,8 @@ void sql_log_login(struct sql_server *server, const struct sql_access *access) {
 void sql_log_logout(struct sql_server *server, const struct sql_access *access) {
     (void)server, (void)access;
 }
+void session_ping(struct session *session) { (void)session; }
+
 void session_log_command(struct session *session, const char *name, struct slice argument) {
     (void)session, (void)name, (void)argument;
 }
