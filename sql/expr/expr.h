@@ -204,7 +204,7 @@ struct session_facts {
     struct slice role;
     uint32_t parse_mode; /* enum parse_mode, for functions that take SQL text */
     /* Returns a query attribute of the client's command. The pointer may be NULL. */
-    struct value (*find_attribute)(void *session, struct slice name, struct arena *arena);
+    struct value (*query_attribute)(void *session, struct slice name, struct arena *arena);
 };
 
 /* A call of a function that blocks (EXPR_WAITS), with its evaluated arguments. The session runs it.

@@ -230,9 +230,9 @@ static enum status eval_attribute(const struct expr *expr, struct eval_context *
                                   struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "t", &in, out);
-    if (status != STATUS_OK || in.is_null || context->facts->find_attribute == NULL) return status;
+    if (status != STATUS_OK || in.is_null || context->facts->query_attribute == NULL) return status;
     struct value value =
-        context->facts->find_attribute(context->session, in.args[0].text, context->arena);
+        context->facts->query_attribute(context->session, in.args[0].text, context->arena);
     if (value.kind == VALUE_TIME || value.kind == VALUE_DATETIME) value.scale = FSP_MAX;
     const struct convert_options options = {.waiter = context->waiter};
     if (value_is_null(&value) ||

@@ -44,7 +44,7 @@ static const struct session_facts *facts_of(struct session *session, struct aren
         .role = role_current(session),
         .database = session->frame->selected,
         .version = SLICE_LITERAL(SQL_VERSION),
-        .find_attribute = find_attribute,
+        .query_attribute = find_attribute,
         .connection_id =
             session_follows_binlog(session)
                 ? settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_thread_id).u
