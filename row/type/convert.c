@@ -88,7 +88,10 @@ static enum status to_integer(const struct conversion *c, struct value *out) {
 /* Rounds to the scale of a FLOAT(M,D) or DOUBLE(M,D) column. Without a scale, returns `d`. */
 static double real_round(const struct column_type *type, double d) {
     if (type->scale >= SCALE_NOT_FIXED) return d;
-    double power = pow(10, type->scale), scaled = rint(d * power) + 0.0; /* -0 becomes 0. */
+    /* MySQL rounds the fraction alone, which decides values near a half. With more places than a
+     * double has, that would lose small negative numbers. */
+    double power = pow(10, type->scale), whole = type->scale < DBL_DIG ? floor(d) : 0;
+    double scaled = whole * power + rint((d - whole) * power) + 0.0; /* -0 becomes 0. */
     /* From 2^53 on there is nothing to round, and scaling back would add an error. */
     return fabs(scaled) < 0x1p53 ? scaled / power : d;
 }
