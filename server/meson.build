@@ -51,6 +51,7 @@ server_sources = files(
     'front/shared_listener.c',
     'front/side.c',
     'front/source_socket.c',
+    'front/spatial_workers.c',
     'front/spill.c',
     'front/task.c',
     'front/zone.c',

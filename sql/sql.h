@@ -75,6 +75,8 @@ struct sql_server_options {
     struct spill_files *spill_files;
     /* The files of the slow, general and audit logs. If this is NULL, none is written. */
     struct log_files *log_files;
+    /* Runs GEOS and PROJ. If this is NULL, the functions that need them are not supported. */
+    struct spatial_engine *spatial_engine;
     /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
     void (*log)(const char *line);
 };

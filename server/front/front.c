@@ -38,6 +38,7 @@
 #include "server/front/readiness.h"
 #include "server/front/shared_listener.h"
 #include "server/front/side.h"
+#include "server/front/spatial_workers.h"
 #include "server/front/spill.h"
 #include "server/front/zone.h"
 #include "server/process/secret.h"
@@ -431,6 +432,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .clock_ns = clock_monotonic_ns,
         .spill_files = front->spill_files,
         .log_files = front->log_files,
+        .spatial_engine = front->spatial_engine,
         .log = front_log,
     };
     struct sql_server *opened = sql_server_open(&server);
@@ -459,6 +461,7 @@ struct front *front_open(const struct front_options *options) {
     front->tasks.on_step_end = front_on_step_end;
     front->tasks.queue.clock_us = clock_monotonic_us;
     front->tasks.queue.side = side_open(options->loop);
+    front->spatial_engine = spatial_workers_open(options->loop, options->memory_bytes);
     slice_map_open(&front->passwords, options->source, entropy_u64());
     deadline_open(&front->deadlines, options->source);
     list_open(&front->listeners);
@@ -568,6 +571,7 @@ void front_close(struct front *front) {
     readiness_close(front->readiness);
     worker_close(front->worker);
     side_close(front->tasks.queue.side);
+    spatial_workers_close(front->spatial_engine);
     tasks_close(&front->tasks);
     sql_server_close(front->server);
     if (front->spill_files != NULL) spill_files_close(front->spill_files);

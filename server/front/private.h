@@ -52,6 +52,7 @@ struct front {
     uint32_t connection_count;
     struct admission admission;
     struct resident_watch resident;
+    struct spatial_engine *spatial_engine;
     bool is_ready;
     bool is_draining; /* FRONT-5 */
     uint8_t *scratch; /* A receive buffer of FRONT_SCRATCH_BYTES, shared by all connections. */

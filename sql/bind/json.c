@@ -5,6 +5,7 @@
  * type (ER_INVALID_DEFAULT (1067)).
  */
 #include "row/type/convert.h"
+#include "sql/expr/geometry/geometry.h"
 #include "sql/expr/json/args.h"
 #include "sql/expr/json/table.h"
 
@@ -93,6 +94,9 @@ static enum status returned_type(struct binder *binder, const struct ast_type *a
     if (status == STATUS_OK && (ast->kind == AST_TYPE_BINARY || out->kind == COLUMN_VARCHAR) &&
         !ast->has_length)
         out->kind = out->collation == COLLATION_BINARY ? COLUMN_LONGBLOB : COLUMN_LONGTEXT;
+    if (status == STATUS_OK && column_type_is_spatial(out) && !binder->is_stored_text)
+        return diagnostics_error(binder->diagnostics, ER_INVALID_CAST_TO_GEOMETRY, "JSON",
+                                 geometry_type_name((uint8_t)(ast->kind - AST_TYPE_GEOMETRY)));
     return status;
 }
 

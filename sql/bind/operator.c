@@ -762,6 +762,15 @@ static enum status at_time_zone(struct binder *binder, const struct ast_expr *as
     return STATUS_OK;
 }
 
+static enum status bind_spatial_cast(struct binder *binder, struct expr *arg,
+                                     const struct ast_type *ast, struct expr **out) {
+    const enum status status = bind_function(binder, "CAST AS GEOMETRY", &arg, 1, out);
+    if (status != STATUS_OK) return status;
+    (*out)->operation = (uint16_t)(ast->kind - AST_TYPE_GEOMETRY);
+    (*out)->type = column_type_spatial((enum geometry_type)(*out)->operation);
+    return STATUS_OK;
+}
+
 enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     if (ast->cast.is_array) return bind_refuse_array(binder->diagnostics);
     struct expr *arg;
@@ -773,8 +782,7 @@ enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct 
     }
     if (status == STATUS_OK && ast->cast.has_time_zone) status = at_time_zone(binder, ast, &arg);
     if (status != STATUS_OK) return status;
-    if (column_type_is_spatial(&type))
-        return diagnostics_unsupported(binder->diagnostics, "CAST to a spatial type");
+    if (column_type_is_spatial(&type)) return bind_spatial_cast(binder, arg, ast->cast.type, out);
     uint32_t length = CAST_NO_LENGTH;
     if (column_kind_is_string(type.kind)) {
         if (ast->cast.type->has_length) length = type.length;

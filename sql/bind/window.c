@@ -334,7 +334,8 @@ static enum status check_form(struct binder *binder, const struct ast_call *deta
         function->class == FUNCTION_AGGREGATE && function->kind == AGGREGATE_KIND_GROUP_CONCAT;
     if (details->ignore_nulls) what = "IGNORE NULLS";
     if (details->from_last) what = "FROM LAST";
-    if (details->is_distinct) what = "<window function>(DISTINCT ..)";
+    if (details->is_distinct && strcmp(function->name, "ST_COLLECT") != 0)
+        what = "<window function>(DISTINCT ..)";
     if (is_concat) what = "group_concat as window function";
     return what == NULL ? STATUS_OK : diagnostics_unsupported(binder->diagnostics, what);
 }
@@ -397,6 +398,7 @@ static struct bound_window_call *call_add(struct binder *binder,
         struct bound_window_call *other = &select->window_calls[i];
         bool is_same = other->window == call->window &&
                        other->function.function == function->function &&
+                       other->function.is_distinct == function->is_distinct &&
                        other->function.arg_count == function->arg_count;
         for (uint32_t a = 0; is_same && a < function->arg_count; a++) {
             is_same = expr_equal(other->function.args[a], function->args[a]);
@@ -453,7 +455,8 @@ static enum status buffer_arg(struct binder *binder, struct expr **arg_io) {
 enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
                              const struct function *function, struct expr **out) {
     struct scope *scope = binder->scope;
-    struct bound_window_call call = {.function = {.function = function}};
+    struct bound_window_call call = {
+        .function = {.function = function, .is_distinct = ast->call.details->is_distinct}};
     struct bound_window *window;
     bool is_star = ast->arg_count == 1 && ast->args[0]->kind == AST_EXPR_STAR;
     uint32_t count = is_star ? 0 : ast->arg_count;

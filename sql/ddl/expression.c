@@ -134,11 +134,31 @@ bool ddl_call_is_deterministic(const struct ast_expr *expr) {
     return !is_clock && !is_epoch && (function->flags & varying) == 0;
 }
 
+/* Returns whether the expression may be computed again to find an index entry. Any indexed virtual
+ * column or key part counts, because it may read the column that has the expression. */
+static bool may_feed_index(const struct expression_check *check) {
+    const struct ddl_table *table = check->table;
+    if (check->use == &of_key) return true;
+    if ((table->columns[check->column].options & COLUMN_GENERATED_VIRTUAL) == 0) return false;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        for (uint32_t p = 0; p < table->indexes[i].part_count; p++) {
+            const uint32_t place = table->indexes[i].parts[p].column;
+            if (place >= table->column_count ||
+                (table->columns[place].options & COLUMN_GENERATED_VIRTUAL) != 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static enum status check_call(const struct expression_check *check, const struct ast_expr *expr) {
     const struct function *function = ddl_call_builtin(expr);
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
+    if (ddl_spatial_uses_library(expr) && may_feed_index(check))
+        return diagnostics_unsupported(check->table->diagnostics,
+                                       "an index on a result of GEOS or PROJ that is not STORED");
     if (check->use == &of_default ? default_may_call(expr) : ddl_call_is_deterministic(expr))
         return STATUS_OK;
     return diagnostics_error(check->table->diagnostics, check->use->function, check->owner,
@@ -165,6 +185,7 @@ static enum status check_node(const struct expression_check *check, const struct
 
 static enum status check_nodes(const struct expression_check *check, const struct ast_expr *expr) {
     enum status checked = check_node(check, expr);
+    if (checked == STATUS_OK) checked = ddl_spatial_check_level(check->table, expr);
     if (checked != STATUS_OK) return checked;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         enum status status = check_nodes(check, expr->args[i]);

@@ -3,8 +3,11 @@
  * A SPATIAL key is checked as MySQL checks it and is kept in the definition, so that schemas and
  * dumps move between the two servers unchanged. No R-tree is built, and a warning says so.
  */
+#include "base/format_level.h"
+#include "cluster/cluster.h"
 #include "sql/ddl/ndb.h"
 #include "sql/expr/geometry/srs.h"
+#include "sql/function/function.h"
 
 enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct column_type *type) {
     if (srid > UINT32_MAX)
@@ -18,13 +21,36 @@ enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct colu
     return STATUS_OK;
 }
 
+static bool calls_one_of(const struct ast_expr *expr, const struct function_list *list) {
+    const struct function *function = expr->kind == AST_EXPR_CALL ? ddl_call_builtin(expr) : NULL;
+    return function != NULL && function >= list->functions &&
+           function < list->functions + list->count;
+}
+
+bool ddl_spatial_uses_library(const struct ast_expr *expr) {
+    return calls_one_of(expr, &function_spatial_operators);
+}
+
+enum status ddl_spatial_check_level(const struct ddl_table *table, const struct ast_expr *expr) {
+    const bool is_cast = expr->kind == AST_EXPR_CAST &&
+                         expr->cast.type->kind >= AST_TYPE_GEOMETRY &&
+                         expr->cast.type->kind <= AST_TYPE_GEOMETRYCOLLECTION;
+    const bool is_new = is_cast || ddl_spatial_uses_library(expr) ||
+                        calls_one_of(expr, &function_spatial_geohashes) ||
+                        calls_one_of(expr, &function_spatial_lines);
+    if (!is_new || cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_10)
+        return STATUS_OK;
+    return diagnostics_unsupported(
+        table->diagnostics, "this spatial function in a table before the upgrade is finished");
+}
+
 bool ddl_key_is_spatial(const struct ddl_table *table, const struct ast_key *key) {
     for (uint32_t i = 0; i < key->parts.count; i++) {
         const struct ast_key_part *part = &key->parts.items[i];
         int32_t place = part->expr == NULL ? ddl_table_find(table, part->column) : -1;
         if (place >= 0 && column_type_is_spatial(&table->columns[place].type)) return true;
     }
-    return key->kind == AST_KEY_SPATIAL;
+    return key->kind == AST_KEY_SPATIAL || key->method == AST_KEY_RTREE;
 }
 
 static enum status check_column(const struct ddl_table *table,

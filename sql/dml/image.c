@@ -112,6 +112,7 @@ static enum status eval_open(struct image_maker *maker, const struct image_optio
                                         .diagnostics = options->diagnostics,
                                         .regexps = regexps_open(options->arena),
                                         .waiter = options->eval->waiter,
+                                        .spatial_engine = options->eval->spatial_engine,
                                         .packet_bytes_max = conversion->packet_bytes_max,
                                         .session = options->eval->session,
                                         .find_zone = options->eval->find_zone};

@@ -66,9 +66,7 @@ struct window_fold {
  * sliding frame is computed anew for each row instead, because its partial results would be as
  * large as the frame (WINDOW-FOLD-3). */
 static bool is_combinable(const struct window_fold *fold, const struct bound_aggregate *aggregate) {
-    enum aggregate_kind kind = aggregate_kind_of(aggregate);
-    bool is_document = kind == AGGREGATE_KIND_JSON_ARRAY || kind == AGGREGATE_KIND_JSON_OBJECT;
-    return !fold->slides || !is_document;
+    return !fold->slides || !aggregate_collects(aggregate);
 }
 
 static struct aggregate_state *states_new(const struct window_fold *fold, struct arena *arena) {

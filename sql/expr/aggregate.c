@@ -26,6 +26,7 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function_read.h"
+#include "sql/expr/geometry/args.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -241,6 +242,7 @@ static void add_values(const struct bound_aggregate *aggregate, struct aggregate
     case AGGREGATE_KIND_ANY_VALUE:
         if (state->count == 1) state->value = value_copy(&values[0], state->arena);
         return;
+    case AGGREGATE_KIND_COLLECT:
     case AGGREGATE_KIND_GROUP_CONCAT: concat_add(aggregate, state, values); return;
     case AGGREGATE_KIND_STD_POP:
     case AGGREGATE_KIND_STD_SAMP:
@@ -252,7 +254,8 @@ static void add_values(const struct bound_aggregate *aggregate, struct aggregate
 }
 
 static bool takes_null(enum aggregate_kind kind) {
-    return kind == AGGREGATE_KIND_ANY_VALUE || kind >= AGGREGATE_KIND_JSON_ARRAY;
+    return kind == AGGREGATE_KIND_ANY_VALUE || kind == AGGREGATE_KIND_JSON_ARRAY ||
+           kind == AGGREGATE_KIND_JSON_OBJECT;
 }
 
 /* Evaluates the arguments and then the ORDER BY keys into `values`. Returns STATUS_END if the row
@@ -446,6 +449,7 @@ enum status aggregate_combine(const struct bound_aggregate *aggregate,
     case AGGREGATE_KIND_COUNT:
     case AGGREGATE_KIND_ANY_VALUE: break;
     case AGGREGATE_KIND_GROUP_CONCAT:
+    case AGGREGATE_KIND_COLLECT:
     case AGGREGATE_KIND_JSON_ARRAY:
     case AGGREGATE_KIND_JSON_OBJECT: UNREACHABLE();
     }
@@ -587,6 +591,17 @@ static enum status report_infinite(const struct bound_aggregate *aggregate,
                              arena_text(context->arena, buffer_slice(&text)));
 }
 
+static enum status collect_result(const struct bound_aggregate *aggregate,
+                                  const struct aggregate_state *state, struct eval_context *context,
+                                  struct value *out) {
+    const struct expr node = {
+        .kind = EXPR_CALL, .function = aggregate->function, .type = aggregate->type};
+    struct spatial_call call = spatial_call_of(&node, context);
+    *out = value_null();
+    if (state->entries == NULL) return STATUS_OK;
+    return spatial_collect(&call, state->entries->rows, state->entries->count, out);
+}
+
 enum status aggregate_result(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                              struct eval_context *context, struct value *out) {
     switch (aggregate_kind_of(aggregate)) {
@@ -609,6 +624,7 @@ enum status aggregate_result(const struct bound_aggregate *aggregate, struct agg
     case AGGREGATE_KIND_VAR_SAMP: *out = variance_result(aggregate, state); break;
     case AGGREGATE_KIND_JSON_ARRAY: return aggregate_json_array(state, context, out);
     case AGGREGATE_KIND_JSON_OBJECT: return aggregate_json_object(state, context, out);
+    case AGGREGATE_KIND_COLLECT: return collect_result(aggregate, state, context, out);
     }
     bool is_infinite = out->kind == VALUE_DOUBLE && !isfinite(out->d);
     return is_infinite ? report_infinite(aggregate, context) : STATUS_OK;

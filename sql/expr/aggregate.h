@@ -53,6 +53,7 @@ enum aggregate_kind {
     AGGREGATE_KIND_VAR_SAMP,
     AGGREGATE_KIND_JSON_ARRAY,
     AGGREGATE_KIND_JSON_OBJECT, /* The arguments are a name and a value. */
+    AGGREGATE_KIND_COLLECT,     /* ST_Collect */
 };
 /* The window functions that are not aggregates. They depend on the row's position in its partition.
  */

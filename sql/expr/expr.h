@@ -260,7 +260,8 @@ struct eval_context {
     struct regexps *regexps; /* cache of compiled patterns (sql/expr/function.h), or NULL */
     const struct match_queries *matches; /* the statement's full-text searches, or NULL */
     const struct session_facts *facts;
-    struct waiter *waiter; /* the fiber, or NULL if evaluation must not yield */
+    struct spatial_engine *spatial_engine; /* sql/common/spatial_engine.h, or NULL */
+    struct waiter *waiter;                 /* the fiber, or NULL if evaluation must not yield */
     uint64_t group_concat_bytes_max;
     uint64_t packet_bytes_max;
     uint64_t last_insert_id_set; /* the value passed to LAST_INSERT_ID(expr) */

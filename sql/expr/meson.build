@@ -13,8 +13,10 @@ sources = files(
     'function_read.c',
     'geometry/args.c',
     'geometry/edge.c',
+    'geometry/engine.c',
     'geometry/geojson.c',
     'geometry/geometry.c',
+    'geometry/gnomonic.c',
     'geometry/measure.c',
     'geometry/relate.c',
     'geometry/shape.c',
@@ -35,3 +37,10 @@ sources = files(
     'timezone.c',
     'value_table.c',
 )
+
+# The registry is data, so a cross build also reads the one of the machine that builds.
+sources += custom_target('srs_table',
+    input: ['geometry/srs_table.py', '/usr/share/proj/proj.db'],
+    output: 'srs_table.c',
+    command: [find_program('python3'), '@INPUT@'],
+    capture: true)

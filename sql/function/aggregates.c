@@ -6,6 +6,7 @@
 #include "sql/expr/aggregate.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
+#include "sql/expr/geometry/args.h"
 #include "sql/expr/json/args.h"
 
 /* As in MySQL, the result of SUM has this many more digits than its argument. */
@@ -132,6 +133,7 @@ static const struct function aggregates[] = {
     AGGREGATE("STDDEV", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
     AGGREGATE("STDDEV_POP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
     AGGREGATE("STDDEV_SAMP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_SAMP),
+    AGGREGATE("ST_COLLECT", 1, 1, spatial_resolve, AGGREGATE_KIND_COLLECT),
     AGGREGATE("SUM", 1, 1, resolve_sum, AGGREGATE_KIND_SUM),
     AGGREGATE("VARIANCE", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),
     AGGREGATE("VAR_POP", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),

@@ -35,8 +35,12 @@ static const struct function_list *const lists[] = {
     &function_monitoring,
     &function_gtids,
     &function_full_texts,
+    &function_spatial_casts,
     &function_spatial_formats,
+    &function_spatial_geohashes,
+    &function_spatial_lines,
     &function_spatial_measures,
+    &function_spatial_operators,
     &function_spatial_parts,
 };
 

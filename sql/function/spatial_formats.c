@@ -1,6 +1,6 @@
 /* spatial_formats.c: the functions that read and write WKT, WKB and GeoJSON.
  *
- * A geographic system declares the latitude as its first axis, but values store the longitude
+ * Most geographic systems have the latitude as their first axis, but values store the longitude
  * first. WKT and WKB therefore swap the axes, unless the option axis-order says otherwise. GeoJSON
  * always has the longitude first.
  */
@@ -34,10 +34,19 @@ static enum status read_axis_order(struct spatial_call *call, uint32_t arg, bool
     struct diagnostics *diagnostics = call->context->diagnostics;
     struct arena *arena = call->context->arena;
     struct slice rest = arg < call->expr->arg_count ? call->in.args[arg].text : SLICE_EMPTY;
-    *swaps_out = srs_is_geographic(call->values[0].srs);
+    const struct srs *srs = call->values[0].srs;
+    *swaps_out = srs != NULL && srs->is_latitude_first;
     if (rest.size > OPTIONS_BYTES_MAX)
         return diagnostics_error(diagnostics, ER_WRONG_ARGUMENTS, spatial_name(call));
     rest = trimmed(rest);
+    for (struct slice list = rest; list.size > 0;) {
+        const struct slice pair = split(&list, ',');
+        if (pair.size > 0 && (pair.data[0] == '=' || pair.data[pair.size - 1] == '='))
+            return diagnostics_error(diagnostics,
+                                     pair.data[0] == '=' ? ER_INVALID_OPTION_START_CHARACTER
+                                                         : ER_INVALID_OPTION_END_CHARACTER,
+                                     spatial_name(call), '=');
+    }
     for (bool is_first = true; rest.size > 0; is_first = false) {
         const struct slice pair = split(&rest, ',');
         struct slice value = pair, key = split(&value, '=');
@@ -53,8 +62,9 @@ static enum status read_axis_order(struct spatial_call *call, uint32_t arg, bool
                                      spatial_name(call));
         if (slice_equal_nocase(value, SLICE_LITERAL("long-lat")))
             *swaps_out = false;
-        else if (!slice_equal_nocase(value, SLICE_LITERAL("lat-long")) &&
-                 !slice_equal_nocase(value, SLICE_LITERAL("srid-defined")))
+        else if (slice_equal_nocase(value, SLICE_LITERAL("lat-long")))
+            *swaps_out = srs_is_geographic(srs);
+        else if (!slice_equal_nocase(value, SLICE_LITERAL("srid-defined")))
             return diagnostics_error(diagnostics, ER_INVALID_OPTION_VALUE, arena_text(arena, value),
                                      "axis-order", spatial_name(call));
     }

@@ -1,8 +1,4 @@
-/* spatial_measures.c: spatial measurements and predicates, such as ST_Distance and ST_Contains.
- *
- * The spatial functions of MySQL that Tessera lacks are also listed here, so that they raise
- * ER_NOT_SUPPORTED_YET (1235) and do not look like a missing stored function.
- */
+/* spatial_measures.c: spatial measurements and predicates, such as ST_Distance and ST_Contains. */
 #include <math.h>
 
 #include "sql/expr/geometry/args.h"
@@ -12,68 +8,31 @@
 
 #define SPHERE_RADIUS_M 6370986.0 /* MySQL's default radius of the Earth for SRID 0. */
 
-static enum status resolve_missing(struct function_call *call) {
-    return diagnostics_unsupported(call->diagnostics,
-                                   function_lower_case(call->expr->function, call->arena));
-}
-
 /* ---- lengths, areas and distances ---- */
-
-/* Converts *length_io from metres to the unit in argument `arg`, if the call has that argument. */
-static enum status convert_unit(const struct spatial_call *call, uint32_t arg, double *length_io) {
-    if (arg >= call->expr->arg_count) return STATUS_OK;
-    struct diagnostics *diagnostics = call->context->diagnostics;
-    struct slice unit = call->in.args[arg].text;
-    double metres = srs_unit_metres(unit);
-    if (call->values[0].srs->kind == SRS_CARTESIAN)
-        return diagnostics_error(diagnostics, ER_GEOMETRY_IN_UNKNOWN_LENGTH_UNIT,
-                                 spatial_name(call), expr_text_shown(call->context->arena, unit));
-    if (metres == 0)
-        return diagnostics_error(diagnostics, ER_UNIT_NOT_FOUND,
-                                 expr_text_shown(call->context->arena, unit));
-    *length_io *= 1 / metres; /* Multiplying by the reciprocal rounds as MySQL does. */
-    return STATUS_OK;
-}
-
-/* Returns a measurement as the result, or fails if it is not finite. `what` names the measurement
- * in that error. */
-static enum status give_number(const struct spatial_call *call, double number, const char *what,
-                               struct value *out) {
-    if (call->work.status != STATUS_OK) return spatial_status(call);
-    if (!isfinite(number))
-        return diagnostics_error(call->context->diagnostics, ER_DATA_OUT_OF_RANGE, what,
-                                 spatial_name(call));
-    *out = value_of_double(number);
-    return STATUS_OK;
-}
 
 static enum status eval_length(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct spatial_value *given = &call.values[0];
-    enum status status = spatial_read_args(&call, "gt", out);
+    enum status status = spatial_read_args(&call, "mt", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (given->geometry.type != GEOMETRY_LINESTRING &&
         given->geometry.type != GEOMETRY_MULTILINESTRING)
         return STATUS_OK;
     double length = measure_length(&call.work, given->srs, &given->paths);
-    status = convert_unit(&call, 1, &length);
-    return status == STATUS_OK ? give_number(&call, length, "Length", out) : status;
+    return spatial_set_length(&call, length, 1, out);
 }
 
 static enum status eval_area(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct spatial_value *given = &call.values[0];
-    enum status status = spatial_read_args(&call, "g", out);
+    enum status status = spatial_read_args(&call, "m", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (given->geometry.type != GEOMETRY_POLYGON && given->geometry.type != GEOMETRY_MULTIPOLYGON)
         return spatial_wrong_type(&call, "POLYGON/MULTIPOLYGON", given->geometry.type);
-    return give_number(&call, measure_area(&call.work, given->srs, &given->paths), "Result", out);
-}
-
-static bool has_empty_arg(const struct spatial_call *call) {
-    return call->values[0].paths.count == 0 || call->values[1].paths.count == 0;
+    return spatial_set_number(&call, measure_area(&call.work, given->srs, &given->paths), "Result",
+                              out);
 }
 
 static bool build_shapes(struct spatial_call *call, struct shape shapes[2]) {
@@ -86,13 +45,12 @@ static enum status eval_distance(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     struct shape shapes[2];
-    enum status status = spatial_read_args(&call, "ggt", out);
-    if (status != STATUS_OK || call.in.is_null || has_empty_arg(&call)) return status;
+    enum status status = spatial_read_args(&call, "mmt", out);
+    if (status != STATUS_OK || call.in.is_null || spatial_has_empty_arg(&call)) return status;
     if (!build_shapes(&call, shapes)) return spatial_status(&call);
     double distance = relate_distance(&shapes[0], &shapes[1]);
     if (!isfinite(distance)) return spatial_invalid(&call);
-    status = convert_unit(&call, 2, &distance);
-    return status == STATUS_OK ? give_number(&call, distance, "Distance", out) : status;
+    return spatial_set_length(&call, distance, 2, out);
 }
 
 /* Checks an argument of ST_Distance_Sphere. Points with SRID 0 are interpreted as degrees here, so
@@ -120,7 +78,7 @@ static enum status eval_distance_sphere(const struct expr *expr, struct eval_con
                                         struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct geometry_paths *a = &call.values[0].paths, *b = &call.values[1].paths;
-    enum status status = spatial_read_args(&call, "ggd", out);
+    enum status status = spatial_read_args(&call, "mmd", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     double radius = expr->arg_count > 2 ? call.in.args[2].d : sphere_radius(call.values[0].srs);
     if (radius <= 0)
@@ -136,7 +94,10 @@ static enum status eval_distance_sphere(const struct expr *expr, struct eval_con
             least = MIN(least, arc);
         }
     }
-    return give_number(&call, radius * least, "Distance", out);
+    if (isfinite(least) && !isfinite(radius * least))
+        return diagnostics_error(context->diagnostics, ER_STD_OVERFLOW_ERROR, "INFINITY",
+                                 spatial_name(&call));
+    return spatial_set_number(&call, radius * least, "Distance", out);
 }
 
 /* ---- envelopes and centroids, which MySQL defines only in a plane ---- */
@@ -161,7 +122,7 @@ static enum status eval_envelope(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct spatial_value *given = &call.values[0];
-    enum status status = spatial_read_args(&call, "g", out);
+    enum status status = spatial_read_args(&call, "e", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
     if (given->paths.count == 0)
@@ -175,7 +136,7 @@ static enum status eval_make_envelope(const struct expr *expr, struct eval_conte
                                       struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct geometry *a = &call.values[0].geometry, *b = &call.values[1].geometry;
-    enum status status = spatial_read_args(&call, "gg", out);
+    enum status status = spatial_read_args(&call, "ee", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (a->type != GEOMETRY_POINT || b->type != GEOMETRY_POINT)
         return diagnostics_error(context->diagnostics, ER_WRONG_ARGUMENTS, spatial_name(&call));
@@ -193,7 +154,7 @@ static enum status eval_centroid(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct spatial_value *given = &call.values[0];
-    enum status status = spatial_read_args(&call, "g", out);
+    enum status status = spatial_read_args(&call, "e", out);
     if (status != STATUS_OK || call.in.is_null || given->paths.count == 0) return status;
     if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
     struct coordinate point = measure_centroid(&call.work, &given->paths);
@@ -273,9 +234,9 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
     struct spatial_call call = spatial_call_of(expr, context);
     const enum predicate predicate = (enum predicate)expr->operation;
     struct shape shapes[2];
-    enum status status = spatial_read_args(&call, "gg", out);
+    enum status status = spatial_read_args(&call, "mm", out);
     if (status != STATUS_OK || call.in.is_null) return status;
-    if (has_empty_arg(&call)) {
+    if (spatial_has_empty_arg(&call)) {
         *out = predicate_of_empty(&call);
         return STATUS_OK;
     }
@@ -294,9 +255,9 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
 static enum status eval_box_relation(const struct expr *expr, struct eval_context *context,
                                      struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
-    enum status status = spatial_read_args(&call, "gg", out);
+    enum status status = spatial_read_args(&call, "mm", out);
     if (status != STATUS_OK || call.in.is_null) return status;
-    if (has_empty_arg(&call)) {
+    if (spatial_has_empty_arg(&call)) {
         *out = predicate_of_empty(&call);
         return STATUS_OK;
     }
@@ -314,7 +275,6 @@ static enum status eval_box_relation(const struct expr *expr, struct eval_contex
         name, FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,               \
             resolve_predicate, eval, 0                                                             \
     }
-#define MISSING(name) SPATIAL_FUNCTION(name, 0, FUNCTION_ARGS_ANY, resolve_missing, NULL)
 
 static const struct function functions[] = {
     PREDICATE("MBRCONTAINS", eval_box_relation),
@@ -327,41 +287,19 @@ static const struct function functions[] = {
     PREDICATE("MBRTOUCHES", eval_box_relation),
     PREDICATE("MBRWITHIN", eval_box_relation),
     SPATIAL_FUNCTION("ST_AREA", 1, 1, function_resolve_double, eval_area),
-    MISSING("ST_BUFFER"),
-    MISSING("ST_BUFFER_STRATEGY"),
     SPATIAL_FUNCTION("ST_CENTROID", 1, 1, resolve_centroid, eval_centroid),
-    MISSING("ST_COLLECT"),
     PREDICATE("ST_CONTAINS", eval_relation),
-    MISSING("ST_CONVEXHULL"),
     PREDICATE("ST_CROSSES", eval_relation),
-    MISSING("ST_DIFFERENCE"),
     PREDICATE("ST_DISJOINT", eval_relation),
     SPATIAL_FUNCTION("ST_DISTANCE", 2, 3, function_resolve_double, eval_distance),
     SPATIAL_FUNCTION("ST_DISTANCE_SPHERE", 2, 3, function_resolve_double, eval_distance_sphere),
     SPATIAL_FUNCTION("ST_ENVELOPE", 1, 1, spatial_resolve, eval_envelope),
     PREDICATE("ST_EQUALS", eval_relation),
-    MISSING("ST_FRECHETDISTANCE"),
-    MISSING("ST_GEOHASH"),
-    MISSING("ST_HAUSDORFFDISTANCE"),
-    MISSING("ST_INTERSECTION"),
     PREDICATE("ST_INTERSECTS", eval_relation),
-    MISSING("ST_ISSIMPLE"),
-    MISSING("ST_ISVALID"),
-    MISSING("ST_LATFROMGEOHASH"),
     SPATIAL_FUNCTION("ST_LENGTH", 1, 2, function_resolve_double, eval_length),
-    MISSING("ST_LINEINTERPOLATEPOINT"),
-    MISSING("ST_LINEINTERPOLATEPOINTS"),
-    MISSING("ST_LONGFROMGEOHASH"),
     SPATIAL_FUNCTION("ST_MAKEENVELOPE", 2, 2, spatial_resolve, eval_make_envelope),
     PREDICATE("ST_OVERLAPS", eval_relation),
-    MISSING("ST_POINTATDISTANCE"),
-    MISSING("ST_POINTFROMGEOHASH"),
-    MISSING("ST_SIMPLIFY"),
-    MISSING("ST_SYMDIFFERENCE"),
     PREDICATE("ST_TOUCHES", eval_relation),
-    MISSING("ST_TRANSFORM"),
-    MISSING("ST_UNION"),
-    MISSING("ST_VALIDATE"),
     PREDICATE("ST_WITHIN", eval_relation),
 };
 const struct function_list function_spatial_measures = {functions, ARRAY_COUNT(functions)};

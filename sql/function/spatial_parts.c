@@ -132,7 +132,8 @@ static enum status eval_coordinate(const struct expr *expr, struct eval_context 
     if (!is_geographic && axis >= AXIS_LATITUDE)
         return diagnostics_error(context->diagnostics, ER_SRS_NOT_GEOGRAPHIC, spatial_name(&call),
                                  (unsigned)given->srid);
-    bool is_x = axis == AXIS_LONGITUDE || axis == (is_geographic ? AXIS_SECOND : AXIS_FIRST);
+    bool is_x = axis == AXIS_LONGITUDE ||
+                axis == (given->srs->is_latitude_first ? AXIS_SECOND : AXIS_FIRST);
     double *coordinate = is_x ? &given->geometry.points[0].x : &given->geometry.points[0].y;
     if (expr->arg_count == 1) {
         *out = value_of_double(*coordinate);
@@ -147,7 +148,7 @@ static enum status eval_coordinate(const struct expr *expr, struct eval_context 
 static enum status eval_swap(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
-    enum status status = spatial_read_args(&call, "a", out);
+    enum status status = spatial_read_args(&call, "k", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     geometry_swap_axes(&call.work, &call.values[0].paths);
     return spatial_set_result(&call, &call.values[0].geometry, call.values[0].srid, out);
@@ -209,7 +210,8 @@ static struct value property_of(const struct expr *expr, const struct spatial_va
 static enum status eval_property(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
-    enum status status = spatial_read_args(&call, "a", out);
+    enum status status =
+        spatial_read_args(&call, expr->operation == PROPERTY_TYPE ? "a" : "k", out);
     if (status == STATUS_OK && !call.in.is_null) *out = property_of(expr, &call.values[0]);
     return status;
 }
@@ -246,7 +248,7 @@ static enum status eval_part(const struct expr *expr, struct eval_context *conte
                              struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct geometry *whole = &call.values[0].geometry;
-    enum status status = spatial_read_args(&call, "ai", out);
+    enum status status = spatial_read_args(&call, "ki", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     int64_t index =
         index_of((enum part)expr->operation, whole, expr->arg_count > 1 ? call.in.args[1].i : 1);

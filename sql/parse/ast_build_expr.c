@@ -466,8 +466,8 @@ static bool is_word_of(const struct token *name, const char *const *words, size_
  * take DISTINCT, and only GROUP_CONCAT takes ORDER BY and SEPARATOR. */
 static void check_aggregate(struct parser *p, const struct token *name,
                             const struct aggregate_args *args) {
-    static const char *const takes_distinct[] = {"GROUP_CONCAT", "COUNT", "SUM",
-                                                 "AVG",          "MIN",   "MAX"};
+    static const char *const takes_distinct[] = {"GROUP_CONCAT", "COUNT", "SUM",       "AVG",
+                                                 "MIN",          "MAX",   "ST_COLLECT"};
     bool has_more = args->order.count > 0 || args->has_separator;
     bool is_right = !has_more || is_word_of(name, takes_distinct, 1);
     if (args->is_distinct)

@@ -310,8 +310,7 @@ void plan_mark_may_stop_early(struct plan_node *node) {
 static bool group_shows_order(const struct plan_group *group) {
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
         enum aggregate_kind kind = aggregate_kind_of(&group->aggregates[i]);
-        if (kind == AGGREGATE_KIND_GROUP_CONCAT || kind == AGGREGATE_KIND_JSON_ARRAY ||
-            kind == AGGREGATE_KIND_JSON_OBJECT || kind == AGGREGATE_KIND_ANY_VALUE)
+        if (aggregate_collects(&group->aggregates[i]) || kind == AGGREGATE_KIND_ANY_VALUE)
             return true;
     }
     return false;

@@ -131,6 +131,7 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     case AGGREGATE_KIND_STD_SAMP:
     case AGGREGATE_KIND_VAR_POP:
     case AGGREGATE_KIND_VAR_SAMP:
+    case AGGREGATE_KIND_COLLECT:
     case AGGREGATE_KIND_JSON_ARRAY:
     case AGGREGATE_KIND_JSON_OBJECT: return false;
     }

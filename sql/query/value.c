@@ -105,6 +105,7 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .wait_call = call_waiting,
         .call_routine = session->server->call_routine,
         .find_zone = find_zone,
+        .spatial_engine = session->server->options.spatial_engine,
     };
 }
 

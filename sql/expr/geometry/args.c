@@ -3,6 +3,8 @@
 
 #include <math.h>
 
+#include "sql/expr/geometry/measure.h"
+
 struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context) {
     return (struct spatial_call){.expr = expr,
                                  .context = context,
@@ -24,6 +26,11 @@ enum status spatial_status(const struct spatial_call *call) {
 enum status spatial_invalid(const struct spatial_call *call) {
     if (call->work.status != STATUS_OK) return spatial_status(call);
     return diagnostics_error(call->context->diagnostics, ER_GIS_INVALID_DATA, spatial_name(call));
+}
+
+enum status spatial_out_of_range(const struct spatial_call *call, const char *what) {
+    return diagnostics_error(call->context->diagnostics, ER_DATA_OUT_OF_RANGE, what,
+                             spatial_name(call));
 }
 
 enum status spatial_wrong_type(const struct spatial_call *call, const char *what, uint8_t type) {
@@ -50,6 +57,7 @@ enum status spatial_range_error(struct spatial_call *call, enum mysql_error numb
     bool is_longitude =
         number == ER_LONGITUDE_OUT_OF_RANGE || number == ER_GEOMETRY_PARAM_LONGITUDE_OUT_OF_RANGE;
     double limit = is_longitude ? 180 : 90;
+    if (srs_is_geographic(call->values[0].srs)) limit /= call->values[0].srs->unit;
     if (number == ER_LONGITUDE_OUT_OF_RANGE || number == ER_LATITUDE_OUT_OF_RANGE)
         return diagnostics_error(diagnostics, number, degrees, spatial_name(call), -limit, limit);
     return diagnostics_error(diagnostics, number, spatial_name(call), degrees, -limit, limit);
@@ -63,13 +71,12 @@ enum status spatial_check_range(struct spatial_call *call, const struct spatial_
         [SPATIAL_BUILT] = {ER_LONGITUDE_OUT_OF_RANGE, ER_LATITUDE_OUT_OF_RANGE},
         [SPATIAL_ARGUMENT] = {ER_GEOMETRY_PARAM_LONGITUDE_OUT_OF_RANGE,
                               ER_GEOMETRY_PARAM_LATITUDE_OUT_OF_RANGE}};
-    for (uint32_t i = 0; i < value->paths.count && srs_is_geographic(value->srs); i++) {
-        const struct geometry_path *path = &value->paths.items[i];
-        for (uint32_t p = 0; p < path->count && geometry_step(&call->work); p++) {
-            struct coordinate point = path->points[p];
-            if (fabs(point.x) > 180) return spatial_range_error(call, errors[origin][0], point.x);
-            if (fabs(point.y) > 90) return spatial_range_error(call, errors[origin][1], point.y);
-        }
+    if (!srs_is_geographic(value->srs)) return spatial_status(call);
+    const double pole = 90 / value->srs->unit;
+    struct geometry_walk walk = {.work = &call->work, .paths = &value->paths};
+    for (const struct coordinate *at; (at = geometry_next(&walk)) != NULL;) {
+        if (fabs(at->x) > 2 * pole) return spatial_range_error(call, errors[origin][0], at->x);
+        if (fabs(at->y) > pole) return spatial_range_error(call, errors[origin][1], at->y);
     }
     return spatial_status(call);
 }
@@ -86,8 +93,7 @@ enum status spatial_decode(struct spatial_call *call, const struct value *value,
 
 enum status spatial_set_srid(struct spatial_call *call, int64_t srid, struct spatial_value *value) {
     struct diagnostics *diagnostics = call->context->diagnostics;
-    if (srid < 0 || srid > UINT32_MAX)
-        return diagnostics_error(diagnostics, ER_DATA_OUT_OF_RANGE, "SRID", spatial_name(call));
+    if (srid < 0 || srid > UINT32_MAX) return spatial_out_of_range(call, "SRID");
     value->srid = (uint32_t)srid;
     value->srs = srs_find(value->srid);
     if (value->srs != NULL) return STATUS_OK;
@@ -99,23 +105,46 @@ enum status spatial_finish(struct spatial_call *call, struct spatial_value *valu
     return geometry_is_well_formed(&call->work, &value->paths) ? STATUS_OK : spatial_invalid(call);
 }
 
-static enum status check_system(struct spatial_call *call, struct spatial_value *value) {
+static void scale(struct geometry_work *work, const struct geometry_paths *paths, double factor) {
+    struct geometry_walk walk = {.work = work, .paths = paths};
+    for (struct coordinate *point; (point = geometry_next(&walk)) != NULL;)
+        *point = (struct coordinate){point->x * factor, point->y * factor};
+}
+
+static bool has_other_angles(const struct srs *srs) {
+    return srs_is_geographic(srs) && srs->unit != 1;
+}
+
+static enum status check_system(struct spatial_call *call, struct spatial_value *value,
+                                char letter) {
     struct diagnostics *diagnostics = call->context->diagnostics;
     if (value->srs == NULL)
         return diagnostics_error(diagnostics, ER_SRS_NOT_FOUND, (unsigned)value->srid);
     if (value->srid != call->values[0].srid)
         return diagnostics_error(diagnostics, ER_GIS_DIFFERENT_SRIDS, spatial_name(call),
                                  (unsigned)call->values[0].srid, (unsigned)value->srid);
-    return spatial_check_range(call, value, SPATIAL_ARGUMENT);
+    if (letter == 'k') return STATUS_OK;
+    const enum status status = spatial_check_range(call, value, SPATIAL_ARGUMENT);
+    if (letter == 'm' && has_other_angles(value->srs))
+        scale(&call->work, &value->paths, value->srs->unit);
+    return status;
+}
+
+static bool has_other_byte_order(const struct value *value) {
+    return value->kind == VALUE_STRING && value->size > 2 * GEOMETRY_SRID_BYTES &&
+           value->bytes[GEOMETRY_SRID_BYTES] != 1;
 }
 
 enum status spatial_read_args(struct spatial_call *call, const char *shape, struct value *out) {
     enum status status = function_read(call->expr, call->context, shape, &call->in, out);
     if (call->in.is_null) return status;
-    for (size_t i = 0; status == STATUS_OK && (shape[i] == 'g' || shape[i] == 'a'); i++) {
+    for (size_t i = 0; status == STATUS_OK && i < strspn(shape, "gmeka"); i++) {
         CHECK(i < ARRAY_COUNT(call->values));
+        if (shape[i] == 'e' && has_other_byte_order(&call->in.args[i].value))
+            return diagnostics_error(call->context->diagnostics, ER_GIS_DATA_WRONG_ENDIANESS);
         status = spatial_decode(call, &call->in.args[i].value, &call->values[i]);
-        if (status == STATUS_OK && shape[i] == 'g') status = check_system(call, &call->values[i]);
+        if (status == STATUS_OK && shape[i] != 'a')
+            status = check_system(call, &call->values[i], shape[i]);
     }
     return status;
 }
@@ -134,6 +163,66 @@ enum status spatial_set_result_bytes(struct spatial_call *call, struct slice byt
 enum status spatial_set_result(struct spatial_call *call, const struct geometry *geometry,
                                uint32_t srid, struct value *out) {
     return spatial_set_result_bytes(call, geometry_encode(&call->work, geometry, srid), out);
+}
+
+enum status spatial_set_result_in_degrees(struct spatial_call *call,
+                                          const struct geometry *geometry, struct value *out) {
+    const struct srs *srs = call->values[0].srs;
+    if (has_other_angles(srs)) {
+        const struct geometry_paths paths = geometry_flatten(&call->work, geometry);
+        scale(&call->work, &paths, 1 / srs->unit);
+    }
+    return spatial_set_result(call, geometry, srs->srid, out);
+}
+
+enum status spatial_set_number(const struct spatial_call *call, double number, const char *what,
+                               struct value *out) {
+    if (call->work.status != STATUS_OK) return spatial_status(call);
+    if (!isfinite(number)) return spatial_out_of_range(call, what);
+    *out = value_of_double(number);
+    return STATUS_OK;
+}
+
+enum status spatial_set_length(const struct spatial_call *call, double length, uint32_t unit_arg,
+                               struct value *out) {
+    const char *what = unit_arg == 1 ? "Length" : "Distance";
+    if (unit_arg >= call->expr->arg_count) return spatial_set_number(call, length, what, out);
+    struct diagnostics *diagnostics = call->context->diagnostics;
+    const struct srs *srs = call->values[0].srs;
+    const struct slice unit = call->in.args[unit_arg].text;
+    const double from = srs_is_geographic(srs) ? 1 : srs->unit, to = srs_unit_metres(unit);
+    if (srs->kind == SRS_CARTESIAN)
+        return diagnostics_error(diagnostics, ER_GEOMETRY_IN_UNKNOWN_LENGTH_UNIT,
+                                 spatial_name(call), expr_text_shown(call->context->arena, unit));
+    if (to == 0)
+        return diagnostics_error(diagnostics, ER_UNIT_NOT_FOUND,
+                                 expr_text_shown(call->context->arena, unit));
+    return spatial_set_number(call, length * (from / to), what, out); /* This rounds as in MySQL. */
+}
+
+enum status spatial_collect(struct spatial_call *call, struct value *const *rows, uint32_t count,
+                            struct value *out) {
+    struct spatial_value *whole = &call->values[0], part;
+    struct geometry *parts = geometry_allocate(&call->work, count, sizeof *parts);
+    uint8_t type = GEOMETRY_MULTIPOINT;
+    for (uint32_t i = 0; i < count && geometry_step(&call->work); i++) {
+        enum status status = spatial_decode(call, rows[i], &part);
+        if (status != STATUS_OK) return status;
+        if (i == 0) *whole = part;
+        if (part.srid != whole->srid)
+            return diagnostics_error(call->context->diagnostics, ER_GIS_DIFFERENT_SRIDS_AGGREGATION,
+                                     spatial_name(call), whole->srid, part.srid);
+        status = check_system(call, &part, 'g');
+        if (status != STATUS_OK) return status;
+        measure_orient(&call->work, part.srs, &part.paths);
+        parts[i] = part.geometry;
+        while (!geometry_type_accepts(geometry_type_of_parts(type), parts[i].type))
+            type = i == 0 ? type + 1 : GEOMETRY_COLLECTION;
+    }
+    whole->geometry = (struct geometry){.type = type, .count = count, .parts = parts};
+    const enum status status = spatial_finish(call, whole);
+    return status == STATUS_OK ? spatial_set_result(call, &whole->geometry, whole->srid, out)
+                               : status;
 }
 
 void spatial_set_type(struct function_call *call, enum geometry_type type) {

@@ -27,10 +27,16 @@ struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context
  * letters:
  *     g  a geometry in a known reference system, with coordinates in its range;
  *        two such arguments must have the same SRID
+ *     m  like g, but geographic coordinates are converted to degrees for measuring
+ *     e  like g, but a wrong byte order raises ER_GIS_DATA_WRONG_ENDIANESS (3055)
+ *     k  a geometry in a known reference system
  *     a  any geometry
  */
 MUST_USE enum status spatial_read_args(struct spatial_call *call, const char *shape,
                                        struct value *out);
+static inline bool spatial_has_empty_arg(const struct spatial_call *call) {
+    return call->values[0].paths.count == 0 || call->values[1].paths.count == 0;
+}
 /* Decodes an evaluated argument as a geometry, without checking its SRID or its coordinate range.
  */
 MUST_USE enum status spatial_decode(struct spatial_call *call, const struct value *value,
@@ -59,6 +65,8 @@ MUST_USE enum status spatial_status(const struct spatial_call *call);
 /* Raises ER_GIS_INVALID_DATA (3037), unless the operation was killed or ran out of memory, which is
  * then reported. */
 MUST_USE enum status spatial_invalid(const struct spatial_call *call);
+/* Raises ER_DATA_OUT_OF_RANGE (1690). */
+MUST_USE enum status spatial_out_of_range(const struct spatial_call *call, const char *what);
 /* Raises ER_UNEXPECTED_GEOMETRY_TYPE (3516). */
 MUST_USE enum status spatial_wrong_type(const struct spatial_call *call, const char *what,
                                         uint8_t type);
@@ -72,6 +80,19 @@ MUST_USE enum status spatial_set_result_bytes(struct spatial_call *call, struct 
                                               struct value *out);
 MUST_USE enum status spatial_set_result(struct spatial_call *call, const struct geometry *geometry,
                                         uint32_t srid, struct value *out);
+/* Sets a result that was computed from `m` arguments, in their reference system. */
+MUST_USE enum status spatial_set_result_in_degrees(struct spatial_call *call,
+                                                   const struct geometry *geometry,
+                                                   struct value *out);
+/* Sets a measurement as the result, or fails if it is not finite. `what` names it in that error. */
+MUST_USE enum status spatial_set_number(const struct spatial_call *call, double number,
+                                        const char *what, struct value *out);
+/* Sets a length as the result, in the unit of argument `unit_arg` if the call has that argument. */
+MUST_USE enum status spatial_set_length(const struct spatial_call *call, double length,
+                                        uint32_t unit_arg, struct value *out);
+/* Computes ST_Collect from the first value of each row. */
+MUST_USE enum status spatial_collect(struct spatial_call *call, struct value *const *rows,
+                                     uint32_t count, struct value *out);
 void spatial_set_type(struct function_call *call, enum geometry_type type);
 /* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument.
  */

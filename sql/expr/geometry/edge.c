@@ -25,9 +25,9 @@ struct box box_empty(void) {
 }
 
 void box_extend(struct box *box, const struct box *other) {
-    box->low = (struct coordinate){MIN(box->low.x, other->low.x), MIN(box->low.y, other->low.y)};
+    box->low = (struct coordinate){MIN(other->low.x, box->low.x), MIN(other->low.y, box->low.y)};
     box->high =
-        (struct coordinate){MAX(box->high.x, other->high.x), MAX(box->high.y, other->high.y)};
+        (struct coordinate){MAX(other->high.x, box->high.x), MAX(other->high.y, box->high.y)};
 }
 
 bool box_intersects(const struct box *a, const struct box *b) {
@@ -43,11 +43,6 @@ void box_move_near(struct box *box, const struct box *other) {
 }
 
 /* ---- normal sections ---- */
-
-/* Earth-centred coordinates, in units of the semi-major axis. */
-struct vector {
-    double x, y, z;
-};
 
 static double dot(struct vector a, struct vector b) { return a.x * b.x + a.y * b.y + a.z * b.z; }
 
@@ -239,4 +234,42 @@ int edge_winding(const struct srs *srs, const struct edge *edge, struct coordina
     if (is_between == wraps_around(srs, edge)) return 0;
     double offset = edge_offset(srs, edge, point);
     return edge_width(srs, edge) > 0 ? -(offset < 0) : offset > 0;
+}
+
+/* ---- the gnomonic projection ---- */
+
+#define HORIZON_COSINE 0.05 /* about 87 degrees */
+
+struct tangent_plane tangent_plane_amid(const struct srs *srs, struct geometry_walk walk) {
+    struct vector low = {1, 1, 1}, high = {-1, -1, -1};
+    for (const struct coordinate *point; (point = geometry_next(&walk)) != NULL;) {
+        const struct vector at = vector_of(srs, *point);
+        low = (struct vector){fmin(low.x, at.x), fmin(low.y, at.y), fmin(low.z, at.z)};
+        high = (struct vector){fmax(high.x, at.x), fmax(high.y, at.y), fmax(high.z, at.z)};
+    }
+    const struct vector sum = add_scaled(low, high, 1);
+    const double ratio = axis_ratio_squared(srs);
+    const double x = atan2(sum.y, sum.x), y = atan2(sum.z, ratio * hypot(sum.x, sum.y));
+    const double height = vector_of(srs, (struct coordinate){0, y * 180 / M_PI}).z;
+    const struct vector up = {cos(y) * cos(x), cos(y) * sin(x), sin(y)},
+                        east = {-sin(x), cos(x), 0};
+    return (struct tangent_plane){{0, 0, (ratio - 1) / ratio * height}, up, east, cross(up, east)};
+}
+
+bool tangent_plane_project(const struct srs *srs, const struct tangent_plane *plane,
+                           struct coordinate *point_io) {
+    const struct vector ray = add_scaled(vector_of(srs, *point_io), plane->origin, -1);
+    const double height = dot(ray, plane->up);
+    if (height < HORIZON_COSINE) return false;
+    *point_io =
+        (struct coordinate){dot(ray, plane->east) / height, dot(ray, plane->north) / height};
+    return true;
+}
+
+struct coordinate tangent_plane_restore(const struct srs *srs, const struct tangent_plane *plane,
+                                        struct coordinate point) {
+    const struct section section = {.origin = plane->origin,
+                                    .from = add_scaled(plane->up, plane->east, point.x),
+                                    .chord = plane->north};
+    return section_point_at(srs, &section, point.y);
 }

@@ -55,4 +55,24 @@ bool edge_crosses(const struct srs *srs, const struct edge *edge, const struct e
  * includes its western end and excludes its eastern one, so that a vertex counts once. */
 int edge_winding(const struct srs *srs, const struct edge *edge, struct coordinate point);
 
+/* ---- the gnomonic projection ---- */
+
+/* Earth-centred coordinates, in units of the semi-major axis. */
+struct vector {
+    double x, y, z;
+};
+
+/* The centre of projection is where the plane's normal meets the polar axis (Bowring, 1997). */
+struct tangent_plane {
+    struct vector origin, up, east, north;
+};
+
+/* Returns the plane that touches the ellipsoid near the middle of the walk's vertices. */
+struct tangent_plane tangent_plane_amid(const struct srs *srs, struct geometry_walk walk);
+/* Returns false if the point is near the horizon or beyond it. */
+bool tangent_plane_project(const struct srs *srs, const struct tangent_plane *plane,
+                           struct coordinate *point_io);
+struct coordinate tangent_plane_restore(const struct srs *srs, const struct tangent_plane *plane,
+                                        struct coordinate point);
+
 #endif

@@ -204,6 +204,30 @@ static enum status read_coordinates(const struct geojson_reader *reader, const s
     return spatial_status(reader->call);
 }
 
+static bool srid_after(struct slice name, struct slice prefix, uint64_t *out) {
+    return slice_equal_nocase(slice_part(name, 0, prefix.size), prefix) &&
+           text_parse_u64(slice_part(name, prefix.size, name.size), out) == STATUS_OK;
+}
+
+static enum status read_crs(struct geojson_reader *reader, const struct json *object) {
+    const struct json *crs = find_member(object, "crs"), *type, *properties, *name;
+    if (crs == NULL || crs->kind == JSON_NULL) return STATUS_OK;
+    if (crs->kind != JSON_OBJECT) return refuse_type(reader, "crs", "object");
+    enum status status = read_member(reader, crs, "type", JSON_STRING, &type);
+    if (status == STATUS_OK)
+        status = read_member(reader, crs, "properties", JSON_OBJECT, &properties);
+    if (status == STATUS_OK) status = read_member(reader, properties, "name", JSON_STRING, &name);
+    if (status != STATUS_OK) return status;
+    uint64_t srid = SRID_WGS84;
+    bool is_known = slice_equal_nocase(name->text, SLICE_LITERAL(CRS_WGS84)) ||
+                    srid_after(name->text, SLICE_LITERAL(CRS_SHORT_PREFIX), &srid) ||
+                    srid_after(name->text, SLICE_LITERAL(CRS_LONG_PREFIX), &srid);
+    if (!slice_equal_nocase(type->text, SLICE_LITERAL("name")) || !is_known || srid > UINT32_MAX)
+        return refuse(reader);
+    reader->srid = (uint32_t)srid;
+    return STATUS_OK;
+}
+
 static enum status read_object(const struct geojson_reader *reader, const struct json *object,
                                struct geometry *out);
 
@@ -237,8 +261,13 @@ static enum status read_feature(const struct geojson_reader *reader, const struc
 static enum status read_object(const struct geojson_reader *reader, const struct json *object,
                                struct geometry *out) {
     const struct json *name, *coordinates;
-    enum status status = read_member(reader, object, "type", JSON_STRING, &name);
+    struct geojson_reader nested = *reader;
+    enum status status = read_crs(&nested, object);
+    if (status == STATUS_OK) status = read_member(reader, object, "type", JSON_STRING, &name);
     if (status != STATUS_OK) return status;
+    if (nested.srid != reader->srid)
+        return diagnostics_error(reader->call->context->diagnostics,
+                                 ER_INVALID_GEOJSON_CRS_NOT_TOP_LEVEL, spatial_name(reader->call));
     if (slice_equal(name->text, SLICE_LITERAL("Feature"))) return read_feature(reader, object, out);
     if (slice_equal(name->text, SLICE_LITERAL("FeatureCollection")))
         return read_collection(reader, object, "features", out);
@@ -251,34 +280,10 @@ static enum status read_object(const struct geojson_reader *reader, const struct
     return refuse(reader);
 }
 
-static bool srid_after(struct slice name, struct slice prefix, uint64_t *out) {
-    return slice_equal_nocase(slice_part(name, 0, prefix.size), prefix) &&
-           text_parse_u64(slice_part(name, prefix.size, name.size), out) == STATUS_OK;
-}
-
-static enum status read_crs(struct geojson_reader *reader, const struct json *crs) {
-    const struct json *type, *properties, *name;
-    if (crs->kind != JSON_OBJECT) return refuse_type(reader, "crs", "object");
-    enum status status = read_member(reader, crs, "type", JSON_STRING, &type);
-    if (status == STATUS_OK)
-        status = read_member(reader, crs, "properties", JSON_OBJECT, &properties);
-    if (status == STATUS_OK) status = read_member(reader, properties, "name", JSON_STRING, &name);
-    if (status != STATUS_OK) return status;
-    uint64_t srid = SRID_WGS84;
-    bool is_known = slice_equal_nocase(name->text, SLICE_LITERAL(CRS_WGS84)) ||
-                    srid_after(name->text, SLICE_LITERAL(CRS_SHORT_PREFIX), &srid) ||
-                    srid_after(name->text, SLICE_LITERAL(CRS_LONG_PREFIX), &srid);
-    if (!slice_equal_nocase(type->text, SLICE_LITERAL("name")) || !is_known || srid > UINT32_MAX)
-        return refuse(reader);
-    reader->srid = (uint32_t)srid;
-    return STATUS_OK;
-}
-
 enum status geojson_read(struct geojson_reader *reader, const struct json *document,
                          struct geometry *out) {
     if (document->kind != JSON_OBJECT) return refuse(reader);
-    const struct json *crs = find_member(document, "crs");
-    enum status status = crs == NULL || crs->kind == JSON_NULL ? STATUS_OK : read_crs(reader, crs);
+    enum status status = read_crs(reader, document);
     if (status == STATUS_OK) status = read_object(reader, document, out);
     if (status != STATUS_OK || out->type == GEOMETRY_ANY) return status;
     const struct geometry_paths paths = geometry_flatten(&reader->call->work, out);

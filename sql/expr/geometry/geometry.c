@@ -87,12 +87,21 @@ struct geometry_paths geometry_flatten(struct geometry_work *work,
     return paths;
 }
 
-bool geometry_is_finite(struct geometry_work *work, const struct geometry_paths *paths) {
-    for (uint32_t i = 0; i < paths->count; i++) {
-        const struct geometry_path *path = &paths->items[i];
-        for (uint32_t p = 0; p < path->count && geometry_step(work); p++)
-            if (!isfinite(path->points[p].x) || !isfinite(path->points[p].y)) return false;
+struct coordinate *geometry_next(struct geometry_walk *walk) {
+    if (walk->path == walk->paths->count || !geometry_step(walk->work)) return NULL;
+    const struct geometry_path *path = &walk->paths->items[walk->path];
+    struct coordinate *point = &path->points[walk->point++];
+    if (walk->point == path->count) {
+        walk->path++;
+        walk->point = 0;
     }
+    return point;
+}
+
+bool geometry_is_finite(struct geometry_work *work, const struct geometry_paths *paths) {
+    struct geometry_walk walk = {.work = work, .paths = paths};
+    for (struct coordinate *point; (point = geometry_next(&walk)) != NULL;)
+        if (!isfinite(point->x) || !isfinite(point->y)) return false;
     return work->status == STATUS_OK;
 }
 
@@ -110,9 +119,7 @@ bool geometry_is_well_formed(struct geometry_work *work, const struct geometry_p
 }
 
 void geometry_swap_axes(struct geometry_work *work, const struct geometry_paths *paths) {
-    for (uint32_t i = 0; i < paths->count; i++) {
-        struct coordinate *points = paths->items[i].points;
-        for (uint32_t p = 0; p < paths->items[i].count && geometry_step(work); p++)
-            points[p] = (struct coordinate){points[p].y, points[p].x};
-    }
+    struct geometry_walk walk = {.work = work, .paths = paths};
+    for (struct coordinate *point; (point = geometry_next(&walk)) != NULL;)
+        *point = (struct coordinate){point->y, point->x};
 }

@@ -87,6 +87,15 @@ struct geometry_paths {
 };
 
 struct geometry_paths geometry_flatten(struct geometry_work *work, const struct geometry *geometry);
+
+struct geometry_walk {
+    struct geometry_work *work;
+    const struct geometry_paths *paths;
+    uint32_t path, point;
+};
+/* Returns the next vertex, or NULL at the end or if work->status is not OK. */
+struct coordinate *geometry_next(struct geometry_walk *walk);
+
 bool geometry_is_finite(struct geometry_work *work, const struct geometry_paths *paths);
 /* Returns whether lines and rings have enough points, rings are closed, coordinates are finite and
  * the nesting is within its limit. It does not look for self-intersections. */

@@ -22,6 +22,7 @@ static struct edge edge_of(const struct geometry_path *path, uint32_t end) {
 
 /* Returns Snyder's q, which is proportional to the area between the equator and a latitude. */
 static double zone_area(const struct srs *srs, double sine) {
+    if (srs->flattening == 0) return 2 * sine;
     double squared = srs->flattening * (2 - srs->flattening), eccentricity = sqrt(squared);
     double logarithm = log1p(eccentricity * sine) - log1p(-eccentricity * sine);
     return (1 - squared) * (sine / (1 - squared * sine * sine) + logarithm / (2 * eccentricity));
@@ -67,6 +68,23 @@ struct ring_measure measure_ring(struct geometry_work *work, const struct srs *s
         twice += (edge.from.x + edge.to.x) * (edge.to.y - edge.from.y);
     }
     return (struct ring_measure){.area = twice / 2};
+}
+
+bool measure_orient(struct geometry_work *work, const struct srs *srs,
+                    const struct geometry_paths *paths) {
+    bool has_reversed = false;
+    for (uint32_t i = 0; i < paths->count && geometry_step(work); i++) {
+        const struct geometry_path *ring = &paths->items[i];
+        const double area = ring->role < PATH_SHELL ? 0 : measure_ring(work, srs, ring).area;
+        if (ring->role == PATH_SHELL ? area >= 0 : area <= 0) continue;
+        has_reversed = true;
+        for (uint32_t a = 0, b = ring->count - 1; a < b && geometry_step(work); a++, b--) {
+            const struct coordinate point = ring->points[a];
+            ring->points[a] = ring->points[b];
+            ring->points[b] = point;
+        }
+    }
+    return has_reversed;
 }
 
 double measure_area(struct geometry_work *work, const struct srs *srs,

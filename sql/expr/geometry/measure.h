@@ -17,6 +17,9 @@ struct ring_measure {
  * sides. */
 struct ring_measure measure_ring(struct geometry_work *work, const struct srs *srs,
                                  const struct geometry_path *ring);
+/* Makes shells counterclockwise and holes clockwise. Returns whether it has reversed a ring. */
+bool measure_orient(struct geometry_work *work, const struct srs *srs,
+                    const struct geometry_paths *paths);
 double measure_area(struct geometry_work *work, const struct srs *srs,
                     const struct geometry_paths *paths);
 double measure_length(struct geometry_work *work, const struct srs *srs,

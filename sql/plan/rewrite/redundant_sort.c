@@ -92,6 +92,7 @@ static bool depends_on_order(const struct bound_aggregate *aggregate) {
     switch (aggregate_kind_of(aggregate)) {
     case AGGREGATE_KIND_ANY_VALUE:
     case AGGREGATE_KIND_GROUP_CONCAT:
+    case AGGREGATE_KIND_COLLECT:
     case AGGREGATE_KIND_JSON_ARRAY:
     case AGGREGATE_KIND_JSON_OBJECT: return true;
     default: return false;

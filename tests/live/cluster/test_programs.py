@@ -14,7 +14,8 @@ from live import BUILD, ROOT, TOOL, Cluster, wait_until
 
 VERSION = re.search(r'TESSERA_VERSION "(.*)"', pathlib.Path(ROOT, "base/version.h").read_text())[1]
 SOURCE = r" \((built from a working tree|commit [0-9a-f]{12})\)"
-INSTALLED = ["tessera", "tessera-bench", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd"]
+INSTALLED = ["tessera", "tessera-bench", "tessera-metad", "tessera-spatial", "tessera-sqld", "tessera-stored",
+             "tessera-streamd"]
 PROGRAMS = [*(f"{BUILD}/bin/{name}" for name in INSTALLED), f"{BUILD}/bin/tessera-sim",
             f"{BUILD}/bin/bench_canned", f"{BUILD}/bin/bench_replay",
             *(f"{ROOT}/{name}" for name in ("quickstart", "bench/chart", "bench/compare", "bench/large", "bench/mixed",

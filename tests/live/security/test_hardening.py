@@ -8,7 +8,8 @@ import pytest
 
 from live import BUILD, output_of
 
-PROGRAMS = ("tessera", "tessera-bench", "tessera-sqld", "tessera-stored", "tessera-metad", "tessera-streamd")
+PROGRAMS = ("tessera", "tessera-bench", "tessera-sqld", "tessera-stored", "tessera-metad", "tessera-streamd",
+            "tessera-spatial")
 PAGE_BYTES = 4096
 
 
