@@ -176,8 +176,8 @@ static void worker_give(struct spatial_workers *pool, struct spatial_worker *wor
     }
 }
 
-static enum status run(struct spatial_engine *engine, struct waiter *waiter, struct arena *arena,
-                       struct spatial_job *job) {
+static enum status run_job(struct spatial_engine *engine, struct waiter *waiter,
+                           struct arena *arena, struct spatial_job *job) {
     struct spatial_workers *pool = CONTAINER_OF(engine, struct spatial_workers, engine);
     struct spatial_reply reply = {0};
     struct spatial_worker *worker = worker_take(pool, waiter);
@@ -193,7 +193,7 @@ static enum status run(struct spatial_engine *engine, struct waiter *waiter, str
 struct spatial_engine *spatial_workers_open(struct loop *loop, uint64_t memory_bytes) {
     struct spatial_workers *pool = calloc(1, sizeof *pool);
     if (pool == NULL) die_no_memory("the spatial workers");
-    pool->engine.run = run;
+    pool->engine.run_job = run_job;
     pool->loop = loop;
     pool->heap_bytes_max = MAX(memory_bytes / 2 / WORKERS_MAX, (uint64_t)HEAP_BYTES_MIN);
     list_open(&pool->queue);

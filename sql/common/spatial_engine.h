@@ -62,8 +62,8 @@ struct spatial_engine {
      *   FULL         the worker or the arena has too little memory
      *   UNAVAILABLE  the worker has died or cannot start
      *   CANCELLED    the statement was killed */
-    enum status (*run)(struct spatial_engine *engine, struct waiter *waiter, struct arena *arena,
-                       struct spatial_job *job);
+    enum status (*run_job)(struct spatial_engine *engine, struct waiter *waiter,
+                           struct arena *arena, struct spatial_job *job);
 };
 
 #endif

@@ -85,7 +85,6 @@ OTHERS = {
     "views have VIEW_DEPTH_MAX levels": "sql/bind/view.c:add_view sql/bind/view.c:need_all",
     "JSON_TABLE has JSON_TABLE_LEVELS_MAX levels": "sql/expr/json/table.c:level_clear sql/expr/json/table.c:level_next",
     "%r and %T stand for patterns that contain neither": "sql/function/formats.c:scan_clock",
-    "the SQL layer sends geometries of at most GEOMETRY_DEPTH_MAX levels": "server/spatial/planar.c:gather",
     "a schema is followed for WALK_DEPTH_MAX levels": "sql/function/json_schema.c:validate_schema",
 }
 LISTED = {key for keys in OTHERS.values() for key in keys.split()}

@@ -24,7 +24,7 @@ enum status engine_run(struct spatial_call *call, struct spatial_job *job) {
     if (call->work.status != STATUS_OK) return spatial_status(call);
     if (engine == NULL || context->waiter == NULL)
         return diagnostics_unsupported(context->diagnostics, spatial_name(call));
-    const enum status status = engine->run(engine, context->waiter, context->arena, job);
+    const enum status status = engine->run_job(engine, context->waiter, context->arena, job);
     if (status == STATUS_INVALID) return spatial_invalid(call);
     if (status == STATUS_UNSUPPORTED)
         return diagnostics_error(context->diagnostics, ER_TRANSFORM_TARGET_SRS_NOT_SUPPORTED,

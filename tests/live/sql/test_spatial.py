@@ -1,4 +1,5 @@
 """Tests of spatial values that need a client program: the protocol's type, LOAD DATA, mysqldump and a restart."""
+import random
 import struct
 import tempfile
 
@@ -69,3 +70,23 @@ def test_a_restart_keeps_the_table(cluster, cursor):
     cluster.restart()
     after = state_of(connect(cluster, "original"))
     assert after == before and "SPATIAL KEY" in after[0] and "SRID 3857" in after[0], str(after)
+
+
+@pytest.mark.parametrize("srid, west, south", [(0, 0, 0), (4326, -3, -3), (4326, 177, 60)])
+def test_set_operations_agree_with_measures_and_predicates(cluster, srid, west, south):
+    """The triangles lie on a small grid, so they often share vertices and parts of edges."""
+    chance, cursor = random.Random(south), connect(cluster)
+
+    def triangle():
+        (x0, x1), (y0, y1) = chance.sample(range(7), 2), chance.sample(range(7), 2)
+        corners = [(x0, y0), (x0, y1), (x1, chance.randrange(7)), (x0, y0)]
+        points = ",".join(f"{(west + x + 180) % 360 - 180} {south + y}" for x, y in corners)
+        return f"ST_GeomFromText('POLYGON(({points}))', {srid}, 'axis-order=long-lat')"
+
+    for _ in range(60):
+        pair = f"SET @a = {triangle()}, @b = {triangle()}"
+        cursor.execute(pair)
+        cursor.execute("""SELECT ST_Area(ST_Union(@a, @b)), ST_Area(@b) + IF(ST_Within(@a, @b), 0, ST_Area(ST_Difference(@a, @b))),
+                                 ST_IsEmpty(ST_Intersection(@a, @b)), ST_Disjoint(@a, @b)""")
+        whole, parts, is_empty, is_disjoint = cursor.fetchone()
+        assert (whole, is_empty) == (pytest.approx(parts, rel=1e-4), is_disjoint), pair
