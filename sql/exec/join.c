@@ -247,6 +247,14 @@ static enum status next_match(struct kept_join_stage *self, struct execution *ex
     return STATUS_END;
 }
 
+/* Returns whether a nested loop join has no rows, and need not read its outer side for any other
+ * reason. A hash join has Bloom filters for this purpose. */
+static bool can_skip_outer(const struct kept_join_stage *self, const struct plan *plan) {
+    return self->rows.count == 0 && self->key_count == 0 &&
+           !exec_join_returns_unmatched(self->stage.node->join) && !plan->locks_rows &&
+           !plan->bound->assigns_variables;
+}
+
 static enum status kept_join_next(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
     if (!self->is_read) {
@@ -254,6 +262,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
         if (status != STATUS_OK) return status;
     }
     if (self->block != NULL) return block_join_next(self->block, execution, stage->input);
+    if (can_skip_outer(self, execution->context->plan)) return STATUS_END;
     for (;;) {
         if (self->outer == NULL) {
             enum status status = next_outer(self, execution);
