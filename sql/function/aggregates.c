@@ -57,7 +57,7 @@ static enum status resolve_variance(struct function_call *call) {
 static enum status resolve_like_arg(struct function_call *call) {
     struct expr *expr = call->expr, *arg = expr->args[0];
     expr->type = arg->type;
-    expr->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
+    expr->type.flags &= (uint8_t) ~(COLUMN_NOT_NULL | COLUMN_ZEROFILL);
     expr->collation = arg->collation;
     expr->coercibility = arg->coercibility;
     return STATUS_OK;
