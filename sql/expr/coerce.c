@@ -46,6 +46,8 @@ struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct co
                           struct slice column, enum cast_mode mode) {
     bool has_limits = column_kind_is_numeric(type->kind) || column_kind_is_string(type->kind) ||
                       (type->kind >= COLUMN_DATE && type->kind <= COLUMN_DATETIME);
+    if (type->kind == COLUMN_JSON && coerce_is_text(arg)) /* The text is parsed as a document. */
+        return cast_of(arena, arg, type, CAST_EXPLICIT);
     if (!has_limits) return coerce_cast(arena, arg, type);
     bool is_as_wide = arg->type.kind == type->kind && arg->type.length <= type->length &&
                       arg->type.precision <= type->precision &&
