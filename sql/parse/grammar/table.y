@@ -14,8 +14,7 @@ temporary(A) ::= TEMPORARY. { A = 1; }
 create_body(A) ::= LIKE table_name(N). { A = build_create_like(p, N); }
 create_body(A) ::= LP LIKE table_name(N) RP. { A = build_create_like(p, N); }
 create_body(A) ::= LP table_elements(E) RP create_tail(T). { A = T; A->elements = *E; }
-create_body(A) ::= query_parens(Q). { A = build_create_select(p, Q); }
-create_body(A) ::= create_set(B) order_opt(O) limit_opt(L) locks_opt(K). {
+create_body(A) ::= create_set_left(B) order_opt(O) limit_opt(L) locks_opt(K). {
     A = build_create_select(p, build_query(p, B, O, L, K)); }
 create_body(A) ::= create_tail(A).
 /* CREATE TABLE t (query) UNION ... needs these separate rules, because the '(' after the table name
