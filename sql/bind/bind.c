@@ -7,6 +7,7 @@
  */
 #include "base/hash.h"
 #include "sql/bind/private.h"
+#include "sql/parse/ast_make.h"
 
 void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t each) {
     void *list;
@@ -223,7 +224,9 @@ static enum status bind_kind(struct binder *binder, const struct ast_statement *
     case AST_REPLACE: return bind_insert(binder, statement->insert);
     case AST_UPDATE: return bind_update(binder, statement->update);
     case AST_DELETE: return bind_delete(binder, statement->delete);
-    case AST_DO: return bind_do(binder, &statement->call->args);
+    case AST_DO:
+        return bind_top_query(binder,
+                              ast_make_select(binder->arena, &statement->call->args, NULL, NULL));
     default: return diagnostics_unsupported(binder->diagnostics, ast_statement_name(statement));
     }
 }

@@ -85,6 +85,7 @@ struct bind_input {
     uint16_t connection_collation;
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
     uint8_t is_expression;       /* The query computes a value for SET or for a stored program. */
+    bool defines_view;           /* The statement is the query of a view that is being created. */
     /* The values of the parameters in this execution: ? placeholders, and literals that the plan
      * cache replaced by parameters. Their types are part of the plan cache's key. */
     const struct value *parameters; /* NULL during PREPARE */

@@ -16,7 +16,7 @@
  *       slots that it reads, and belongs to the query block that must run it. The planner turns it
  *       into a semi-join, an anti-join or an apply operator.
  *   (BOUND-3) Expressions above the grouping read group keys and aggregates from slots. A key that
- *       is a plain column keeps the column's slot. A column that is functionally dependent on the
+ *       is a column of the block keeps its slot. A column that is functionally dependent on the
  *       keys becomes an ANY_VALUE aggregate with the column's slot. A subquery therefore finds an
  *       outer column in the same slot above and below the grouping.
  *   (BOUND-4) A select item that only reads a column or slot of its own block shares that slot.
@@ -597,6 +597,7 @@ struct bound_statement {
     uint8_t locks_for_update; /* FOR UPDATE locks a table that is not temporary. */
     /* The binding depends on the current parameter values, so the plan must not be cached. */
     uint8_t depends_on_values;
+    uint8_t counts_found_rows; /* The first SELECT has SQL_CALC_FOUND_ROWS. */
     uint32_t rand_state_count;
     uint32_t in_set_count; /* number of long IN lists that are hashed (sql/expr/in_set.h) */
     struct bound_match *matches;

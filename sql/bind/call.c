@@ -178,48 +178,59 @@ static enum status bind_aggregate_args(struct binder *binder, const struct ast_e
     return status;
 }
 
-static bool reads_columns_of(const struct scope *scope, const struct expr *expr) {
-    for (uint32_t i = 0; i < scope->table_count && expr->kind == EXPR_COLUMN; i++) {
-        if (scope->tables[i] == expr->table) return true;
-    }
-    for (uint32_t i = 0; i < expr->arg_count; i++) {
-        if (reads_columns_of(scope, expr->args[i])) return true;
-    }
-    return false;
+static bool takes_aggregates(const struct binder *binder, const struct scope *scope) {
+    if (scope->aggregate_depth > 0 && bind_is_in_view(binder)) return false;
+    return scope->select != NULL && scope->allows_aggregates;
 }
 
-static bool takes_aggregates(const struct scope *scope) {
-    return scope->select != NULL && scope->allows_aggregates && scope->aggregate_depth == 0;
+/* Returns the scope of the block that computes an aggregate, or NULL. That is the outermost block
+ * that allows an aggregate here and sees all columns of the arguments, so SUM(x) over an outer
+ * column belongs to the outer block. An aggregate without columns stays in its own block if it can.
+ * So does one that no outer block takes, except in ANSI mode. */
+static struct scope *owner_of(const struct binder *binder) {
+    struct scope *own = takes_aggregates(binder, binder->scope) ? binder->scope : NULL;
+    const uint64_t read = binder->uses.read & (UINT64_MAX >> (63 - binder->scope->level));
+    if (read >> binder->scope->level != 0 && binder->scope->select != NULL) return own;
+    if (read == 0 && own != NULL) return own;
+    struct scope *owner = (binder->input->sql_mode & SQL_MODE_ANSI) != 0 ? NULL : own;
+    for (struct scope *scope = binder->scope->outer; scope != NULL && read >> scope->level <= 1;
+         scope = scope->outer)
+        if (takes_aggregates(binder, scope)) owner = scope;
+    return owner;
 }
 
-/* Returns the scope of the block that computes an aggregate: the innermost block whose columns the
- * arguments read. So SUM(x) over an outer column alone belongs to the outer block. If that block
- * allows no aggregate here, as in its WHERE, the current block takes it, except in ANSI mode. */
-static struct scope *owner_of(const struct binder *binder,
-                              const struct bound_aggregate *aggregate) {
-    bool is_ansi = (binder->input->sql_mode & SQL_MODE_ANSI) != 0;
-    for (struct scope *scope = binder->scope; scope != NULL; scope = scope->outer) {
-        for (uint32_t i = 0; i < aggregate->arg_count; i++) {
-            if (reads_columns_of(scope, aggregate->args[i]))
-                return is_ansi || takes_aggregates(scope) ? scope : binder->scope;
-        }
+/* The lengths of a scope's lists before the arguments of an aggregate are bound. */
+struct scope_mark {
+    uint32_t query_slot_count, subquery_slot_count, row_subquery_count;
+};
+
+/* Returns a mark for each open scope but the outermost, from the inside out. */
+static struct scope_mark *scopes_mark(struct binder *binder) {
+    struct scope_mark *marks = NULL;
+    uint32_t count = 0;
+    for (const struct scope *scope = binder->scope; scope->parent != NULL; scope = scope->parent) {
+        struct scope_mark *mark = BIND_PUSH(binder->arena, &marks, &count);
+        if (scope->query != NULL) mark->query_slot_count = scope->query->outer_slot_count;
+        if (scope->subquery != NULL) mark->subquery_slot_count = scope->subquery->outer_slot_count;
+        if (scope->select != NULL) mark->row_subquery_count = scope->select->row_subquery_count;
     }
-    return binder->scope;
+    return marks;
 }
 
-/* Remembers how many outer references each enclosing query has, before an aggregate's arguments are
- * bound. If the aggregate turns out to belong to an outer block, its arguments are evaluated there,
- * and outer_slots_restore removes the references that they added. */
-static void outer_slots_mark(struct binder *binder) {
-    for (struct scope *scope = binder->scope; scope != NULL; scope = scope->parent) {
-        if (scope->query != NULL) scope->query_outer_mark = scope->query->outer_slot_count;
-        if (scope->subquery != NULL) scope->subquery_outer_mark = scope->subquery->outer_slot_count;
-    }
-}
-static void outer_slots_restore(struct binder *binder) {
-    for (struct scope *scope = binder->scope; scope != NULL; scope = scope->parent) {
-        if (scope->query != NULL) scope->query->outer_slot_count = scope->query_outer_mark;
-        if (scope->subquery != NULL) scope->subquery->outer_slot_count = scope->subquery_outer_mark;
+/* The owner of an aggregate evaluates the arguments. It therefore takes over their subqueries, and
+ * the blocks inside it lose the outer references that the arguments have added. */
+static void args_hand_over(struct binder *binder, const struct scope *owner,
+                           const struct scope_mark *mark) {
+    struct bound_select *to = owner->select;
+    for (struct scope *scope = binder->scope; scope != owner; scope = scope->parent, mark++) {
+        struct bound_select *from = scope->select;
+        if (scope->query != NULL) scope->query->outer_slot_count = mark->query_slot_count;
+        if (scope->subquery != NULL) scope->subquery->outer_slot_count = mark->subquery_slot_count;
+        if (from == NULL) continue;
+        for (uint32_t i = mark->row_subquery_count; i < from->row_subquery_count; i++)
+            *BIND_PUSH(binder->arena, &to->row_subqueries, &to->row_subquery_count) =
+                from->row_subqueries[i];
+        from->row_subquery_count = mark->row_subquery_count;
     }
 }
 
@@ -260,10 +271,10 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
 
 static enum status bind_aggregate(struct binder *binder, const struct ast_expr *ast,
                                   const struct function *function, struct expr **out) {
-    struct scope *scope = binder->scope;
     const struct ast_call *details = ast->call.details;
-    uint32_t alias_read_count = scope->alias_read_count;
-    outer_slots_mark(binder);
+    const struct scope_mark *marks = scopes_mark(binder);
+    const struct block_uses around = binder->uses;
+    binder->uses = (struct block_uses){0};
     struct bound_aggregate aggregate = {.function = function};
     aggregate.is_distinct = details != NULL && details->is_distinct;
     bool is_count = function->kind == AGGREGATE_KIND_COUNT;
@@ -275,13 +286,16 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
         return report_count(binder, function);
     }
     if (status != STATUS_OK) return status;
-    /* An alias of an outer select list counts as a constant, so it does not move the aggregate to
-     * the outer block. */
-    struct scope *owner =
-        scope->alias_read_count > alias_read_count ? scope : owner_of(binder, &aggregate);
-    if (!takes_aggregates(owner)) return report_misplaced(binder);
-    if (owner != scope) outer_slots_restore(binder);
-    return resolve_aggregate(binder, owner, &aggregate, out);
+    const struct block_uses uses = binder->uses;
+    struct scope *owner = owner_of(binder);
+    if (owner == NULL || owner->aggregate_depth > 0) return report_misplaced(binder);
+    for (uint32_t level = owner->level; level <= binder->scope->level; level++)
+        if ((uses.aggregated & BIT(level)) != 0) return report_misplaced(binder);
+    args_hand_over(binder, owner, marks);
+    status = resolve_aggregate(binder, owner, &aggregate, out);
+    binder->uses.read = around.read | (uses.read & (BIT(owner->level) - 1));
+    binder->uses.aggregated = around.aggregated | uses.aggregated | BIT(owner->level);
+    return status;
 }
 
 /* ---- calls by name ---- */

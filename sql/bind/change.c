@@ -1,4 +1,4 @@
-/* change.c: binding of INSERT, REPLACE and DO.
+/* change.c: binding of INSERT and REPLACE.
  *
  * Inserted values keep the types of their expressions. The executor converts them to the column
  * types, because warnings and errors must name the row.
@@ -508,38 +508,4 @@ enum status bind_insert(struct binder *binder, const struct ast_insert *ast) {
     status = bind_insert_parts(binder, ast, insert);
     scope_close(binder, &scope);
     return status == STATUS_OK ? bind_checks(binder, insert->table, &insert->checks) : status;
-}
-
-/* ---- DO ---- */
-
-static enum status bind_do_items(struct binder *binder, const struct ast_exprs *exprs,
-                                 struct bound_select *select) {
-    for (uint32_t i = 0; i < exprs->count; i++) {
-        struct bound_item *item = BIND_PUSH(binder->arena, &select->items, &select->item_count);
-        enum status status = bind_exprs(binder, &exprs->items[i], 1, &item->expr);
-        if (status != STATUS_OK) return status;
-        item = &select->items[i];
-        item->name = bind_copy(binder, exprs->items[i]->source);
-        bind_finish_item(binder, item);
-    }
-    return STATUS_OK;
-}
-
-enum status bind_do(struct binder *binder, const struct ast_exprs *exprs) {
-    struct bound_query *query = arena_new(binder->arena, struct bound_query);
-    struct bound_select *select = arena_new(binder->arena, struct bound_select);
-    struct scope scope;
-    binder->statement->kind = BOUND_QUERY;
-    binder->statement->query = query;
-    query->arm_count = 1;
-    query->arms = arena_new(binder->arena, struct bound_arm);
-    query->arms[0].select = select;
-    scope_open(binder, &scope, NULL);
-    scope.select = select;
-    enum status status = bind_do_items(binder, exprs, select);
-    scope_close(binder, &scope);
-    bind_join_subqueries(binder, select);
-    query->items = select->items;
-    query->column_count = select->item_count;
-    return status;
 }

@@ -188,6 +188,11 @@ static enum status bind_named_view(struct binder *binder, const struct ast_table
     table->name = bind_copy(binder, ref->name.object);
     table->alias = ref->alias.size > 0 ? bind_copy(binder, ref->alias) : table->name;
     table->has_own_name = ref->alias.size == 0;
+    for (uint32_t i = 0; i < ref->hints.count && !bind_is_in_view(binder); i++)
+        if (ref->hints.items[i].indexes.count > 0) /* A view has no indexes. */
+            return diagnostics_error(binder->diagnostics, ER_KEY_DOES_NOT_EXITS,
+                                     bind_text(binder, ref->hints.items[i].indexes.items[0]),
+                                     bind_text(binder, table->alias));
     enum status status = bind_view(binder, view, table);
     return status == STATUS_OK ? name_columns(binder, table, &view->columns) : status;
 }

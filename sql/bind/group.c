@@ -16,7 +16,7 @@
  *       columns, constants and outer references. The ON of an outer join does so only for columns
  *       of its null-extended side.
  *   (BIND-GROUP-3) All columns of a table are dependent if all columns of its primary key, or of a
- *       NOT NULL unique key, are.
+ *       unique key, are. The key's columns must be NOT NULL, or a condition must reject NULL.
  *   (BIND-GROUP-4) The rules also apply inside a view, derived table or CTE, starting from its
  *       dependent columns. If they reach all keys of its GROUP BY, all its columns are dependent.
  *       A nondeterministic item, such as a stored function, follows from the columns that it reads
@@ -36,9 +36,17 @@ uint64_t bind_hash_aggregate(const void *aggregate) {
     return hash;
 }
 
+/* Returns the table's position in the block, or -1 if it belongs to an outer block. */
+static int32_t place_of(const struct bound_select *select, const struct bound_table *table) {
+    for (uint32_t i = 0; i < select->table_count; i++) {
+        if (select->tables[i] == table) return (int32_t)i;
+    }
+    return -1;
+}
+
 int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr) {
     const struct bound_select *select = scope->select;
-    if (expr->kind == EXPR_COLUMN) return -1;
+    if (expr->kind == EXPR_COLUMN && place_of(select, expr->table) >= 0) return -1;
     const struct hashed_list list =
         bind_list(binder, select->group, sizeof *select->group, select->group_count, expr_hash);
     struct hash_search search = hash_search_open(&scope->group_keys, &list, &expr);
@@ -92,6 +100,7 @@ struct dependence {
     uint64_t *slots; /* bit set of the slots that are known to depend on the keys */
     /* bit set of the positions in select->tables whose columns are all dependent */
     uint64_t *tables;
+    uint64_t *nulls; /* an empty bit set of slots, which is_null_rejected uses */
     bool has_grown;
 };
 
@@ -103,14 +112,6 @@ static void set_bit(struct dependence *dependence, uint64_t *set, uint32_t bit) 
     if (has_bit(set, bit)) return;
     set[bit / 64] |= (uint64_t)1 << bit % 64;
     dependence->has_grown = true;
-}
-
-/* Returns the table's position in the block, or -1 if it belongs to an outer block. */
-static int32_t place_of(const struct bound_select *select, const struct bound_table *table) {
-    for (uint32_t i = 0; i < select->table_count; i++) {
-        if (select->tables[i] == table) return (int32_t)i;
-    }
-    return -1;
 }
 
 static bool depends(const struct dependence *dependence, const struct expr *expr) {
@@ -146,9 +147,9 @@ static bool item_depends(const struct dependence *dependence, const struct expr 
     return true;
 }
 
-static bool from_has(const struct bound_from *from, const struct bound_table *table) {
+bool bind_from_has(const struct bound_from *from, const struct bound_table *table) {
     if (from->kind == FROM_TABLE) return from->table == table;
-    return from_has(from->left, table) || from_has(from->right, table);
+    return bind_from_has(from->left, table) || bind_from_has(from->right, table);
 }
 
 /* Marks the columns that equalities make functionally dependent on the group keys (BIND-GROUP-2).
@@ -165,7 +166,7 @@ static void apply_equalities(struct dependence *dependence, struct expr *const *
             const struct expr *column = condition->args[side];
             if (column->kind != EXPR_COLUMN || !depends(dependence, condition->args[1 - side]))
                 continue;
-            if (inner != NULL && !from_has(inner, column->table)) continue;
+            if (inner != NULL && !bind_from_has(inner, column->table)) continue;
             set_bit(dependence, dependence->slots, column->slot);
         }
     }
@@ -179,15 +180,44 @@ static void apply_joins(struct dependence *dependence, const struct bound_from *
     apply_joins(dependence, from->right);
 }
 
+static bool any_rejects_null(const struct dependence *dependence, struct expr *const *conditions,
+                             uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        bind_count(dependence->binder, conditions[i]->size);
+        if (expr_rejects_null(conditions[i], dependence->nulls)) return true;
+    }
+    return false;
+}
+
+/* Returns whether WHERE or ON removes the table's rows in which the column is NULL. */
+static bool is_null_rejected(const struct dependence *dependence,
+                             const struct bound_column *column) {
+    const struct bound_select *select = dependence->select;
+    dependence->nulls[column->slot / 64] = BIT(column->slot % 64);
+    bool is_rejected = any_rejects_null(dependence, select->where, select->where_count);
+    for (const struct bound_from *from = select->from; !is_rejected && from->kind == FROM_JOIN;) {
+        const bool is_right = bind_from_has(from->right, column->table);
+        is_rejected = (is_right || from->join != BOUND_LEFT) &&
+                      any_rejects_null(dependence, from->conditions, from->condition_count);
+        from = is_right ? from->right : from->left;
+    }
+    dependence->nulls[column->slot / 64] = 0;
+    return is_rejected;
+}
+
 static bool is_key_known(const struct dependence *dependence, const struct bound_table *table,
                          const struct index_definition *index) {
-    if (index->kind == INDEX_ORDERED || index->state != INDEX_PUBLIC) return false;
+    if (index->kind == INDEX_ORDERED || index->kind == INDEX_INVERTED ||
+        index->state != INDEX_PUBLIC)
+        return false;
     for (uint32_t i = 0; i < index->part_count; i++) {
         uint32_t column = index->parts[i].column;
         bool is_read = column < table->column_count && table->columns[column] != NULL;
         if (!is_read || index->parts[i].prefix_chars != 0) return false;
-        if (column_type_is_nullable(&table->columns[column]->type)) return false;
         if (!has_bit(dependence->slots, table->columns[column]->slot)) return false;
+        if (column_type_is_nullable(&table->columns[column]->type) &&
+            !is_null_rejected(dependence, table->columns[column]))
+            return false;
     }
     return true;
 }
@@ -227,8 +257,8 @@ static void apply_columns(struct dependence *dependence, uint32_t place) {
     }
 }
 
-/* Marks a whole table as functionally dependent on the group keys if all columns of one of its NOT
- * NULL unique keys are (BIND-GROUP-3). */
+/* Marks a whole table as functionally dependent on the group keys if all columns of one of its
+ * unique keys are (BIND-GROUP-3). */
 static void apply_keys(struct dependence *dependence) {
     const struct bound_select *select = dependence->select;
     for (uint32_t i = 0; i < select->table_count; i++) {
@@ -251,6 +281,7 @@ static struct dependence dependence_of(const struct dependence *like,
     struct dependence dependence = *like;
     dependence.select = select;
     dependence.slots = arena_array(like->binder->arena, uint64_t, like->words);
+    dependence.nulls = arena_array(like->binder->arena, uint64_t, like->words);
     dependence.tables = arena_array(like->binder->arena, uint64_t, select->table_count / 64 + 1);
     return dependence;
 }
@@ -510,10 +541,11 @@ struct expr *bind_key_slot(struct binder *binder, const struct bound_select *sel
 }
 
 /* Rewrites the arguments of GROUPING(a, b) to the row's ROLLUP level, followed by the positions of
- * a and b among the group keys. */
+ * a and b among the group keys. `operation` marks a rewritten call, which an alias may share. */
 static enum status lift_grouping(const struct lift_context *context, struct expr *expr) {
     struct binder *binder = context->binder;
     struct bound_select *select = context->select;
+    if (expr->operation != 0) return STATUS_OK;
     if (!select->has_rollup)
         return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     if (!select->has_level) select->level_slot = bind_new_slot(binder);
@@ -527,11 +559,12 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
         while (key < select->group_count && !expr_same_structure(select->group[key], expr->args[i]))
             key++;
         if (key == select->group_count)
-            return diagnostics_error(binder->diagnostics, ER_FIELD_IN_GROUPING_NOT_GROUP_BY, i);
+            return diagnostics_error(binder->diagnostics, ER_FIELD_IN_GROUPING_NOT_GROUP_BY, i + 1);
         args[i + 1] = bind_constant_int(binder, key);
     }
     expr->args = args;
     expr->arg_count++;
+    expr->operation = 1;
     return STATUS_OK;
 }
 
@@ -561,8 +594,10 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
     if (expr_is_call_of(expr, "GROUPING")) return lift_grouping(context, expr);
     if (expr_is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
+        const uint8_t flags = expr->args[i]->flags;
         enum status status = lift(&inner, &expr->args[i]);
         if (status != STATUS_OK) return status;
+        expr->flags |= expr->args[i]->flags & ~flags & EXPR_NULLABLE; /* by ROLLUP */
     }
     return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 #ifndef SQL_BIND_PRIVATE_H
 #define SQL_BIND_PRIVATE_H
 
+#include "base/machine.h"
 #include "sql/bind/bind.h"
 #include "sql/common/sql_mode.h"
 #include "sql/common/stack.h"
@@ -59,9 +60,7 @@ struct scope {
     struct merged_column *merged;
     uint32_t merged_count;
     enum clause clause;
-    /* The numbers of outer slots of `query` and `subquery` before an aggregate's arguments were
-     * bound. They are restored if the aggregate belongs to an outer block (sql/bind/call.c). */
-    uint32_t query_outer_mark, subquery_outer_mark;
+    uint32_t level; /* the number of query blocks up to and including this one, below 64 */
     uint32_t aggregate_depth;    /* nonzero while the arguments of an aggregate are bound */
     uint8_t allows_aggregates;   /* The current clause may contain aggregates. */
     uint8_t are_aliases_visible; /* The select list is bound, so names may refer to its aliases. */
@@ -70,8 +69,6 @@ struct scope {
     /* results of select-list subqueries that other subqueries read by alias */
     const struct expr **chained;
     uint32_t chained_count;
-    /* number of references from this block to aliases of enclosing blocks */
-    uint32_t alias_read_count;
     /* the WINDOW clause; named_windows holds it in bound form */
     const struct ast_windows *window_asts;
     struct bound_window **named_windows;
@@ -146,6 +143,12 @@ struct early_operand {
     struct expr *expr; /* NULL once the operator has taken it */
 };
 
+/* The query blocks that an aggregate's arguments use. Each is a set of bits by scope.level. */
+struct block_uses {
+    uint64_t read;       /* The arguments read a column of the block. */
+    uint64_t aggregated; /* The arguments contain an aggregate that the block computes. */
+};
+
 struct binder {
     const struct bind_input *input;
     struct arena *arena;
@@ -157,6 +160,8 @@ struct binder {
     /* the security context of the view that is being bound, or NULL */
     const struct bound_security *security;
     uint32_t select_depth; /* number of nested query blocks that are being bound */
+    struct block_uses uses;
+    const struct ast_body *first_body; /* the first operand of the statement's own query */
     /* Counts the assignments to user variables, and the reads of assigned ones. */
     uint32_t changing_variable_count;
     /* The node that is about to be bound, if only AND, OR and NOT are above it in a condition. */
@@ -407,6 +412,8 @@ int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice
 /* Records `slot` as an outer reference of every subquery between the current scope and the scope
  * `found` (SQL-BIND-2). */
 void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot);
+/* Returns whether an expression reads an aggregate of its block, directly or inside a subquery. */
+bool bind_reads_aggregate(const struct bound_select *select, const struct expr *item);
 /* Adds the outer references of a parenthesized operand to the query that contains it. */
 void bind_inherit_outer(struct binder *binder, struct bound_query *query,
                         const struct bound_query *arm);
@@ -486,6 +493,7 @@ struct select_context {
     const struct ast_select *ast;
     /* the ORDER BY if this block is the query's only one, or NULL */
     const struct ast_orders *order;
+    bool is_order_unused; /* The query is the operand of IN, ANY, ALL or EXISTS, without LIMIT. */
     const struct ast_locks *locks;
     struct bound_query *query; /* receives the bound ORDER BY */
     const struct query_context *at;
@@ -502,6 +510,9 @@ bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out);
  * coercibility is kept, so a literal still loses against a column's collation and COLLATE still
  * wins. */
 uint8_t bind_item_coercibility(const struct bound_item *item);
+/* Makes the subqueries of a select item run before grouping, for a key or an aggregate. */
+void bind_move_below_grouping(struct binder *binder, struct bound_select *select,
+                              const struct expr *key);
 void bind_finish_item(struct binder *binder, struct bound_item *item);
 /* Rewrites an expression for evaluation after grouping: replaces group keys by their slots, and
  * checks the remaining columns against ONLY_FULL_GROUP_BY. `list` and `number` (from 1) locate the
@@ -513,9 +524,10 @@ MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *selec
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
 /* Returns true if the subquery reads the outer slot only through aliases of the select list. */
 bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
-/* Returns the position of the first group key that matches `expr`, or -1. A plain column never
- * matches. */
+/* Returns the position of the first group key that matches `expr`, or -1. A column of the block
+ * never matches, because it keeps its slot (BOUND-3). */
 int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr);
+bool bind_from_has(const struct bound_from *from, const struct bound_table *table);
 /* Hashes the arguments of a struct bound_aggregate. */
 uint64_t bind_hash_aggregate(const void *aggregate);
 /* Returns an expression that reads a group key's value after grouping. */
@@ -558,8 +570,6 @@ MUST_USE enum status bind_check_generated(struct binder *binder, const struct bo
 void bind_join_subqueries(struct binder *binder, struct bound_select *source);
 /* Parses and binds an expression that the dictionary stores as SQL text. */
 MUST_USE enum status bind_stored_text(struct binder *binder, struct slice text, struct expr **out);
-/* Binds DO a, b as a query without tables. Its row is not sent to the client. */
-MUST_USE enum status bind_do(struct binder *binder, const struct ast_exprs *exprs);
 
 /* Binds a subquery expression: ANY, ALL, IN, EXISTS or a query in parentheses. */
 MUST_USE enum status bind_subquery(struct binder *binder, const struct ast_expr *ast,
@@ -652,6 +662,11 @@ MUST_USE enum status bind_view(struct binder *binder, const struct bind_view *fo
 /* Returns whether MySQL would merge a view, derived table or CTE into the block that reads it.
  * Labels and ONLY_FULL_GROUP_BY depend on that, whatever Tessera's planner does. */
 bool bind_is_merged_in_mysql(const struct binder *binder, const struct bound_table *table);
+/* Returns whether the text belongs to a view. A view of release 0.9.0 or of its backups may have
+ * forms that MySQL refuses, and must keep working. */
+static inline bool bind_is_in_view(const struct binder *binder) {
+    return binder->view_depth > 0 || binder->input->defines_view;
+}
 /* Returns how many tables an entry of FROM adds to the join: more than one for a merged join view.
  */
 uint32_t bind_joined_table_count(const struct bound_table *table);

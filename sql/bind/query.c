@@ -206,6 +206,17 @@ static struct ast_select *select_of_table(struct binder *binder, const struct as
     return select;
 }
 
+/* Only the statement's first SELECT may have an option that concerns the whole statement. */
+static enum status check_options(struct binder *binder, const struct ast_body *body) {
+    const uint32_t options = body->select->options;
+    const char *name = (options & AST_SELECT_HIGH_PRIORITY) != 0     ? "HIGH_PRIORITY"
+                       : (options & AST_SELECT_BUFFER_RESULT) != 0   ? "SQL_BUFFER_RESULT"
+                       : (options & AST_SELECT_CALC_FOUND_ROWS) != 0 ? "SQL_CALC_FOUND_ROWS"
+                                                                     : NULL;
+    if (name == NULL || body == binder->first_body || bind_is_in_view(binder)) return STATUS_OK;
+    return diagnostics_error(binder->diagnostics, ER_CANT_USE_OPTION_HERE, name);
+}
+
 static enum status bind_arm_select(struct binder *binder, const struct arms *arms,
                                    const struct ast_select *ast, struct bound_arm *arm) {
     struct select_context context = {.ast = ast,
@@ -213,6 +224,9 @@ static enum status bind_arm_select(struct binder *binder, const struct arms *arm
                                      .locks = arms->locks,
                                      .query = arms->query,
                                      .at = arms->context};
+    const struct bound_subquery *owner = arms->context->owner;
+    context.is_order_unused = owner != NULL && owner->query == arms->query &&
+                              owner->kind != SUBQUERY_SCALAR && arms->ast->limit.count == NULL;
     if (ast->into != NULL) arms->query->into = ast->into;
     return bind_select(binder, &context, &arm->select);
 }
@@ -238,7 +252,10 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
     uint32_t width = 0;
     enum status status = STATUS_OK;
     switch (body->kind) {
-    case AST_BODY_SELECT: status = bind_arm_select(binder, arms, body->select, arm); break;
+    case AST_BODY_SELECT:
+        status = check_options(binder, body);
+        if (status == STATUS_OK) status = bind_arm_select(binder, arms, body->select, arm);
+        break;
     case AST_BODY_TABLE: {
         struct ast_select *select = select_of_table(binder, body->table);
         bind_qualify_table_body(binder, body, select);
@@ -291,9 +308,13 @@ struct column_target {
 
 static struct expr *cast_to_target(struct binder *binder, struct expr *expr,
                                    const struct column_target *target) {
-    /* A plain cast would replace invalid bytes with '?' (COERCE-COLLATION-1). */
+    /* A plain cast would replace invalid or missing characters with '?' (COERCE-COLLATION-1). */
+    const bool is_recoded =
+        coerce_is_text(expr) && column_kind_is_text(target->type->kind) &&
+        collation_charset(expr->type.collation) != collation_charset(target->type->collation) &&
+        expr->coercibility == COERCE_LITERAL;
     if (!target->is_stored && column_kind_is_text(target->type->kind) &&
-        target->type->collation != COLLATION_BINARY && coerce_is_bytes(expr))
+        target->type->collation != COLLATION_BINARY && (coerce_is_bytes(expr) || is_recoded))
         expr = coerce_text_checked(binder->arena, expr, target->type->collation, "UNION");
     if (!target->is_stored) return coerce_cast(binder->arena, expr, target->type);
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
@@ -304,9 +325,46 @@ static struct expr *cast_to_target(struct binder *binder, struct expr *expr,
 static void cast_query_column(struct binder *binder, struct bound_query *query, uint32_t column,
                               const struct column_target *target);
 
+/* Returns SELECT * FROM (inner). */
+static struct bound_query *query_around(struct binder *binder, struct bound_query *inner) {
+    struct arena *arena = binder->arena;
+    struct bound_table *table = arena_new(arena, struct bound_table);
+    struct slice *names = arena_array(arena, struct slice, inner->column_count);
+    *table = (struct bound_table){
+        .kind = BOUND_DERIVED,
+        .number = binder->statement->table_count++,
+        .alias = SET_RESULT_ALIAS,
+        .query = inner,
+        .column_count = inner->column_count,
+        .column_names = names,
+        .columns = arena_array(arena, struct bound_column *, inner->column_count)};
+    struct bound_select *select = arena_new(arena, struct bound_select);
+    *BIND_PUSH(arena, &select->tables, &select->table_count) = table;
+    select->from = arena_new(arena, struct bound_from);
+    *select->from = (struct bound_from){.kind = FROM_TABLE, .table = table};
+    select->is_barrier = bound_has_definer(binder->security);
+    for (uint32_t i = 0; i < inner->column_count; i++) {
+        struct bound_item *item = BIND_PUSH(arena, &select->items, &select->item_count);
+        item->name = names[i] = inner->items[i].name;
+        item->expr = bind_column_of(binder, table, i);
+        bind_finish_item(binder, item);
+    }
+    struct bound_query *query = arena_new(arena, struct bound_query);
+    *query = (struct bound_query){.column_count = inner->column_count, .items = select->items};
+    BIND_PUSH(arena, &query->arms, &query->arm_count)->select = select;
+    bind_inherit_outer(binder, query, inner);
+    return query;
+}
+
 static void cast_arm_column(struct binder *binder, struct bound_arm *arm, uint32_t column,
                             const struct column_target *target) {
     if (arm->query != NULL) {
+        /* ORDER BY with LIMIT must choose its rows by the values from before the cast. */
+        if (arm->query->order_count > 0 && arm->query->limit != NULL) {
+            struct expr *value = arm_column(binder, arm, column);
+            if (cast_to_target(binder, value, target) == value) return;
+            arm->query = query_around(binder, arm->query);
+        }
         cast_query_column(binder, arm->query, column, target);
     } else if (arm->select != NULL) {
         struct bound_item *item = &arm->select->items[column];
@@ -433,25 +491,47 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
     }
 }
 
+/* Returns whether a join forces the CTE to be read after another table. */
+static bool is_joined_late(const struct bound_from *from, const struct bound_table *cte) {
+    while (from->kind == FROM_JOIN) {
+        const bool is_right = bind_from_has(from->right, cte);
+        if (is_right && from->join != BOUND_INNER) return true;
+        from = is_right ? from->right : from->left;
+    }
+    return false;
+}
+
 /* Checks that a UNION operand (arm) of a recursive CTE has a form that can be iterated. It is
  * called for the first operand that names the CTE and for all later ones. `reference_count` is how
  * often this operand names the CTE. Each iteration sees only the rows of the previous one, so forms
  * such as aggregation would give wrong results. */
 static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
                                        const struct bound_arm *arm, uint32_t reference_count) {
-    const struct bound_select *select = arm->select;
-    bool is_in_from = false;
+    const bool is_strict = !bind_is_in_view(binder);
+    const struct bound_arm *inner = arm;
+    bool is_cut = false;
+    for (; is_strict && inner->query != NULL && inner->query->arm_count == 1;
+         inner = inner->query->arms)
+        is_cut |= inner->query->order_count > 0 || inner->query->limit != NULL;
+    const struct bound_select *select = inner->select;
+    const struct bound_table *table = NULL;
     for (uint32_t i = 0; select != NULL && i < select->table_count; i++)
-        is_in_from |= select->tables[i]->kind == BOUND_CTE && select->tables[i]->cte == cte;
+        if (select->tables[i]->cte == cte) table = select->tables[i];
     enum mysql_error error;
     if (arm->op != ARM_UNION)
         error = ER_CTE_RECURSIVE_REQUIRES_UNION;
     else if (reference_count == 0)
         error = ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST;
-    else if (select != NULL && (reference_count > 1 || !is_in_from))
+    else if (select != NULL && (reference_count > 1 || table == NULL))
         error = ER_CTE_RECURSIVE_REQUIRES_SINGLE_REFERENCE;
     else if (select != NULL && (select->is_grouped || select->window_call_count > 0))
         error = ER_CTE_RECURSIVE_FORBIDS_AGGREGATION;
+    else if (select != NULL && is_strict && is_joined_late(select->from, table))
+        error = ER_CTE_RECURSIVE_FORBIDDEN_JOIN_ORDER;
+    else if (select != NULL && is_strict && (is_cut || (select->is_distinct && arm->is_all)))
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "ORDER BY / LIMIT / SELECT DISTINCT in recursive query "
+                                       "block of Common Table Expression");
     else
         return STATUS_OK;
     return diagnostics_error(binder->diagnostics, error, bind_text(binder, cte->name));
@@ -529,6 +609,25 @@ static struct bound_select *union_columns(struct binder *binder, const struct bo
     return columns;
 }
 
+/* Binds the key t.c after a single query in parentheses, which must select that column. */
+static enum status bind_qualified_key(struct binder *binder, const struct ast_expr *key,
+                                      const struct bound_query *query, struct expr **out) {
+    const struct bound_query *inner = query->arm_count == 1 ? query->arms[0].query : NULL;
+    bind_count(binder, query->column_count);
+    for (uint32_t i = 0; inner != NULL && i < inner->column_count; i++) {
+        const struct expr *item = inner->items[i].expr;
+        if (item == NULL || item->kind != EXPR_COLUMN ||
+            !bind_table_is(item->table, key->column.schema, key->column.table) ||
+            !slice_equal_nocase(item->column_name->column, key->column.column))
+            continue;
+        bind_qualify_column(binder, key, item->table);
+        *out = union_column(binder, query, i);
+        return STATUS_OK;
+    }
+    return diagnostics_error(binder->diagnostics, ER_TABLENAME_NOT_ALLOWED_HERE,
+                             bind_text(binder, key->column.table), "SELECT", "global ORDER clause");
+}
+
 static enum status bind_union_keys(struct binder *binder, const struct ast_orders *ast,
                                    struct bound_query *query) {
     query->order = arena_array(binder->arena, struct bound_order, ast->count);
@@ -538,9 +637,7 @@ static enum status bind_union_keys(struct binder *binder, const struct ast_order
         uint64_t number;
         enum status status = STATUS_OK;
         if (by->kind == AST_EXPR_COLUMN && by->column.table.size > 0) {
-            status = diagnostics_error(binder->diagnostics, ER_TABLENAME_NOT_ALLOWED_HERE,
-                                       bind_text(binder, by->column.table), "SELECT",
-                                       "global ORDER clause");
+            status = bind_qualified_key(binder, by, query, &expr);
         } else if (!bind_ordinal(by, &number)) {
             status = bind_rounded(binder, ast->items[i].expr, &expr);
         } else if (number >= 1 && number <= query->column_count) {
@@ -601,9 +698,19 @@ static enum status close_cte(struct binder *binder, const struct query_context *
                              &context->cte->column_names);
 }
 
+static void note_first_body(struct binder *binder, const struct ast_body *body) {
+    while (body->kind == AST_BODY_QUERY || body->kind == AST_BODY_SET)
+        body = body->kind == AST_BODY_QUERY ? body->query->body : body->set.arms[0].body;
+    binder->first_body = body;
+    binder->statement->counts_found_rows =
+        body->kind == AST_BODY_SELECT && (body->select->options & AST_SELECT_CALC_FOUND_ROWS) != 0;
+}
+
 enum status bind_query(struct binder *binder, const struct ast_query *ast,
                        const struct query_context *context, struct bound_query **out) {
     struct bound_query *query = arena_new(binder->arena, struct bound_query);
+    if (binder->first_body == NULL && context->owner == NULL && binder->view_depth == 0)
+        note_first_body(binder, ast->body);
     if (order_needs_block(binder, ast)) ast = with_derived_body(binder, ast);
     struct arms arms = {.ast = ast, .context = context, .query = query};
     struct cte_scope ctes;

@@ -22,6 +22,7 @@
 
 void scope_open(struct binder *binder, struct scope *scope, struct scope *outer) {
     *scope = (struct scope){.outer = outer, .parent = binder->scope, .clause = CLAUSE_FIELDS};
+    if (scope->parent != NULL) scope->level = scope->parent->level;
     binder->scope = scope;
 }
 
@@ -192,6 +193,7 @@ static void note_subquery_read(struct binder *binder, struct bound_subquery *sub
 
 static void note_outer(struct binder *binder, const struct scope *found, uint32_t slot,
                        enum outer_read read) {
+    if (found != NULL) binder->uses.read |= BIT(found->level);
     for (struct scope *scope = binder->scope; scope != found; scope = scope->parent) {
         CHECK(scope != NULL);
         struct bound_subquery *subquery = scope->subquery;
@@ -360,18 +362,22 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
     if (count > 1) return report_ambiguous(binder, ast);
     const struct scope *scope = binder->scope;
     bool is_of_window = bind_reads_window(scope->select, alias);
-    bool is_misplaced =
-        scope->clause == CLAUSE_GROUP && (is_of_window || (alias->flags & EXPR_HAS_AGGREGATE) != 0);
+    bool is_below = scope->clause == CLAUSE_GROUP || scope->aggregate_depth > 0;
+    bool is_of_group = is_below && bind_reads_aggregate(scope->select, alias);
+    bool is_misplaced = scope->clause == CLAUSE_GROUP && (is_of_window || is_of_group);
     bool is_outside = scope->clause != CLAUSE_ORDER || scope->aggregate_depth > 0 ||
                       scope->window_depth > 0; /* Window results are not available here. */
     if (is_of_window && is_outside && !is_misplaced) return report_window_alias(binder, ast);
-    if (scope->aggregate_depth > 0 && (alias->flags & EXPR_HAS_AGGREGATE) != 0)
+    if (scope->aggregate_depth > 0 && is_of_group)
         return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     if (is_misplaced) {
         return diagnostics_error(binder->diagnostics, ER_WRONG_GROUP_FIELD,
                                  bind_column_text(binder, ast));
     }
-    bool is_once = scope->clause == CLAUSE_HAVING && (alias->flags & EXPR_NOT_DETERMINISTIC) != 0;
+    binder->uses.read |= BIT(scope->level);
+    if (is_below) bind_move_below_grouping(binder, scope->select, alias);
+    bool is_once =
+        scope->clause == CLAUSE_HAVING && !is_below && (alias->flags & EXPR_NOT_DETERMINISTIC) != 0;
     *out = is_once ? bind_evaluated_once(binder, scope->select, alias) : alias;
     return STATUS_OK;
 }
@@ -403,7 +409,7 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     copy->args = args;
     /* The enclosing block runs the item's own subqueries, so for the copy their results are
      * ordinary outer values. */
-    copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY;
+    copy->flags &= (uint8_t) ~(EXPR_HAS_SUBQUERY | EXPR_HAS_AGGREGATE);
     if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {
         note_outer(binder, found, item->slot, READ_BY_ALIAS);
@@ -436,15 +442,14 @@ static enum status bind_varying_alias(struct binder *binder, const struct ast_ex
     return STATUS_OK;
 }
 
-/* Returns whether a select item reads an aggregate of its block, directly or inside a subquery. */
-static bool reads_aggregate(const struct bound_select *select, const struct expr *item) {
+bool bind_reads_aggregate(const struct bound_select *select, const struct expr *item) {
     const struct bound_subquery *subquery = item->kind == EXPR_SLOT ? item->subquery : NULL;
     bool reads = (item->flags & EXPR_HAS_AGGREGATE) != 0;
     for (uint32_t i = 0; subquery != NULL && i < select->aggregate_count && !reads; i++)
         reads = find_slot(subquery->outer_slots, subquery->outer_slot_count,
                           select->aggregates[i].slot) < subquery->outer_slot_count;
     for (uint32_t i = 0; i < item->arg_count && !reads; i++)
-        reads = reads_aggregate(select, item->args[i]);
+        reads = bind_reads_aggregate(select, item->args[i]);
     return reads;
 }
 
@@ -471,13 +476,16 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
     if (item == NULL) return STATUS_NOT_FOUND;
     if (count > 1) return report_ambiguous(binder, ast);
     if (bind_reads_window(scope->select, item)) return report_window_alias(binder, ast);
-    if (reads_aggregate(scope->select, item)) {
+    const bool sees_groups = binder->scope->clause == CLAUSE_HAVING && scope->allows_aggregates &&
+                             scope->aggregate_depth == 0;
+    if (!sees_groups && bind_reads_aggregate(scope->select, item)) {
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "reference to group function");
     }
+    /* The alias counts as a constant, so an aggregate around it stays in its own block. */
+    binder->uses.read |= UINT64_MAX << scope->level;
     if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0)
         return bind_varying_alias(binder, ast, scope, out);
-    binder->scope->alias_read_count++;
     *out = copy_for_inner(binder, scope, item);
     return STATUS_OK;
 }
@@ -580,19 +588,16 @@ static int32_t new_row_find(const struct scope *scope, const struct lookup *look
 
 /* ---- resolving a column name ---- */
 
-/* Handles a name that matches several columns. GROUP BY takes the column that the select list has
+/* Handles a name that matches several columns. GROUP BY takes the item that the select list has
  * under that name. Anywhere else the name is ambiguous. */
 static enum status found_several(struct binder *binder, const struct ast_expr *ast,
                                  struct scope *scope, const struct lookup *lookup,
                                  struct expr **out) {
     bool may_be_item = scope == binder->scope && scope->clause == CLAUSE_GROUP;
-    uint32_t count = 0;
-    struct expr *item = may_be_item && lookup->table.size == 0
-                            ? find_alias(binder, scope, lookup->column, &count)
-                            : NULL;
-    if (count != 1 || item->kind != EXPR_COLUMN) return report_ambiguous(binder, ast);
-    *out = item;
-    return STATUS_OK;
+    bool is_item = false;
+    enum status status = STATUS_OK;
+    if (may_be_item && lookup->table.size == 0) status = bind_alias(binder, ast, &is_item, out);
+    return is_item ? status : report_ambiguous(binder, ast);
 }
 
 static enum status found_column(struct binder *binder, const struct ast_expr *ast,
@@ -607,7 +612,7 @@ static enum status found_column(struct binder *binder, const struct ast_expr *as
         bind_need_read(binder, lookup->found, lookup->found_column, expr);
     bool is_checked = scope->clause == CLAUSE_HAVING && scope->aggregate_depth == 0 &&
                       scope == binder->scope && !is_in_result(scope, expr);
-    if (is_checked) return bind_report_unknown_column(binder, ast);
+    if (is_checked) return STATUS_NOT_FOUND;
     bind_qualify_column(binder, ast, lookup->found);
     *out = expr;
     return STATUS_OK;
@@ -622,6 +627,7 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
             return STATUS_OK;
         }
     }
+    lookup->count = 0;
     lookup_in(scope, lookup);
     bool is_of_source =
         scope->insert != NULL && lookup->count > 0 && lookup->found != scope->insert->named;

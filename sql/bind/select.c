@@ -72,7 +72,7 @@ uint8_t bind_item_coercibility(const struct bound_item *item) {
     return MIN(own, (uint8_t)COERCE_LITERAL);
 }
 
-/* Returns whether the slot belongs to an enclosing block. A select item must not share such a slot.
+/* Returns whether the slot belongs to an enclosing block. Items and keys must not share it.
  * Operators that buffer rows write them back into the items' slots and free that memory when they
  * finish, which would leave the outer block with dangling pointers. */
 static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
@@ -273,8 +273,13 @@ static bool star_find(struct binder *binder, const struct ast_select_item *ast,
 static enum status bind_star(struct binder *binder, const struct ast_select_item *ast,
                              struct bound_select *select) {
     struct star star;
-    if (binder->scope->table_count == 0 && ast->table.size == 0)
-        return diagnostics_error(binder->diagnostics, ER_NO_TABLES_USED);
+    if (binder->scope->table_count == 0 && ast->table.size == 0) {
+        const struct bound_subquery *subquery = binder->scope->subquery;
+        if (subquery == NULL || subquery->kind != SUBQUERY_EXISTS)
+            return diagnostics_error(binder->diagnostics, ER_NO_TABLES_USED);
+        item_push(binder, select, &select->item_count)->expr = bind_constant_int(binder, 1);
+        return STATUS_OK;
+    }
     bool is_found = star_find(binder, ast, select, &star);
     for (uint32_t i = 0; i < star.count; i++) {
         enum status status =
@@ -295,7 +300,7 @@ static void qualify_stars(struct binder *binder, struct ast_select *ast,
     for (uint32_t i = 0; i < ast->items.count; i++) {
         const struct ast_select_item *item = &ast->items.items[i];
         struct star star = {0};
-        if (item->expr != NULL)
+        if (item->expr != NULL || select->from == NULL)
             items[count++] = *item;
         else
             (void)star_find(binder, item, select, &star);
@@ -346,8 +351,7 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
     if (bind_ordinal(ast, &number)) {
         if (number == 0 || number > select->item_count) return report_ordinal(binder, number);
         *out = select->items[number - 1].expr;
-        bool is_above =
-            ((*out)->flags & EXPR_HAS_AGGREGATE) != 0 || bind_reads_window(select, *out);
+        bool is_above = bind_reads_aggregate(select, *out) || bind_reads_window(select, *out);
         if (is_above) {
             return diagnostics_error(binder->diagnostics, ER_WRONG_GROUP_FIELD,
                                      bind_text(binder, select->items[number - 1].name));
@@ -357,17 +361,15 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
     return bind_expr(binder, ast, out);
 }
 
-/* Moves the subqueries in a group key from the per-group list to the per-row list, because keys are
- * computed before grouping. They are in the per-group list if the key is a select item. */
-static void move_key_subqueries(struct binder *binder, struct bound_select *select,
-                                const struct expr *key) {
+void bind_move_below_grouping(struct binder *binder, struct bound_select *select,
+                              const struct expr *key) {
     for (uint32_t i = 0; i < key->arg_count; i++) {
-        move_key_subqueries(binder, select, key->args[i]);
+        bind_move_below_grouping(binder, select, key->args[i]);
     }
     const struct bound_subquery *subquery = key->kind == EXPR_SLOT ? key->subquery : NULL;
     if (subquery == NULL) return;
     for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++) {
-        move_key_subqueries(binder, select, subquery->operands[i]);
+        bind_move_below_grouping(binder, select, subquery->operands[i]);
     }
     uint32_t kept = 0;
     bind_count(binder, select->group_subquery_count / 4);
@@ -382,34 +384,32 @@ static void move_key_subqueries(struct binder *binder, struct bound_select *sele
     select->group_subquery_count = kept;
 }
 
-/* Returns the name of the select item that a bound GROUP BY key names, or an empty slice. */
-static struct slice key_item_name(struct binder *binder, const struct ast_expr *ast) {
+/* Returns the select item that a bound GROUP BY key names, or NULL. */
+static struct bound_item *key_item(struct binder *binder, const struct ast_expr *ast) {
     uint64_t number;
     uint32_t count;
-    if (bind_ordinal(ast, &number)) return binder->scope->select->items[number - 1].name;
-    const bool is_item = ast->kind == AST_EXPR_COLUMN && ast->column.table.size == 0 &&
-                         bind_named_item(binder, binder->scope, ast->column.column, &count) >= 0;
-    return is_item ? ast->column.column : SLICE_EMPTY;
+    if (bind_ordinal(ast, &number)) return &binder->scope->select->items[number - 1];
+    if (ast->kind != AST_EXPR_COLUMN) return NULL;
+    const int32_t item = bind_named_item(binder, binder->scope, ast->column.column, &count);
+    return item < 0 ? NULL : &binder->scope->select->items[item];
 }
 
-/* MySQL rolls up two aliases of one expression one after the other. Here both read the same slot,
- * so the second would keep its value in a row where MySQL has NULL. */
-static enum status check_rollup_aliases(struct binder *binder, const struct ast_select *ast,
-                                        const struct bound_select *select) {
-    struct slice *names = arena_array(binder->arena, struct slice, select->group_count);
+/* ROLLUP takes two aliases of one expression one after the other. If the next key names the second,
+ * both become an expression with the same value that matches no other key. */
+static enum status separate_rollup_alias(struct binder *binder, const struct ast_orders *keys,
+                                         struct expr **key) {
+    const struct bound_select *select = binder->scope->select;
+    struct bound_item *item = key_item(binder, keys->items[select->group_count].expr);
+    if (item == NULL || !expr_same_structure(item->expr, *key)) return STATUS_OK;
     for (uint32_t i = 0; i < select->group_count; i++) {
-        const bool is_null = select->group[i]->type.kind == COLUMN_NULL;
-        names[i] = is_null ? SLICE_EMPTY : key_item_name(binder, ast->group_by.items[i].expr);
-        for (uint32_t k = 0; k < i && names[i].size > 0; k++) {
-            if (names[k].size == 0 || slice_equal_nocase(names[k], names[i])) continue;
-            bind_count(binder, select->group[i]->size);
-            if (expr_same_structure(select->group[k], select->group[i]))
-                return diagnostics_unsupported(
-                    binder->diagnostics,
-                    "two aliases of one expression in GROUP BY .. WITH ROLLUP");
-        }
-        enum status status = bind_yield(binder);
-        if (status != STATUS_OK) return status;
+        bind_count(binder, (*key)->size);
+        if (!expr_same_structure(select->group[i], *key)) continue;
+        const struct bound_item *first = key_item(binder, keys->items[i].expr);
+        if (first == NULL || slice_equal_nocase(first->name, item->name)) break;
+        enum status status = bind_function(binder, "ANY_VALUE", &item->expr, 1, key);
+        (*key)->operation = (uint16_t)select->group_count;
+        item->expr = *key;
+        return status;
     }
     return STATUS_OK;
 }
@@ -428,10 +428,12 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
     for (uint32_t i = 0; i < count; i++) {
         struct expr *key;
         enum status status = bind_key(binder, ast->group_by.items[i].expr, select, &key);
+        if (status == STATUS_OK && ast->has_rollup)
+            status = separate_rollup_alias(binder, &ast->group_by, &key);
         if (status != STATUS_OK) return status;
         bind_qualify_group_key(binder, ast->group_by.items[i].expr);
-        move_key_subqueries(binder, select, key);
-        bool is_column = key->kind == EXPR_COLUMN;
+        bind_move_below_grouping(binder, select, key);
+        bool is_column = key->kind == EXPR_COLUMN && !is_of_outer_block(binder, key->slot);
         select->group[i] = key;
         select->group_slots[i] = is_column ? key->slot : bind_new_slot(binder);
         if (is_column && key->eval != expr_eval_slot) { /* Group a TIMESTAMP by its UTC value. */
@@ -442,7 +444,7 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
         }
         select->group_count = i + 1;
     }
-    return ast->has_rollup ? check_rollup_aliases(binder, ast, select) : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* ---- ORDER BY (BIND-SELECT-1) ---- */
@@ -492,9 +494,9 @@ static bool is_item_slot(const struct bound_select *select, uint32_t slot) {
  * requires that of an ORDER BY key. */
 static bool follows_from_items(struct binder *binder, const struct expr *expr) {
     const struct bound_select *select = binder->scope->select;
-    if (find_item(binder, expr) >= 0) return true;
-    if (expr->kind == EXPR_COLUMN) return false;
-    if (expr->kind == EXPR_SLOT && expr->subquery == NULL) return false;
+    if (find_item(binder, expr) >= 0 || expr_is_call_of(expr, "ANY_VALUE")) return true;
+    if (expr->kind == EXPR_COLUMN || (expr->kind == EXPR_SLOT && expr->subquery == NULL))
+        return is_of_outer_block(binder, expr->slot);
     const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
     for (uint32_t i = 0; subquery != NULL && i < subquery->outer_slot_count; i++) {
         uint32_t slot = subquery->outer_slots[i];
@@ -505,6 +507,13 @@ static bool follows_from_items(struct binder *binder, const struct expr *expr) {
         if (!follows_from_items(binder, expr->args[i])) return false;
     }
     return true;
+}
+
+/* Returns whether the select list has all group keys, so that DISTINCT removes no row. */
+static bool selects_all_keys(struct binder *binder, const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->group_count; i++)
+        if (find_item(binder, select->group[i]) < 0) return false;
+    return select->group_count > 0 && !select->has_rollup;
 }
 
 static enum status report_not_distinct(struct binder *binder, uint32_t number,
@@ -539,12 +548,16 @@ static int32_t utc_item_of(struct binder *binder, struct bound_select *select, i
 }
 
 /* Finds or adds the select item for each ORDER BY key. items[i] is -1 for a key that cannot affect
- * the order: a constant, or any key of a query with a single group. In such a query a key is still
- * computed if it has a subquery or the block has window functions. */
+ * the order: a constant, or any key of a query with a single group or an unused order. In such a
+ * query a key is still computed if it has a subquery or the block has window functions. */
 static enum status bind_order_items(struct binder *binder, const struct ast_orders *ast,
-                                    struct bound_select *select, int32_t *items) {
+                                    const struct select_context *context, int32_t *items) {
+    struct bound_select *select = binder->scope->select;
     binder->scope->clause = CLAUSE_ORDER;
     binder->scope->allows_aggregates = 1;
+    bool is_checked = select->is_distinct &&
+                      (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0 &&
+                      !selects_all_keys(binder, select);
     bool is_one_group = select->group_count == 0 && select->aggregate_count > 0;
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct ast_expr *by = ast->items[i].expr;
@@ -559,14 +572,14 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
             return diagnostics_error(binder->diagnostics, ER_AGGREGATE_ORDER_NON_AGG_QUERY,
                                      (unsigned)i + 1);
         bool is_computed = (expr->flags & EXPR_HAS_SUBQUERY) != 0 || select->window_call_count > 0;
-        if (expr->kind == EXPR_CONSTANT || (is_one_group && !is_computed)) continue;
+        if (expr->kind == EXPR_CONSTANT ||
+            ((is_one_group || context->is_order_unused) && !is_computed))
+            continue;
         bool is_plain =
             !select->is_distinct && select->group_count == 0 && select->aggregate_count == 0;
         if (is_plain) expr = bind_indexed_for(binder, expr, expr);
         items[i] = find_item(binder, expr);
         if (items[i] >= 0) continue;
-        bool is_checked =
-            select->is_distinct && (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
         if (is_checked && !follows_from_items(binder, expr))
             return report_not_distinct(binder, i + 1, by);
         items[i] = add_hidden_item(binder, select, expr);
@@ -736,7 +749,7 @@ static void move_chained_subqueries(struct binder *binder, struct bound_select *
     for (uint32_t i = scope->chained_count; i > 0; i--) {
         bind_count(binder, select->row_subquery_count);
         if (is_read_by_row_subquery(select, scope->chained[i - 1]->slot))
-            move_key_subqueries(binder, select, scope->chained[i - 1]);
+            bind_move_below_grouping(binder, select, scope->chained[i - 1]);
     }
     if (scope->chained_count > 0 && select->row_subquery_count > 1)
         qsort(select->row_subqueries, select->row_subquery_count, sizeof *select->row_subqueries,
@@ -769,7 +782,7 @@ static enum status bind_block(struct binder *binder, const struct select_context
         relevance = bind_match_order(binder, context->ast, select);
     if (relevance != NULL) orders = relevance;
     int32_t *order_items = arena_array(binder->arena, int32_t, orders->count);
-    if (status == STATUS_OK) status = bind_order_items(binder, orders, select, order_items);
+    if (status == STATUS_OK) status = bind_order_items(binder, orders, context, order_items);
     for (uint32_t i = 0; context->locks != NULL && i < context->locks->count; i++) {
         if (status == STATUS_OK) status = bind_lock(binder, &context->locks->items[i]);
     }
@@ -791,6 +804,7 @@ enum status bind_select(struct binder *binder, const struct select_context *cont
     binder->select_depth++;
     struct bound_select *select = arena_new(binder->arena, struct bound_select);
     scope_open(binder, &scope, context->at->outer);
+    scope.level++;
     scope.select = select;
     scope.subquery = context->at->owner;
     scope.query = context->query;

@@ -549,6 +549,7 @@ static enum status add_where(struct binder *binder, const struct merged_view *vi
     scope.parent = binder->scope;
     scope.select = again;
     scope.clause = CLAUSE_WHERE;
+    scope.allows_aggregates = 0;
     binder->scope = &scope;
     enum status status = bind_condition(binder, view->where, &again->where, &again->where_count);
     scope_close(binder, &scope);

@@ -505,7 +505,7 @@ static enum status insert_selected_row(struct insertion *insertion,
     return finish_row(insertion);
 }
 
-static enum status insert_selected(struct insertion *insertion) {
+static enum status insert_selected(struct insertion *insertion, uint64_t *found_rows_out) {
     struct execution *execution = insertion->execution;
     const struct plan_query *query = execution->context->plan->query;
     struct stage *root;
@@ -515,7 +515,8 @@ static enum status insert_selected(struct insertion *insertion) {
         if (status == STATUS_OK) status = after_row(insertion);
         exec_free_temporaries(execution);
     }
-    return status == STATUS_END ? STATUS_OK : status;
+    *found_rows_out = insertion->row_at;
+    return status == STATUS_END ? exec_found_rows(execution, found_rows_out) : status;
 }
 
 /* ---- the statement ---- */
@@ -607,8 +608,8 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     insertion_open(&insertion, execution);
     enum status status = insertion_group_open(&insertion);
     if (status != STATUS_OK) return status;
-    status =
-        insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
+    status = insertion.plan->query != NULL ? insert_selected(&insertion, &result->found_rows)
+                                           : insert_listed(&insertion);
     /* If the last batch is the whole statement, its request may also carry the commit. */
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&

@@ -470,6 +470,7 @@ static void modification_result(const struct modification *modification,
     }
     bool counts_found = (execution->context->capabilities & CLIENT_FOUND_ROWS) != 0;
     result->affected_rows = counts_found ? modification->matched : modification->changed;
+    result->found_rows = modification->matched;
     result->info = slice_of_text(arena_printf(
         execution->arena, "Rows matched: %llu  Changed: %llu  Warnings: %u",
         (unsigned long long)modification->matched, (unsigned long long)modification->changed,

@@ -437,9 +437,8 @@ static enum status send_query(struct execution *execution, struct exec_result *r
         status = send_result(execution, root, result);
     else
         send_columns(execution, result);
-    bool is_counted = execution->found_rows != UINT64_MAX;
-    result->found_rows = is_counted ? execution->found_rows : result->rows_sent;
-    return status;
+    result->found_rows = result->rows_sent;
+    return status == STATUS_OK ? exec_found_rows(execution, &result->found_rows) : status;
 }
 
 static void count_reads(struct exec_counts *counts, const struct plan_reads *reads) {
@@ -461,8 +460,7 @@ enum status execution_open(struct execution *execution, struct exec_context *con
                                     .eval_arena = context->eval->arena,
                                     .holds = &execution->own_holds,
                                     .stack_floor = stack_floor(context->waiter),
-                                    .since_yield = turn_start(plan),
-                                    .found_rows = UINT64_MAX};
+                                    .since_yield = turn_start(plan)};
     execution->slots =
         arena_alloc_zeroed(context->arena, (plan->slot_count + 1) * sizeof(struct value));
     execution->stages =

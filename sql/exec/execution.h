@@ -36,7 +36,6 @@ struct execution {
     struct holds own_holds;
     uintptr_t stack_floor;
     uint32_t since_yield; /* rows since the last exec_yield_slow */
-    uint64_t found_rows;  /* the result of SQL_CALC_FOUND_ROWS; UINT64_MAX if not counted */
     /* The position of the arena of temporary values after its last reset. Most rows allocate
      * nothing, and exec_free_temporaries then returns at once. */
     const uint8_t *forgotten_at;
@@ -174,6 +173,9 @@ MUST_USE enum status exec_join_passes(struct execution *execution, const struct 
  * is `absent`. */
 MUST_USE enum status exec_count(struct execution *execution, const struct expr *expr,
                                 uint64_t absent, uint64_t *count_out);
+/* Turns *count, the rows that the statement's query has returned, into the value of FOUND_ROWS().
+ * That includes the rows before the OFFSET, and with SQL_CALC_FOUND_ROWS those after the LIMIT. */
+MUST_USE enum status exec_found_rows(struct execution *execution, uint64_t *count);
 
 /* Evaluates and encodes the parameters of an UPDATE or DELETE that runs in the shards. Returns
  * STATUS_UNSUPPORTED if they are too large for a message. */

@@ -153,7 +153,7 @@ struct stage *exec_project_open(struct execution *execution, const struct plan_n
 struct limit_stage {
     struct stage stage;
     uint64_t limit, offset, given, seen;
-    bool is_started;
+    bool is_started, is_drained;
 };
 
 /* Reads the input's next row. A locking read is first told that only `wanted` more rows are needed.
@@ -193,7 +193,7 @@ static enum status limit_count_all(struct limit_stage *self, struct execution *e
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
-    if (status == STATUS_END) execution->found_rows = self->seen;
+    self->is_drained = true;
     return status;
 }
 
@@ -208,8 +208,21 @@ static enum status limit_next(struct stage *stage, struct execution *execution) 
         self->given++;
         self->seen++;
     }
-    if (status == STATUS_END && stage->node->limit.counts_all) execution->found_rows = self->seen;
+    self->is_drained = status == STATUS_END;
     return status;
+}
+
+enum status exec_found_rows(struct execution *execution, uint64_t *count) {
+    const struct plan *plan = execution->context->plan;
+    if (plan->query->bound->offset == NULL && !plan->bound->counts_found_rows) return STATUS_OK;
+    const struct plan_node *node = plan->query->root;
+    while (node != NULL && node->kind != PLAN_LIMIT) node = node->input;
+    if (node == NULL) return STATUS_OK;
+    struct limit_stage *self = (struct limit_stage *)execution->stages[node->number];
+    const bool is_cut_short = node->limit.counts_all && !self->is_drained; /* sql_select_limit */
+    const enum status status = is_cut_short ? limit_count_all(self, execution) : STATUS_END;
+    *count = self->seen;
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static void limit_rewind(struct stage *stage, struct execution *execution) {

@@ -329,6 +329,10 @@ void expr_slots(const struct expr *expr, uint64_t *set);
 /* Returns the type to which a cast converts values. The precision of an implicit cast's type is
  * only metadata, and values are not truncated to it. */
 struct column_type expr_cast_target(const struct expr *cast);
+/* These return whether an expression is NULL, and whether a condition cannot be true, when all
+ * slots of this bit set are NULL (null_rejected.c). */
+bool expr_is_null_with(const struct expr *expr, const uint64_t *slots);
+bool expr_rejects_null(const struct expr *expr, const uint64_t *slots);
 /* These return whether the expression reads or assigns a user variable, and whether it assigns one.
  */
 bool expr_has_variable(const struct expr *expr);

@@ -32,6 +32,7 @@ sources = files(
     'locale.c',
     'match.c',
     'match_rank.c',
+    'null_rejected.c',
     'operand.c',
     'program.c',
     'timezone.c',

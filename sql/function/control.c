@@ -160,8 +160,8 @@ static enum status eval_grouping(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     struct value level;
     int64_t bits = 0;
-    bool is_above = expr->args[0]->kind == EXPR_SLOT && expr->arg_count > 1;
-    if (!is_above) return diagnostics_error(context->diagnostics, ER_INVALID_GROUP_FUNC_USE);
+    if (expr->operation == 0)
+        return diagnostics_error(context->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     enum status status = expr_eval(expr->args[0], context, &level);
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         bits = bits << 1 | (expr->args[i]->value.i >= level.i);

@@ -104,7 +104,7 @@ static bool rejects_null_extension(struct planner *planner, const struct conditi
     join_slots_of_from(planner, side, slots);
     bool refuses = false;
     for (uint32_t i = 0; i < conditions->count && !refuses; i++)
-        refuses = plan_rejects_null(conditions->items[i].expr, slots);
+        refuses = expr_rejects_null(conditions->items[i].expr, slots);
     refuses = refuses && rule_is_on(planner, RULE_OUTER_TO_INNER);
     if (refuses) rule_fired(planner, RULE_OUTER_TO_INNER);
     return refuses;
@@ -399,10 +399,11 @@ static enum status relation_rows(const struct joining *joining,
     return status;
 }
 
-/* Returns whether the hint NO_BNL forbids a hash join with this relation. */
+/* Returns whether the hint NO_BNL forbids a hash join with this relation. It does not for a
+ * materialized table, because the hash table stands for the index that MySQL would build on it. */
 static bool takes_no_hash(const struct join_relation *relation) {
-    return relation->from != NULL && relation->from->kind == FROM_TABLE &&
-           (relation->from->table->rules_off & HINT_RULE_HASH_TABLES) != 0;
+    const struct bound_table *table = join_relation_table(relation);
+    return table != NULL && (table->rules_off & HINT_RULE_HASH_TABLES) != 0;
 }
 
 /* Gives the join all pending conditions that can be evaluated once both sides have a row. */

@@ -40,7 +40,6 @@ sources = files(
     'rewrite/in_to_semijoin.c',
     'rewrite/merge.c',
     'rewrite/redundant_sort.c',
-    'rewrite/null_rejected.c',
     'rewrite/prune.c',
     'rule.c',
     'sample.c',

@@ -223,13 +223,21 @@ static bool order_by_index(struct planner *planner, struct plan_node *root,
     return scan != NULL && plan_scan_in_order(planner, scan, query, select);
 }
 
+bool plan_counts_found_rows(const struct planner *planner, const struct bound_query *query) {
+    const struct bound_statement *bound = planner->input->bound;
+    if (!bound->counts_found_rows || bound->kind == BOUND_MODIFY) return false;
+    const struct bound_query *top =
+        bound->kind == BOUND_QUERY ? bound->query : bound->insert->query;
+    return top != NULL && top->arms == query->arms;
+}
+
 static void push_limit(struct plan_node *root, const struct bound_query *query,
                        const struct bound_select *select) {
     struct plan_scan *scan = plan_ordering_scan(root, select);
     const struct plan_node *below = root;
     while (below->kind == PLAN_PROJECT) below = below->input;
-    bool is_plain = scan != NULL && !scan->is_gathered && scan->filter_count == 0 &&
-                    below->kind == PLAN_SCAN && (select->options & AST_SELECT_CALC_FOUND_ROWS) == 0;
+    bool is_plain =
+        scan != NULL && !scan->is_gathered && scan->filter_count == 0 && below->kind == PLAN_SCAN;
     if (!is_plain) return;
     scan->limit = query->limit;
     scan->offset_in_limit = query->offset;
@@ -269,18 +277,11 @@ static bool sort_can_deduplicate(const struct plan_node *root, const struct boun
     return true;
 }
 
-/* Returns whether the query has SQL_CALC_FOUND_ROWS. In a UNION, the option stands in the first
- * SELECT. */
-static bool counts_found_rows(const struct bound_query *query, const struct bound_select *select) {
-    if (select == NULL && query->arm_count > 0) select = query->arms[0].select;
-    return select != NULL && (select->options & AST_SELECT_CALC_FOUND_ROWS) != 0;
-}
-
 static struct plan_node *sort_make(struct planner *planner, struct plan_node *root,
                                    const struct bound_query *query,
                                    const struct bound_select *select) {
     bool is_distinct = sort_can_deduplicate(root, query);
-    bool counts_all = counts_found_rows(query, select);
+    bool counts_all = plan_counts_found_rows(planner, query);
     struct plan_node *sort = node_new(planner, PLAN_SORT, is_distinct ? root->input : root);
     sort->sort.order = query->order;
     sort->sort.order_count = query->order_count;
@@ -357,10 +358,10 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
                                       const struct bound_query *query,
                                       const struct bound_select *select,
                                       const struct plan_node *late) {
-    bool counts_all = counts_found_rows(query, select);
+    bool counts_all = plan_counts_found_rows(planner, query);
     bool sorts = query->order_count > 0 && !order_by_index(planner, root, query, select) &&
                  !plan_windows_order(root, query, select);
-    if (query->limit != NULL && !sorts) push_limit(root, query, select);
+    if (query->limit != NULL && !sorts && !counts_all) push_limit(root, query, select);
     if (sorts) root = sort_make(planner, root, query, select);
     if (sorts && planner->modify == NULL && late == NULL) sort_keep_items(planner, root, query);
     if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;

@@ -16,6 +16,7 @@
 #include "base/grow.h"
 #include "base/work_budget.h"
 #include "sql/common/stack.h"
+#include "sql/expr/node.h"
 
 #define PLAN_DEPTH_MAX  4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
 #define NODE_WORK       512
@@ -124,6 +125,15 @@ uint64_t *node_slots(struct planner *planner, const struct plan_node *node) {
 }
 
 /* ---- conditions ---- */
+
+struct expr *plan_make_is_null(struct planner *planner, struct expr *value) {
+    struct expr *test = expr_new(planner->arena, EXPR_IS_NULL, 1);
+    test->args[0] = value;
+    test->type = column_type_bigint(0);
+    test->coercibility = COERCE_NUMERIC;
+    expr_inherit(test);
+    return test;
+}
 
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr) {
     expr = plan_merged_expr(planner, expr);

@@ -317,12 +317,6 @@ bool plan_may_lock(const struct planner *planner, const struct bound_table *tabl
 /* Returns the expression `value IS NULL`. */
 struct expr *plan_make_is_null(struct planner *planner, struct expr *value);
 
-/* Returns whether the condition cannot be true when all of these slots are NULL
- * (rewrite/null_rejected.c). */
-bool plan_rejects_null(const struct expr *expr, const uint64_t *slots);
-/* Returns whether the expression is certainly NULL when all of these slots are NULL. */
-bool plan_is_null_with(const struct expr *expr, const uint64_t *slots);
-
 /* Constant propagation: where a condition says that a column equals a constant, substitutes the
  * constant in the other conditions (rewrite/constant.c). */
 void plan_propagate_constants(struct planner *planner, struct conditions *where);
@@ -691,6 +685,8 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
  * for that. Returns false if a sort is needed. */
 bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select);
+/* Returns whether SQL_CALC_FOUND_ROWS applies to this query, so that it must produce all rows. */
+bool plan_counts_found_rows(const struct planner *planner, const struct bound_query *query);
 /* Marks the node, and the nodes that stream rows into it, as likely to be stopped early. They then
  * start with small batches. */
 void plan_mark_may_stop_early(struct plan_node *node);

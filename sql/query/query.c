@@ -177,6 +177,12 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
     }
 }
 
+/* As in MySQL, SELECT, INSERT .. SELECT and UPDATE set FOUND_ROWS(). */
+static bool sets_found_rows(const struct query *query, const struct plan *plan) {
+    if (query->is_expression || query->is_explained) return false;
+    return plan->kind == BOUND_MODIFY ? !plan->bound->modify->is_delete : plan->query != NULL;
+}
+
 static void result_keep(struct attempt *attempt, const struct eval_context *eval) {
     struct session *session = attempt->session;
     const struct exec_result *result = &attempt->result;
@@ -186,7 +192,7 @@ static void result_keep(struct attempt *attempt, const struct eval_context *eval
     session->frame->answer->last_insert_id = result->last_insert_id;
     session->frame->answer->info = result->info;
     insert_id_keep(attempt, eval);
-    if (attempt->entry->plan->kind == BOUND_QUERY)
+    if (sets_found_rows(attempt->query, attempt->entry->plan))
         session->frame->recall->found_rows = result->found_rows;
 }
 

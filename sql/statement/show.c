@@ -329,6 +329,7 @@ struct result_column show_result_column(const struct table_definition *definitio
 
 static enum status send_row(void *context, const struct value *values) {
     const struct show *show = context;
+    show->session->frame->recall->found_rows++;
     return answer_row(show->session, values, show->list->column_count);
 }
 
@@ -340,6 +341,7 @@ static enum status run_plain(struct show *show) {
         arena_array(show->session->frame->arena, struct result_column, count);
     for (uint32_t i = 0; i < count; i++) columns[i] = show_result_column(definition, i);
     answer_columns(show->session, columns, count);
+    show->session->frame->recall->found_rows = 0;
     return projection_rows(&projection);
 }
 

@@ -46,7 +46,7 @@ static bool is_null_of_nothing(struct planner *planner, const struct bound_selec
         if (!is_null) return false;
         slots_set(slots, select->aggregates[i].slot);
     }
-    return plan_is_null_with(select->items[0].expr, slots);
+    return expr_is_null_with(select->items[0].expr, slots);
 }
 
 static const struct bound_select *aggregate_block(struct planner *planner,
@@ -172,7 +172,7 @@ static bool rejects_null(struct planner *planner, const struct conditions *where
     uint64_t *slots = slots_new(planner);
     slots_set(slots, subquery->slot);
     for (uint32_t i = 0; i < where->count; i++)
-        if (!where->items[i].is_used && plan_rejects_null(where->items[i].expr, slots)) return true;
+        if (!where->items[i].is_used && expr_rejects_null(where->items[i].expr, slots)) return true;
     return false;
 }
 

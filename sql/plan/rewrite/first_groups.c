@@ -67,10 +67,9 @@ struct first_groups *plan_first_groups_begin(struct planner *planner,
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (query->limit == NULL || select == NULL || select->from == NULL) return NULL;
     if (!has_shape(planner, select)) return NULL;
-    bool is_fit = select->window_call_count == 0 &&
-                  (select->options & AST_SELECT_CALC_FOUND_ROWS) == 0 && is_repeatable(select) &&
-                  !planner->input->bound->has_routine && planner->modify == NULL &&
-                  rule_is_on(planner, RULE_EARLY_LIMIT);
+    bool is_fit = select->window_call_count == 0 && !plan_counts_found_rows(planner, query) &&
+                  is_repeatable(select) && !planner->input->bound->has_routine &&
+                  planner->modify == NULL && rule_is_on(planner, RULE_EARLY_LIMIT);
     if (!is_fit || plan_limit_rows(planner, query) == INFINITY) return NULL;
     struct first_groups *groups = arena_new(planner->arena, struct first_groups);
     *groups = (struct first_groups){.query = query, .select = select};

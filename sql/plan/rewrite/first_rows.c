@@ -74,8 +74,7 @@ double plan_limit_rows(struct planner *planner, const struct bound_query *query)
  * list has no side effects. */
 static bool keeps_rows(const struct bound_select *select) {
     bool is_plain = select->from != NULL && !select->is_grouped && !select->is_distinct &&
-                    select->having_count == 0 && select->window_call_count == 0 &&
-                    (select->options & AST_SELECT_CALC_FOUND_ROWS) == 0;
+                    select->having_count == 0 && select->window_call_count == 0;
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count && is_plain; i++)
         is_plain = (select->items[i].expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) == 0;
     return is_plain;
@@ -85,7 +84,9 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     planner->limited = NULL;
     if (query->limit == NULL || select == NULL || planner->modify != NULL) return;
-    if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select)) return;
+    if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select) ||
+        plan_counts_found_rows(planner, query))
+        return;
     bool is_alone = select->table_count == 1 && select->row_subquery_count == 0;
     /* With one base table and no subquery there is no later step to move the LIMIT below.
      * plan/order.c pushes it into the scan. */

@@ -1,23 +1,13 @@
-/* rewrite/null_rejected.c: decides whether a condition is null-rejecting.
+/* null_rejected.c: decides whether a condition is null-rejecting.
  *
  * A condition is null-rejecting for some columns if it cannot be true when all of them are NULL.
  * Such a condition above an outer join turns it into an inner join (Galindo-Legaria and Rosenthal,
  * "Outerjoin Simplification and Reordering for Query Optimization", TODS 1997).
  *
- * Most operators return NULL if an operand is NULL. AND, OR and IS NOT NULL have rules of their
+ * Most operators return NULL if an operand is NULL. AND, OR and the IS tests have rules of their
  * own. For anything else, including function calls, the answer is false, which is always safe.
  */
 #include "sql/expr/node.h"
-#include "sql/plan/private.h"
-
-struct expr *plan_make_is_null(struct planner *planner, struct expr *value) {
-    struct expr *test = expr_new(planner->arena, EXPR_IS_NULL, 1);
-    test->args[0] = value;
-    test->type = column_type_bigint(0);
-    test->coercibility = COERCE_NUMERIC;
-    expr_inherit(test);
-    return test;
-}
 
 static bool reads(const struct expr *expr, const uint64_t *slots) {
     return (slots[expr->slot / 64] >> expr->slot % 64 & 1) != 0;
@@ -25,13 +15,13 @@ static bool reads(const struct expr *expr, const uint64_t *slots) {
 
 static bool any_is_null(const struct expr *expr, const uint64_t *slots);
 
-bool plan_is_null_with(const struct expr *expr, const uint64_t *slots) {
+bool expr_is_null_with(const struct expr *expr, const uint64_t *slots) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_COLUMN:
     case EXPR_SLOT: return reads(expr, slots);
     case EXPR_COMPARE: return expr->operation != PROGRAM_NULL_SAFE_EQ && any_is_null(expr, slots);
     case EXPR_IN:
-    case EXPR_BETWEEN: return plan_is_null_with(expr->args[0], slots);
+    case EXPR_BETWEEN: return expr_is_null_with(expr->args[0], slots);
     case EXPR_LIKE:
     case EXPR_XOR:
     case EXPR_NOT:
@@ -45,28 +35,31 @@ bool plan_is_null_with(const struct expr *expr, const uint64_t *slots) {
 
 static bool any_is_null(const struct expr *expr, const uint64_t *slots) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (plan_is_null_with(expr->args[i], slots)) return true;
+        if (expr_is_null_with(expr->args[i], slots)) return true;
     return false;
 }
 
 static bool all_are_rejected(const struct expr *expr, const uint64_t *slots) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (!plan_rejects_null(expr->args[i], slots)) return false;
+        if (!expr_rejects_null(expr->args[i], slots)) return false;
     return true;
 }
 
 static bool any_is_rejected(const struct expr *expr, const uint64_t *slots) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (plan_rejects_null(expr->args[i], slots)) return true;
+        if (expr_rejects_null(expr->args[i], slots)) return true;
     return false;
 }
 
-bool plan_rejects_null(const struct expr *expr, const uint64_t *slots) {
+bool expr_rejects_null(const struct expr *expr, const uint64_t *slots) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_AND: return any_is_rejected(expr, slots);
     case EXPR_OR: return all_are_rejected(expr, slots);
     case EXPR_IS_NULL:
-        return (expr->flags & EXPR_IS_NEGATED) != 0 && plan_is_null_with(expr->args[0], slots);
-    default: return plan_is_null_with(expr, slots);
+        return (expr->flags & EXPR_IS_NEGATED) != 0 && expr_is_null_with(expr->args[0], slots);
+    case EXPR_IS_TRUE:
+    case EXPR_IS_FALSE:
+        return (expr->flags & EXPR_IS_NEGATED) == 0 && expr_is_null_with(expr->args[0], slots);
+    default: return expr_is_null_with(expr, slots);
     }
 }
