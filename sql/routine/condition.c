@@ -298,23 +298,31 @@ static enum status run_signal(struct routine_run *run) {
 
 /* ---- GET DIAGNOSTICS ---- */
 
-static struct value item_value(const struct condition *condition, enum ast_condition_item item) {
+/* The items are utf8mb3, but a message may quote any bytes. Those that do not fit become '?'. */
+static struct value text_value(struct arena *arena, struct slice text) {
+    struct slice fitted;
+    (void)!charset_convert(CHARSET_UTF8MB4, CHARSET_UTF8MB3, text, arena, &fitted);
+    return value_of_system_text(fitted);
+}
+
+static struct value item_value(struct arena *arena, const struct condition *condition,
+                               enum ast_condition_item item) {
     for (struct reader items = reader_of(condition->items); reader_left(&items) > 0;) {
         const struct slice stored = item_take(&items);
         if (stored.data[0] == item)
-            return value_of_system_text(slice_part(stored, ITEM_HEADER_BYTES, stored.size));
+            return text_value(arena, slice_part(stored, ITEM_HEADER_BYTES, stored.size));
     }
     bool is_ours = condition->number >= ER_NO;
     switch ((int)item) {
-    case AST_ITEM_MESSAGE_TEXT: return value_of_system_text(condition->message);
+    case AST_ITEM_MESSAGE_TEXT: return text_value(arena, condition->message);
     case AST_ITEM_MYSQL_ERRNO: return value_of_uint(condition->number);
     case AST_ITEM_RETURNED_SQLSTATE:
-        return value_of_system_text(slice_of((const uint8_t *)condition->sqlstate, 5));
+        return text_value(arena, slice_of((const uint8_t *)condition->sqlstate, 5));
     case AST_ITEM_CLASS_ORIGIN:
     case AST_ITEM_SUBCLASS_ORIGIN:
-        return value_of_system_text(is_ours ? SLICE_LITERAL("ISO 9075") : SLICE_EMPTY);
+        return text_value(arena, is_ours ? SLICE_LITERAL("ISO 9075") : SLICE_EMPTY);
     }
-    return value_of_system_text(SLICE_EMPTY);
+    return text_value(arena, SLICE_EMPTY);
 }
 
 /* Finds the condition that GET DIAGNOSTICS CONDITION n refers to. If there is none, it sets *out to
@@ -336,6 +344,7 @@ static enum status run_diagnostics(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     const struct diagnostics *from = step->is_stacked ? handled_now(run) : &run->diagnostics;
     const struct condition *condition = NULL;
+    struct arena *arena = run->session->frame->arena;
     enum status status = STATUS_OK;
     if (from == NULL)
         return diagnostics_error(&run->diagnostics, ER_GET_STACKED_DA_WITHOUT_ACTIVE_HANDLER);
@@ -345,7 +354,7 @@ static enum status run_diagnostics(struct routine_run *run) {
     }
     for (uint32_t i = 0; i < step->items.count && status == STATUS_OK; i++) {
         const struct ast_diagnostics_item *item = &step->items.items[i];
-        struct value value = condition != NULL ? item_value(condition, item->item)
+        struct value value = condition != NULL ? item_value(arena, condition, item->item)
                              : item->item == AST_ITEM_NUMBER
                                  ? value_of_uint(from->count)
                                  : value_of_int(run->session->frame->recall->row_count);
