@@ -228,9 +228,6 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
         }
         members[i] = column_member_from_utf8(type->collation, arena_copy(source->arena, name),
                                              source->arena);
-        const size_t chars = charset_length(collation_charset(type->collation)->id, members[i]);
-        if (chars > CHAR_LENGTH_MAX && source->name[0] != '\0')
-            return diagnostics_error(source->diagnostics, ER_TOO_LONG_SET_ENUM_VALUE, source->name);
         if (member_is_new(members, i, places, place_count)) continue;
         if (!source->is_lenient)
             return diagnostics_error(source->diagnostics, ER_DUPLICATED_VALUE_IN_TYPE, source->name,

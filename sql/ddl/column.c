@@ -258,6 +258,20 @@ static void warn_of_number(struct ddl_table *table, const struct ast_type *ast,
         warn_deprecated(table, "UNSIGNED for decimal and floating point data types");
 }
 
+static enum status check_lengths(struct ddl_table *table, const struct ast_column *ast,
+                                 const struct column_type *type) {
+    if (ddl_was_accepted(table)) return STATUS_OK;
+    if (type->kind == COLUMN_YEAR && ast->type->has_length && ast->type->length != 4)
+        return diagnostics_error(table->diagnostics, ER_INVALID_YEAR_COLUMN_LENGTH);
+    for (uint32_t i = 0; i < type->member_count; i++)
+        if (type->members[i].size > CHAR_LENGTH_MAX &&
+            charset_length(collation_charset(type->collation)->id, type->members[i]) >
+                CHAR_LENGTH_MAX)
+            return diagnostics_error(table->diagnostics, ER_TOO_LONG_SET_ENUM_VALUE,
+                                     ddl_text(table, ast->name));
+    return STATUS_OK;
+}
+
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
     uint8_t hints = 0;
@@ -273,6 +287,7 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
         .default_collation = table->definition.collation,
         .is_strict = (table->session->settings->eval_mode & EVAL_STRICT) != 0};
     status = bind_column_type(ast, rules, table->arena, table->diagnostics, &out->type);
+    if (status == STATUS_OK) status = check_lengths(table, ast, &out->type);
     if (status == STATUS_OK && ast->has_srid)
         status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;
@@ -280,9 +295,6 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
     apply_session(table->session, ast, &out->type);
     ddl_warn_of_collation(table, out);
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;
-    if (out->type.kind == COLUMN_YEAR && ast->type->has_length && ast->type->length != 4 &&
-        !ddl_was_accepted(table))
-        return diagnostics_error(table->diagnostics, ER_INVALID_YEAR_COLUMN_LENGTH);
     if (!column_type_is_nullable(&out->type)) out->default_kind = DEFAULT_NONE;
     if (ast->default_value != NULL) {
         status = ddl_column_default(table, ast->default_value, out);
