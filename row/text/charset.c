@@ -444,9 +444,7 @@ struct slice collation_change_case(uint16_t id, struct slice text, enum letter_c
                                    struct arena *arena) {
     uint8_t charset = collation_charset(id)->id;
     if (charset == CHARSET_BINARY) return text;
-    const bool is_turkish =
-        charset == CHARSET_LATIN5 || collation_find(id)->tailoring == &old_turkish;
-    if (!is_turkish && ascii_size(text) == text.size) return ascii_change_case(text, to, arena);
+    if (ascii_size(text) == text.size) return ascii_change_case(text, to, arena);
     struct buffer buffer = buffer_of(arena);
     struct encoder encoder;
     encoder_open(&encoder, charset);
@@ -457,9 +455,6 @@ struct slice collation_change_case(uint16_t id, struct slice text, enum letter_c
         uint32_t code_point = char_at(charset, at, end, &size);
         uint32_t changed =
             to == LETTER_UPPER ? unicode_upper(code_point) : unicode_lower(code_point);
-        /* Turkish keeps the dot of i, and adds none to I. */
-        if (is_turkish && code_point == (to == LETTER_UPPER ? 'i' : 'I'))
-            changed = to == LETTER_UPPER ? 0x130 : 0x131;
         bool stray = size == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
         if (stray || changed == code_point || !char_encode(&encoder, changed, &buffer)) {
             buffer_append(&buffer, slice_of(at, size));

@@ -261,9 +261,9 @@ MUST_USE enum status collation_search_step(struct collation_search *search, size
 /* --- characters --- */
 
 enum letter_case { LETTER_UPPER, LETTER_LOWER };
-/* Converts a string to upper or lower case with ICU's simple mapping of each character, or the
- * Turkish one for *_turkish_ci. A binary string is not changed. The result is the input itself or
- * is allocated in `arena`. */
+/* Converts a string to upper or lower case with ICU's simple, locale-independent mapping of each
+ * character. A binary string is not changed. The result is the input itself or is allocated in
+ * `arena`. */
 struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
                                    struct arena *arena);
 /* Returns the number of characters in a string. Each ill-formed byte counts as one. */
