@@ -177,8 +177,9 @@ uint32_t bind_quotient_places(const struct binder *binder) {
 
 uint8_t bind_keep_places(const struct bound_query *query, uint32_t column) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    if (select == NULL || select->is_distinct || select->window_call_count > 0)
-        return PLACES_OF_TYPE;
+    if (select == NULL || select->window_call_count > 0) return PLACES_OF_TYPE;
+    const bool is_one_row = select->is_grouped && select->group_count == 0;
+    if (select->is_distinct && !is_one_row) return PLACES_OF_TYPE;
     struct bound_item *item = &select->items[column];
     item->expr = expr_unrounded(item->expr);
     return item->expr->places;

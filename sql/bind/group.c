@@ -317,7 +317,7 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
     bool has_known = false;
     inside.is_inside = 1;
     for (uint32_t i = 0; i < table->column_count; i++) {
-        const struct expr *item = select->items[i].expr;
+        const struct expr *item = expr_unrounded(select->items[i].expr);
         if (table->columns[i] == NULL || !has_bit(outer->slots, table->columns[i]->slot)) continue;
         has_known = true;
         if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT)
