@@ -150,7 +150,10 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
                           p[PART_MINUTE], p[PART_SECOND], scan.us};
     const bool lacks_century =
         scan.year_digits == 2 || (scan.year_digits == 1 && flags & TEMPORAL_STORED_BOUND);
-    if (lacks_century && temporal_pack(&t) != 0) t.year += t.year < 70 ? 2000 : 1900;
+    const bool is_zero = flags & TEMPORAL_STORED_BOUND
+                             ? scan.year_digits == 2 && temporal_date_of(temporal_pack(&t)) == 0
+                             : temporal_pack(&t) == 0;
+    if (lacks_century && !is_zero) t.year += t.year < 70 ? 2000 : 1900;
     int64_t packed = temporal_pack(&t);
     if (!temporal_date_legal(packed, flags) ||
         temporal_add_fraction(packed - scan.us, fraction_of(&scan, fsp, flags), &packed) !=

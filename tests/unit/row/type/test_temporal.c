@@ -138,6 +138,15 @@ Test(temporal, only_a_stored_bound_gives_a_year_of_one_digit_a_century) {
     cr_assert_eq(p.packed, date_time_of("2009-03-08"));
 }
 
+Test(temporal, a_stored_bound_with_a_zero_date_keeps_its_year) {
+    const struct slice timed = SLICE_LITERAL("00-00-00 01:00:00"), bare = SLICE_LITERAL("0-0-0");
+    struct temporal_parsed p;
+    cr_assert_eq(temporal_parse_date_time(timed, 0, TEMPORAL_STORED_BOUND, &p), STATUS_OK);
+    cr_assert_eq(temporal_unpack(p.packed).year, 0);
+    cr_assert_eq(temporal_parse_date_time(bare, 0, TEMPORAL_STORED_BOUND, &p), STATUS_OK);
+    cr_assert_eq(temporal_unpack(p.packed).year, 2000);
+}
+
 Test(temporal, time_zone_offsets_are_reported) {
     struct temporal_parsed p;
     enum status status =
