@@ -359,8 +359,9 @@ static struct bound_query *query_around(struct binder *binder, struct bound_quer
 static void cast_arm_column(struct binder *binder, struct bound_arm *arm, uint32_t column,
                             const struct column_target *target) {
     if (arm->query != NULL) {
-        /* ORDER BY with LIMIT must choose its rows by the values from before the cast. */
-        if (arm->query->order_count > 0 && arm->query->limit != NULL) {
+        /* ORDER BY with LIMIT must choose its rows by the values from before the cast. A
+         * recursive operand stays as it is, because a derived table is computed only once. */
+        if (!target->is_stored && arm->query->order_count > 0 && arm->query->limit != NULL) {
             struct expr *value = arm_column(binder, arm, column);
             if (cast_to_target(binder, value, target) == value) return;
             arm->query = query_around(binder, arm->query);
