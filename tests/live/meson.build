@@ -192,6 +192,7 @@ live_tests = {
     'sql/shard_joins': [],
     'sql/shard_key': [],
     'sql/spatial': [],
+    'sql/spatial_workers': [],
     'sql/writes': [],
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],
