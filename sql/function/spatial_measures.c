@@ -270,11 +270,7 @@ static enum status eval_box_relation(const struct expr *expr, struct eval_contex
     return spatial_status(&call);
 }
 
-#define PREDICATE(name, eval)                                                                      \
-    {                                                                                              \
-        name, FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,               \
-            resolve_predicate, eval, 0                                                             \
-    }
+#define PREDICATE(name, eval) SPATIAL_PREDICATE(name, 2, resolve_predicate, eval)
 
 static const struct function functions[] = {
     PREDICATE("MBRCONTAINS", eval_box_relation),

@@ -107,5 +107,10 @@ MUST_USE enum status spatial_resolve(struct function_call *call);
 /* The entry of a spatial function in a function list. As in MySQL, all of them are nullable. */
 #define SPATIAL_FUNCTION(name, args_min, args_max, resolve, eval)                                  \
     { name, FUNCTION_SCALAR, args_min, args_max, FUNCTION_ALWAYS_NULLABLE, resolve, eval, 0 }
+#define SPATIAL_PREDICATE(name, args, resolve, eval)                                               \
+    {                                                                                              \
+        name, FUNCTION_SCALAR, args, args, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,         \
+            resolve, eval, 0                                                                       \
+    }
 
 #endif
