@@ -5,6 +5,7 @@
  */
 #include "server/front/spatial_workers.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -34,6 +35,7 @@ struct spatial_workers {
     struct spatial_engine engine;
     struct loop *loop;
     uint64_t heap_bytes_max;
+    cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
     struct spatial_worker workers[WORKERS_MAX];
     struct list queue; /* of struct claim, at most one for each fiber */
 };
@@ -98,6 +100,7 @@ static enum status worker_start(struct spatial_workers *pool, struct spatial_wor
         close(fds[0]);
         return STATUS_UNAVAILABLE;
     }
+    (void)sched_setaffinity(worker->pid, sizeof pool->processors, pool->processors);
     loop_watch_open(&worker->watch, pool->loop, fds[0], on_ready);
     return STATUS_OK;
 }
@@ -196,6 +199,7 @@ struct spatial_engine *spatial_workers_open(struct loop *loop, uint64_t memory_b
     pool->engine.run_job = run_job;
     pool->loop = loop;
     pool->heap_bytes_max = MAX(memory_bytes / 2 / WORKERS_MAX, (uint64_t)HEAP_BYTES_MIN);
+    (void)sched_getaffinity(0, sizeof pool->processors, pool->processors);
     list_open(&pool->queue);
     return &pool->engine;
 }

@@ -64,6 +64,13 @@ def test_the_death_of_a_worker_fails_one_statement(server):
     assert start(server, SHORT)[1].result() == 8
 
 
+def test_a_worker_is_not_pinned_with_the_event_loop(server):
+    processors = os.sched_getaffinity(0)
+    os.sched_setaffinity(server.daemon, {min(processors)})
+    assert start(server, SHORT)[1].result() == 8
+    assert [os.sched_getaffinity(pid) for pid in workers(server)] == [processors]
+
+
 def test_the_memory_of_a_worker_is_limited(server):
     if "san.so" in Path(f"/proc/{server.daemon}/maps").read_text():
         pytest.skip("a sanitizer needs unlimited address space")
