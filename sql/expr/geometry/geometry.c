@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 
 /* Processing one point or edge (a step) is charged to the fiber's time slice like this many bytes
  * of string work (WAIT-7), because it may call trigonometric functions or format two numbers. */
@@ -43,10 +44,18 @@ bool geometry_step(struct geometry_work *work) {
 }
 
 void *geometry_allocate(struct geometry_work *work, size_t count, size_t item_bytes) {
-    if (arena_has_room(work->arena, count * item_bytes))
-        return arena_array_bytes(work->arena, count, item_bytes);
-    work->status = STATUS_FULL;
-    return NULL;
+    const size_t size = count * item_bytes;
+    if (!arena_has_room(work->arena, size)) {
+        work->status = STATUS_FULL;
+        return NULL;
+    }
+    if (size <= YIELDING_COPY_CHUNK_BYTES) return arena_array_bytes(work->arena, count, item_bytes);
+    uint8_t *bytes = arena_alloc(work->arena, size);
+    for (size_t at = 0; at < size; at += YIELDING_COPY_CHUNK_BYTES) {
+        memset(bytes + at, 0, MIN(size - at, YIELDING_COPY_CHUNK_BYTES));
+        waiter_yield(work->waiter);
+    }
+    return bytes;
 }
 
 enum status geometry_work_error(const struct geometry_work *work, struct diagnostics *diagnostics) {
