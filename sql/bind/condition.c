@@ -113,7 +113,8 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
     binder->predicate = ast;
     binder->is_predicate_negated = false;
     enum status status = bind_expr(binder, ast, &condition);
-    if (status == STATUS_OK) status = rewrite_is_null(binder, &condition);
+    if (status == STATUS_OK && binder->scope->clause != CLAUSE_ON)
+        status = rewrite_is_null(binder, &condition);
     if (status != STATUS_OK) return status;
     /* HAVING keeps its form, because its parts are matched with the expressions of GROUP BY. */
     if (binder->scope->clause != CLAUSE_HAVING)

@@ -342,8 +342,10 @@ static uint32_t flags_of(const struct expr *expr, const struct eval_context *con
     if (value->kind == VALUE_DATE || value->kind == VALUE_DATETIME)
         return lenient | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
-    return mode_of(expr) == CAST_EXPLICIT || (is_compared && value->kind == VALUE_STRING) ? flags
-                                                                                          : lenient;
+    /* Views and constraints of 0.9 may compare with a date such as '2020-01-00'. */
+    if (is_compared && value->kind == VALUE_STRING)
+        return lenient | (flags & TEMPORAL_NO_ZERO_DATE);
+    return mode_of(expr) == CAST_EXPLICIT ? flags : lenient;
 }
 
 static enum status convert(const struct expr *expr, const struct eval_context *context,
