@@ -112,7 +112,7 @@ void database_quota_exempt(struct cluster *cluster, const struct waiter *waiter)
 bool database_quota_divides_cpu(const struct cluster *cluster);
 /* Returns the cluster's own copy of the name if the database has a CPU quota, and otherwise an
  * empty slice. It is valid until the next cluster_step. */
-struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice database);
+struct slice database_quota_cpu_name(const struct cluster *cluster, struct slice name);
 /* Returns the share of the first database with a CPU quota whose tables the fiber has used, or else
  * that of `default_database`, or NULL. It is valid until the next cluster_step. */
 struct cpu_quota *database_quota_of_cpu(const struct cluster *cluster, const struct waiter *waiter,

@@ -93,7 +93,7 @@ struct insert_limit {
     uint32_t duration_ms; /* The limit lapses after this time, unless it is set again. */
 };
 /* Makes txn_write delay the writers that exceed the limit, so that the purge can catch up. */
-void cluster_limit_inserts(struct cluster *cluster, const struct insert_limit *limit);
+void cluster_limit_inserts(struct cluster *cluster, const struct insert_limit *wanted);
 
 struct expiry_counts {
     uint64_t replaced_rows; /* The expired rows that writers have deleted to take their keys. */

@@ -48,12 +48,13 @@ struct claim {
 
 /* ---- processes ---- */
 
-static void worker_reap(struct spatial_worker *worker) {
+/* If the process has yet to end, its closed socket brings the loop here again. */
+static void worker_reap(struct spatial_worker *worker, int wait_options) {
     const int fd = worker->watch.fd;
+    kill(worker->pid, SIGKILL);
+    if (waitpid(worker->pid, NULL, wait_options) == 0) return;
     loop_watch_close(&worker->watch);
     close(fd);
-    kill(worker->pid, SIGKILL);
-    (void)waitpid(worker->pid, NULL, 0);
     worker->pid = 0;
     worker->is_killed = false;
 }
@@ -69,7 +70,7 @@ static void on_ready(struct loop_watch *watch, enum loop_interest what) {
     if (worker->owner != NULL && !worker->is_killed)
         loop_watch_want(watch, LOOP_NOTHING);
     else if (socket_receive(watch->fd, unread, sizeof unread, &size) == STATUS_END)
-        worker_reap(worker);
+        worker_reap(worker, WNOHANG);
 }
 
 static int spawn(const struct spatial_workers *pool, int fd, pid_t *pid_out) {
@@ -207,6 +208,6 @@ struct spatial_engine *spatial_workers_open(struct loop *loop, uint64_t memory_b
 void spatial_workers_close(struct spatial_engine *engine) {
     struct spatial_workers *pool = CONTAINER_OF(engine, struct spatial_workers, engine);
     for (size_t i = 0; i < WORKERS_MAX; i++)
-        if (pool->workers[i].pid != 0) worker_reap(&pool->workers[i]);
+        if (pool->workers[i].pid != 0) worker_reap(&pool->workers[i], 0);
     free(pool);
 }

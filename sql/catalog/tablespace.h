@@ -76,7 +76,7 @@ bool tablespace_exists(struct session *session, struct slice name);
 struct slice tablespace_of_table(struct session *session, const struct table_definition *table);
 /* Prints statement `number` of those that create the entry again. There is one for each file, but
  * at least one. */
-struct slice tablespace_statement(const struct tablespace *tablespace, uint32_t number,
+struct slice tablespace_statement(const struct tablespace *entry, uint32_t number,
                                   struct arena *arena);
 
 #endif

@@ -247,8 +247,7 @@ static void warn_deprecated(struct ddl_table *table, const char *what) {
                           "%s is deprecated in MySQL", what);
 }
 
-static void warn_of_number(struct ddl_table *table, const struct ast_type *ast,
-                           enum column_kind kind) {
+static void warn_of_number(struct ddl_table *table, const struct ast_type *ast, uint8_t kind) {
     if (ast->is_zerofill) warn_deprecated(table, "The ZEROFILL attribute");
     if (column_kind_is_integer(kind) && ast->has_length)
         warn_deprecated(table, "Integer display width");

@@ -15,7 +15,7 @@
 #include "sql/session/encryption.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
-#define COMMENT_CHARS_MAX       1024 /* for a column or an index */
+#define INDEX_COMMENT_CHARS_MAX 1024 /* for a column or an index */
 
 /* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
@@ -80,7 +80,7 @@ static enum status apply_auto_id_cache(struct ddl_table *table, const struct ast
 enum status ddl_comment_fit(struct ddl_table *table, enum mysql_error error, struct slice owner,
                             struct slice *comment_io) {
     const bool is_of_table = error == ER_TOO_LONG_TABLE_COMMENT;
-    const unsigned long chars_max = is_of_table ? TABLE_COMMENT_CHARS_MAX : COMMENT_CHARS_MAX;
+    const unsigned long chars_max = is_of_table ? TABLE_COMMENT_CHARS_MAX : INDEX_COMMENT_CHARS_MAX;
     if (charset_length(CHARSET_UTF8MB4, *comment_io) > chars_max) {
         /* A cut could remove an option that is in force (NDB-COMMENT-2). */
         if ((table->session->settings->eval_mode & EVAL_STRICT) != 0 ||

@@ -52,7 +52,8 @@ static size_t bytes_affordable(const struct broadcast *broadcast,
     double rows = scan->path->rows;
     if (table->partitions != NULL) parts *= table->definition->partitioning->count;
     if (broadcast->is_probed) {
-        parts *= 1 + broadcast->keys.positions.count / PASS_KEYS_MAX;
+        const uint32_t pass_count = 1 + broadcast->keys.positions.count / PASS_KEYS_MAX;
+        parts *= pass_count;
         rows = broadcast->keys.positions.count * broadcast->plan->probe->scan.path->rows;
     }
     const double requests =

@@ -103,7 +103,7 @@ bool range_repair_is_needed(const struct shard *shard) {
 }
 
 static void repair_move(struct shard *shard, enum repair_state state) {
-    machine_move(&shard->range_repair->machine, state);
+    machine_move(&shard->range_repair->machine, (uint8_t)state);
     shard->range_repair->since_us = shard->store->now_us;
     if (state != APPLYING) arena_close(&shard->range_repair->reply_arena);
 }

@@ -148,8 +148,9 @@ void run_enqueue(const struct run *run, struct request *request) {
         wait_clock_switch(&request->waits, LISTED_WAIT_CPU, store->now_us + own_us);
     request->has_yielded |= !run->is_throttled || header->kind != MESSAGE_READ;
     const enum work_class work_class = request_is_long(request) ? run_work_class(run) : WORK_SHORT;
-    request->job = (struct scheduler_entry){
-        .work_class = work_class, .flow = flow_of(header), .kind = job_kind_of(request->message)};
+    request->job = (struct scheduler_entry){.work_class = (uint8_t)work_class,
+                                            .flow = flow_of(header),
+                                            .kind = (uint8_t)job_kind_of(request->message)};
     if (run->is_throttled && request->throttled_us == 0) request->throttled_us = store->now_us;
     if (run->is_throttled)
         scheduler_hold(&store->scheduler, &request->job, store->now_us + THROTTLE_US);

@@ -45,7 +45,7 @@ int up_in_directory(struct up *up);
 
 enum { UP_SETTINGS_MAX = 64 };
 /* Sets the defaults, writes the definitions of the options, and returns their number. */
-uint32_t up_settings(struct up *up, struct setting rows_out[UP_SETTINGS_MAX]);
+uint32_t up_settings(struct up *up, struct setting settings[UP_SETTINGS_MAX]);
 
 /* ---- up_ports.c ---- */
 

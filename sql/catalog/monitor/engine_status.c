@@ -170,11 +170,11 @@ static void put_txn(struct buffer *out, const struct surveyed_txn *txn, uint64_t
                   is_branch ? "(PREPARED) " : "", (unsigned long long)(age_us / US_PER_SECOND),
                   activity_of(txn));
     if (is_branch) put_flat(out, branch_name_text(txn->branch, out->arena));
-    buffer_printf(
-        out, "\n%s%llu lock struct(s), heap size %llu, %llu row lock(s)",
-        txn->wanted != NULL ? "LOCK WAIT " : "",
-        (unsigned long long)(txn->table_lock_count + txn->row_lock_count + txn->range_lock_count),
-        (unsigned long long)txn->lock_bytes, (unsigned long long)txn->row_lock_count);
+    buffer_printf(out, "\n%s%llu lock struct(s), heap size %llu, %llu row lock(s)",
+                  txn->wanted != NULL ? "LOCK WAIT " : "",
+                  (unsigned long long)txn->table_lock_count + txn->row_lock_count +
+                      txn->range_lock_count,
+                  (unsigned long long)txn->lock_bytes, (unsigned long long)txn->row_lock_count);
     if (txn->rows_written > 0)
         buffer_printf(out, ", undo log entries %llu", (unsigned long long)txn->rows_written);
     buffer_append_byte(out, '\n');

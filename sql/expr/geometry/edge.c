@@ -44,14 +44,14 @@ void box_move_near(struct box *box, const struct box *other) {
 
 /* ---- normal sections ---- */
 
-static double dot(struct vector a, struct vector b) { return a.x * b.x + a.y * b.y + a.z * b.z; }
+static double dot(struct vector3 a, struct vector3 b) { return a.x * b.x + a.y * b.y + a.z * b.z; }
 
-static struct vector cross(struct vector a, struct vector b) {
-    return (struct vector){a.y * b.z - a.z * b.y, a.z * b.x - a.x * b.z, a.x * b.y - a.y * b.x};
+static struct vector3 cross(struct vector3 a, struct vector3 b) {
+    return (struct vector3){a.y * b.z - a.z * b.y, a.z * b.x - a.x * b.z, a.x * b.y - a.y * b.x};
 }
 
-static struct vector add_scaled(struct vector a, struct vector b, double factor) {
-    return (struct vector){a.x + factor * b.x, a.y + factor * b.y, a.z + factor * b.z};
+static struct vector3 add_scaled(struct vector3 a, struct vector3 b, double factor) {
+    return (struct vector3){a.x + factor * b.x, a.y + factor * b.y, a.z + factor * b.z};
 }
 
 /* Returns the square of the ratio of the axes, which is 1 minus the squared eccentricity. */
@@ -59,22 +59,23 @@ static double axis_ratio_squared(const struct srs *srs) {
     return (1 - srs->flattening) * (1 - srs->flattening);
 }
 
-static struct vector vector_of(const struct srs *srs, struct coordinate point) {
+static struct vector3 vector_of(const struct srs *srs, struct coordinate point) {
     double longitude = point.x * M_PI / 180, latitude = point.y * M_PI / 180;
     double ratio = axis_ratio_squared(srs), sine = sin(latitude);
     double normal = 1 / sqrt(1 - (1 - ratio) * sine * sine), radius = normal * cos(latitude);
-    return (struct vector){radius * cos(longitude), radius * sin(longitude), normal * ratio * sine};
+    return (struct vector3){radius * cos(longitude), radius * sin(longitude),
+                            normal * ratio * sine};
 }
 
 struct section {
-    struct vector origin; /* on the polar axis */
-    struct vector from;   /* the start of the edge, relative to the origin */
-    struct vector chord;  /* from the start to the end */
-    struct vector normal; /* the plane's normal, pointing to the left of the edge */
+    struct vector3 origin; /* on the polar axis */
+    struct vector3 from;   /* the start of the edge, relative to the origin */
+    struct vector3 chord;  /* from the start to the end */
+    struct vector3 normal; /* the plane's normal, pointing to the left of the edge */
 };
 
 static struct section section_of(const struct srs *srs, const struct edge *edge) {
-    struct vector from = vector_of(srs, edge->from), to = vector_of(srs, edge->to);
+    struct vector3 from = vector_of(srs, edge->from), to = vector_of(srs, edge->to);
     double ratio = axis_ratio_squared(srs);
     struct section section = {.origin = {0, 0, (ratio - 1) / ratio * (from.z + to.z) / 2},
                               .chord = add_scaled(to, from, -1)};
@@ -83,14 +84,14 @@ static struct section section_of(const struct srs *srs, const struct edge *edge)
     return section;
 }
 
-static struct vector section_ray(const struct srs *srs, const struct section *section,
-                                 struct coordinate point) {
+static struct vector3 section_ray(const struct srs *srs, const struct section *section,
+                                  struct coordinate point) {
     return add_scaled(vector_of(srs, point), section->origin, -1);
 }
 
 /* Projects a ray from the section's origin into the edge's plane, and returns where it meets the
  * chord between the edge's ends: 0 at the start and 1 at the end. */
-static double section_position(const struct section *section, struct vector ray) {
+static double section_position(const struct section *section, struct vector3 ray) {
     double part = dot(cross(section->from, add_scaled(ray, section->from, -1)), section->normal);
     double whole = dot(cross(ray, section->chord), section->normal);
     if (whole > 0) return part / whole;
@@ -101,7 +102,7 @@ static double section_position(const struct section *section, struct vector ray)
  * from the section's origin through that point of the straight chord, out to the ellipsoid. */
 static struct coordinate section_point_at(const struct srs *srs, const struct section *section,
                                           double position) {
-    struct vector ray = add_scaled(section->from, section->chord, position);
+    struct vector3 ray = add_scaled(section->from, section->chord, position);
     double ratio = axis_ratio_squared(srs), base = section->origin.z, across = hypot(ray.x, ray.y);
     double a = across * across + ray.z * ray.z / ratio, b = base * ray.z / ratio;
     double scale = (sqrt(b * b - a * (base * base / ratio - 1)) - b) / a;
@@ -155,7 +156,7 @@ struct box edge_box(const struct srs *srs, const struct edge *edge) {
      * projects onto it. */
     const struct section section = section_of(srs, edge);
     for (int pole = -1; pole <= 1; pole += 2) {
-        double position = section_position(&section, (struct vector){0, 0, pole});
+        double position = section_position(&section, (struct vector3){0, 0, pole});
         if (position <= 0 || position >= 1) continue;
         double latitude = section_point_at(srs, &section, position).y;
         box.low.y = MIN(box.low.y, latitude);
@@ -167,7 +168,7 @@ struct box edge_box(const struct srs *srs, const struct edge *edge) {
 double edge_offset(const struct srs *srs, const struct edge *edge, struct coordinate point) {
     if (srs_is_geographic(srs)) {
         const struct section section = section_of(srs, edge);
-        struct vector step = add_scaled(section_ray(srs, &section, point), section.from, -1);
+        struct vector3 step = add_scaled(section_ray(srs, &section, point), section.from, -1);
         double offset = dot(step, section.normal);
         return fabs(offset) > SECTION_TOLERANCE * sqrt(dot(section.normal, section.normal)) ? offset
                                                                                             : 0;
@@ -241,24 +242,24 @@ int edge_winding(const struct srs *srs, const struct edge *edge, struct coordina
 #define HORIZON_COSINE 0.05 /* about 87 degrees */
 
 struct tangent_plane tangent_plane_amid(const struct srs *srs, struct geometry_walk walk) {
-    struct vector low = {1, 1, 1}, high = {-1, -1, -1};
+    struct vector3 low = {1, 1, 1}, high = {-1, -1, -1};
     for (const struct coordinate *point; (point = geometry_next(&walk)) != NULL;) {
-        const struct vector at = vector_of(srs, *point);
-        low = (struct vector){fmin(low.x, at.x), fmin(low.y, at.y), fmin(low.z, at.z)};
-        high = (struct vector){fmax(high.x, at.x), fmax(high.y, at.y), fmax(high.z, at.z)};
+        const struct vector3 at = vector_of(srs, *point);
+        low = (struct vector3){fmin(low.x, at.x), fmin(low.y, at.y), fmin(low.z, at.z)};
+        high = (struct vector3){fmax(high.x, at.x), fmax(high.y, at.y), fmax(high.z, at.z)};
     }
-    const struct vector sum = add_scaled(low, high, 1);
+    const struct vector3 sum = add_scaled(low, high, 1);
     const double ratio = axis_ratio_squared(srs);
     const double x = atan2(sum.y, sum.x), y = atan2(sum.z, ratio * hypot(sum.x, sum.y));
     const double height = vector_of(srs, (struct coordinate){0, y * 180 / M_PI}).z;
-    const struct vector up = {cos(y) * cos(x), cos(y) * sin(x), sin(y)},
-                        east = {-sin(x), cos(x), 0};
+    const struct vector3 up = {cos(y) * cos(x), cos(y) * sin(x), sin(y)},
+                         east = {-sin(x), cos(x), 0};
     return (struct tangent_plane){{0, 0, (ratio - 1) / ratio * height}, up, east, cross(up, east)};
 }
 
 bool tangent_plane_project(const struct srs *srs, const struct tangent_plane *plane,
                            struct coordinate *point_io) {
-    const struct vector ray = add_scaled(vector_of(srs, *point_io), plane->origin, -1);
+    const struct vector3 ray = add_scaled(vector_of(srs, *point_io), plane->origin, -1);
     const double height = dot(ray, plane->up);
     if (height < HORIZON_COSINE) return false;
     *point_io =

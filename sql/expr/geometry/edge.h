@@ -58,13 +58,13 @@ int edge_winding(const struct srs *srs, const struct edge *edge, struct coordina
 /* ---- the gnomonic projection ---- */
 
 /* Earth-centred coordinates, in units of the semi-major axis. */
-struct vector {
+struct vector3 {
     double x, y, z;
 };
 
 /* The centre of projection is where the plane's normal meets the polar axis (Bowring, 1997). */
 struct tangent_plane {
-    struct vector origin, up, east, north;
+    struct vector3 origin, up, east, north;
 };
 
 /* Returns the plane that touches the ellipsoid near the middle of the walk's vertices. */
