@@ -367,8 +367,6 @@ static enum status read_member(struct json_parser *p, struct json *object) {
     struct slice key;
     enum status status = read_string(p, &key);
     if (status != STATUS_OK) return status;
-    if (key.size > UINT16_MAX && !p->reading->is_normal)
-        return fail_at(p, p->at, "The name of an object member is too long.");
     skip_space(p);
     if (!next_is(p, ':'))
         return fail_at(p, p->at, "Missing a colon after a name of object member.");

@@ -267,12 +267,18 @@ static void keep_utc_timestamps(struct binder *binder, const struct bound_insert
     }
 }
 
+/* MySQL sorts a join in a temporary table, which rounds the quotients. */
+static bool is_sorted_join(const struct bound_query *query) {
+    const struct bound_select *select = query->arms[0].select;
+    return query->order_count > 0 && select != NULL && select->table_count > 1;
+}
+
 static void select_written_forms(struct binder *binder, const struct bound_insert *insert) {
     const struct bound_query *query = insert->query;
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     for (uint32_t i = 0; select != NULL && i < insert->column_count; i++) {
         struct bound_item *item = &select->items[i];
-        bind_keep_places(query, i);
+        if (!is_sorted_join(query)) bind_keep_places(query, i);
         /* MySQL copies the results of DISTINCT and GROUP BY from columns of a temporary table. */
         bool is_copied = select->is_distinct || select->group_count > 0;
         if (is_copied && column_kind_is_real(item->type.kind)) continue;
