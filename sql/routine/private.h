@@ -86,7 +86,7 @@ MUST_USE enum status event_show(struct session *session, const struct ast_show *
 /* The session settings that are saved while a program runs with its own. */
 struct routine_settings {
     struct slice sql_mode, client_charset, collation;
-    uint32_t eval_mode, temporal_flags; /* What that sql_mode means for conversions. */
+    uint32_t eval_mode, temporal_flags; /* These conversion flags follow from sql_mode. */
     uint64_t select_limit;
 };
 /* Saves the session's sql_mode, client character set and connection collation in *before, and sets
