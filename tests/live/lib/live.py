@@ -122,8 +122,10 @@ class Cluster:
         command = [os.path.join(self.build, "bin", "tessera"), *arguments, "--data", self.data]
         run = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                              timeout=timeout, stdin=subprocess.DEVNULL, env={**os.environ, **self.environment})
-        if check and not (arguments[0] == "status" and run.returncode in VERDICTS):
-            run.check_returncode()
+        if check and run.returncode != 0 and not (arguments[0] == "status" and run.returncode in VERDICTS):
+            error = subprocess.CalledProcessError(run.returncode, command, run.stdout)
+            error.add_note(run.stdout)  # The report of a failed test shows notes, but not the output.
+            raise error
         return run.stdout
 
     def create(self, *arguments, check=True):
