@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/timeout.h"
 #include "io/certificate.h"
 #include "io/entropy.h"
 #include "io/log.h"
@@ -31,6 +32,7 @@
 #include "wire/admin_command.h"
 
 #define LOOK_US        20000
+#define RESTART_US     3000000
 #define STORE_US       30000000
 #define AUTHORITY_HEAD "\n-----BEGIN "
 
@@ -57,14 +59,21 @@ static bool status_check(enum status status, const char *action) {
 
 /* ---- the three steps ---- */
 
+/* Waits for a daemon that restarts, as a storage daemon does when it has left its group. An exit
+ * during the handshake looks like a refusal, so only the second refusal counts. */
 static enum status daemon_update(const struct roster *roster, const struct roster_daemon *daemon,
                                  const struct admin *command) {
-    const uint64_t until_us = clock_monotonic_us() + STORE_US;
-    enum status status;
-    while ((status = roster_command(roster, daemon, command)) == STATUS_BUSY &&
-           clock_monotonic_us() < until_us)
-        usleep(LOOK_US);
-    return status;
+    const uint64_t began_us = clock_monotonic_us();
+    const uint64_t restart_us =
+        daemon->is_live ? timeout_scaled(roster->deployment->clients.timeout_scale, RESTART_US) : 0;
+    for (uint32_t refusal_count = 0;; usleep(LOOK_US)) {
+        const enum status status = roster_command(roster, daemon, command);
+        const uint64_t waited_us = clock_monotonic_us() - began_us;
+        if (status == STATUS_BUSY && waited_us < STORE_US) continue;
+        if (status == STATUS_UNAVAILABLE && waited_us < restart_us) continue;
+        if ((status != STATUS_DENIED && status != STATUS_INVALID) || ++refusal_count == 2)
+            return status;
+    }
 }
 
 /* A daemon that is down reads the files that another daemon of its host has written. */

@@ -3,7 +3,9 @@ import fcntl
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
+import time
 
 import pymysql
 import pytest
@@ -42,6 +44,16 @@ def test_one_machine_refuses_its_old_secret():
         old = file(cluster, "secret").read_text()
         cluster.tool("rotate-secret")
         assert_refuses(cluster, old)
+
+
+def test_a_rotation_waits_for_a_daemon_that_restarts():
+    with Cluster("--timeout-scale", "10") as cluster:
+        old, pid = file(cluster, "secret").read_text(), cluster.pid("store2")
+        with subprocess.Popen([TOOL, "rotate-secret", "--data", cluster.data], stdout=subprocess.DEVNULL) as rotation:
+            while rotation.poll() is None and file(cluster, "secret").read_text() == old:
+                time.sleep(0.001)  # The controller gets the first step some milliseconds before store2.
+            os.kill(pid, signal.SIGKILL)
+        assert rotation.returncode == 0
 
 
 def test_an_interrupted_rotation_works_and_is_finished_from_another_host():
