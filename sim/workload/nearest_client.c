@@ -66,9 +66,10 @@ static bool target_read(struct nearest_client *client, const struct target *targ
         target->rows == NEAREST_SINGLE
             ? sql_run(answer, "SELECT n, n FROM stamps WHERE %s", target->condition)
             : sql_run(answer, "SELECT MIN(n), MAX(n) FROM stamps WHERE %s", target->condition);
-    /* The wait for a cold row is the same in every zone. */
+    /* The waits for a cold row and for a quantum are the same in every zone. */
+    const struct wait_times *waits = &client->sql_client.waiter.waits;
     uint64_t took_us = client->sql_client.waiter.now_us - began_us;
-    took_us -= MIN(took_us, client->sql_client.waiter.waits.us[WAIT_DISK_READ]);
+    took_us -= MIN(took_us, waits->us[WAIT_DISK_READ] + waits->us[WAIT_CPU]);
     if (is_read && (answer->row_count != 1 || answer->numbers[0] != answer->numbers[1]))
         history_violation(history_of(client), FOUND_SNAPSHOT, /* NEAREST-CLIENT-1 */
                           "a nearest read of %s gives %lu rows, with values from %ld to %ld",

@@ -8,7 +8,8 @@
  *   (NEAREST-CLIENT-2) A session never reads a value below one that it has read or committed.
  *   (NEAREST-CLIENT-3) A read sees every commit that was acknowledged NEAREST_AGE_US_MAX before it.
  *   (NEAREST-CLIENT-4) While the cluster is calm, no read fails. A session that does not write gets
- *       each answer sooner than a message could reach another zone, apart from disk reads.
+ *       each answer sooner than a message could reach another zone, apart from waits for the disk
+ *       or the scheduler.
  */
 #ifndef SIM_WORKLOAD_NEAREST_CLIENT_H
 #define SIM_WORKLOAD_NEAREST_CLIENT_H
