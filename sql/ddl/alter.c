@@ -421,6 +421,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     }
     alter.validates = ast->validation == AST_YES;
     alter.may_load = attempts->may_load;
+    alter.table.recomputes = ast->recomputes;
     alter.omits_lost = ast->omits_lost;
     alter.only_drops_keys = only_drops_keys(&ast->actions);
     ddl_place_open(&alter, ast->actions.count);

@@ -288,7 +288,7 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct ast_alter
     if (alter_numbers_rows(alter)) definition->auto_increment = alter_first_number(alter);
     status = alter_compare_with_mysql(alter, definition);
     if (status != STATUS_OK) return status;
-    const struct rule rule = rule_of(changes | (alter->recomputes ? ALTER_REWRITES_ROWS : 0));
+    const struct rule rule = rule_of(changes | (alter->table.recomputes ? ALTER_REWRITES_ROWS : 0));
     alter->is_in_place_in_mysql = rule.in_mysql == MYSQL_IN_PLACE;
     if (alter->table.session->frame->repeats_mysql && alter->converts_charset)
         alter->is_in_place_in_mysql = !alter->is_copied_by_mysql;

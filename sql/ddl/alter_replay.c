@@ -42,7 +42,7 @@ struct slice alter_details_encode(const struct ddl_alter *alter, const struct dd
         &out, (uint8_t)((rebuilds ? ALTER_DETAIL_REBUILDS : 0) |
                         (blocks ? ALTER_DETAIL_BLOCKS_WRITERS : 0) |
                         (alter->lowers_counter ? ALTER_DETAIL_LOWERS_COUNTER : 0) |
-                        (alter->recomputes ? ALTER_DETAIL_RECOMPUTES : 0) |
+                        (alter->table.recomputes ? ALTER_DETAIL_RECOMPUTES : 0) |
                         (rebuilds && !alter_trusts_rows(alter) ? ALTER_DETAIL_TESTS_ROWS : 0) |
                         (alter->only_drops_keys ? ALTER_DETAIL_ONLY_DROPS_KEYS : 0)));
     buffer_append_byte(&out, ARRAY_COUNT(converting_variables));
@@ -266,7 +266,7 @@ enum status alter_replay_run(struct session *session, const struct alter_replay 
     alter.order = replay->details.order.count > 0 ? &replay->details.order : NULL;
     alter.needs_copy = (flags & ALTER_DETAIL_REBUILDS) != 0; /* ALTER-REPLAY-2 */
     alter.lowers_counter = (flags & ALTER_DETAIL_LOWERS_COUNTER) != 0;
-    alter.recomputes = (flags & ALTER_DETAIL_RECOMPUTES) != 0;
+    alter.table.recomputes = (flags & ALTER_DETAIL_RECOMPUTES) != 0;
     alter.is_in_place_in_mysql = (flags & ALTER_DETAIL_TESTS_ROWS) == 0;
     alter.only_drops_keys = (flags & ALTER_DETAIL_ONLY_DROPS_KEYS) != 0;
     struct table_definition wanted = wanted_of(&alter, replay);

@@ -133,7 +133,7 @@ const int32_t *alter_copied_sources(const struct ddl_alter *alter,
             continue;
         }
         const int32_t source = is_declared ? alter->sources[i] : hidden_source(alter->old, column);
-        bool is_copied = source >= 0 && !alter->recomputes &&
+        bool is_copied = source >= 0 && !alter->table.recomputes &&
                          !table_column_is_unkeyed_virtual(alter->old, (uint32_t)source) &&
                          is_unchanged(alter, column, (uint32_t)source, changed);
         sources[i] = is_copied ? source : -1; /* ALTER-VALUES-1 */

@@ -76,6 +76,8 @@ struct ddl_table {
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
     struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */
+    /* No generated column keeps its values, because REPAIR TABLE or the source computes them. */
+    bool recomputes;
 };
 
 /* Returns whether the table is temporary. Such a table is private to its session, so its constraint
@@ -113,9 +115,8 @@ struct ddl_alter {
     bool repartitions;      /* The statement has PARTITION BY or REMOVE PARTITIONING. */
     bool is_in_place_in_mysql; /* MySQL would not copy the table. */
     bool is_copied_by_mysql;   /* MySQL copies it under the statement as the binlog has it. */
-    bool recomputes; /* No generated column keeps its values, because none has on the source. */
-    bool converts_charset; /* The statement has CONVERT TO CHARACTER SET. */
-    bool redefines_column; /* A generated column gets a new expression or type. */
+    bool converts_charset;     /* The statement has CONVERT TO CHARACTER SET. */
+    bool redefines_column;     /* A generated column gets a new expression or type. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;

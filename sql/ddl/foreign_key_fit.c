@@ -21,6 +21,7 @@
 #include "sql/common/foreign_key.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 #include "sql/session/settings.h"
 
 /* A foreign key with its child and parent. Either or both are the table that is being defined. */
@@ -181,6 +182,9 @@ static bool keeps_strings(const struct column_type *from, const struct column_ty
 
 static bool converts_values(const struct ddl_table *table, const struct column_definition *before,
                             const struct column_definition *after) {
+    if (table->recomputes && (before->options & COLUMN_GENERATED) != 0 &&
+        !ddl_is_replicated(table->session))
+        return true;
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     const struct column_type *from = &before->type, *to = &after->type;
     /* Outside strict mode, NULL would become zero in a column that is made NOT NULL. */

@@ -277,7 +277,7 @@ static enum status compare_generated(struct ddl_alter *alter,
     report_unlogged_settings(alter, copied);
     const enum status status = find_old_row(alter, stale_rows_of(alter, copied));
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    alter->recomputes = session->frame->repeats_mysql;
+    alter->table.recomputes = session->frame->repeats_mysql;
     ddl_note_obstacle(session, "keep the values of a STORED column. It computes them again with "
                                "this session's time zone and locale, and gets other results");
     return STATUS_OK;

@@ -16,10 +16,9 @@
 #include "binlog/format/session_state.h"
 #include "cluster/transaction.h"
 #include "row/format/stub.h"
-#include "sql/bind/bind.h"
 #include "sql/common/sql_mode.h"
 #include "sql/dml/dml.h"
-#include "sql/dml/private.h"
+#include "sql/dml/recompute.h"
 
 /* The modes that change the value of an expression, and not only its warnings. */
 #define VALUE_MODES                                                                                \
@@ -36,9 +35,7 @@ struct dml_logging {
     /* The table's expressions, which a DELETE or a cascade does not have in its plan. They are
      * bound for the first old row. That may happen in the middle of a write, which afterwards frees
      * all that was allocated in the statement's arena, so they have an arena of their own. */
-    struct bound_row bound;
-    struct value *slots;
-    struct arena *bound_arena, *row_arena;
+    struct row_evaluator evaluator;
 };
 
 /* ---- the settings that expressions read ---- */
@@ -121,93 +118,16 @@ static void note_state(struct dml_logging *logging) {
 
 /* ---- evaluating a stored row again ---- */
 
-struct evaluation {
-    struct value *values;
-    bool has_added;   /* A VIRTUAL column has got a value that the row does not record. */
-    bool key_differs; /* The value of a STORED or keyed column is not the recorded one. */
-    bool has_failed;  /* The expression of a column has no value. */
-    bool violates;    /* A CHECK constraint is false or has no value. */
-};
-
-static enum status expressions_open(struct dml_logging *logging) {
-    struct bind_input input = dml_bind_input(logging->execution);
-    input.arena = logging->bound_arena;
-    const enum status status = bind_row_of_table(&input, logging->table, NULL, &logging->bound);
-    if (status != STATUS_OK) return status;
-    logging->slots = arena_array(input.arena, struct value, logging->bound.slot_count + 1);
-    return STATUS_OK;
-}
-
-static void evaluate_columns(const struct dml_logging *logging, struct eval_context *eval,
-                             struct evaluation *result) {
-    const struct table_definition *table = logging->table->definition;
-    const struct bound_generated *generated = &logging->bound.generated;
-    const uint32_t input_count =
-        generated->row_slot == UINT32_MAX ? 0 : table_visible_column_count(table);
-    for (uint32_t i = 0; i < input_count; i++)
-        eval->slots[generated->row_slot + i] = result->values[i];
-    for (uint32_t i = 0; i < generated->all_count; i++) {
-        const uint32_t place = generated->all[i].column;
-        const struct column_definition *column = &table->columns[place];
-        struct value *recorded = &result->values[place], value;
-        /* The hidden columns of this kind are key lists, which other key parts complete. */
-        if ((column->options & COLUMN_HIDDEN) != 0 && column_kind_is_blob(column->type.kind))
-            continue;
-        if (exec_virtual_quietly(eval, column, generated->all[i].value, &value) != STATUS_OK) {
-            result->has_failed = true;
-        } else if (!row_values_identical(&value, recorded)) {
-            const bool is_added = dml_is_unrecorded(column, recorded);
-            result->key_differs |= !table_column_is_unkeyed_virtual(table, place);
-            result->has_added |= is_added;
-            if (is_added) *recorded = value;
-            if (place < input_count) eval->slots[generated->row_slot + place] = value;
-        }
-    }
-}
-
-static void evaluate_checks(const struct bound_checks *checks, struct eval_context *eval,
-                            struct evaluation *result) {
-    for (uint32_t i = 0; i < checks->all_count; i++) {
-        const struct bound_check *check = &checks->items[i];
-        int truth;
-        if (check->definition->state != CONSTRAINT_PUBLIC) continue;
-        for (uint32_t c = 0; c < check->column_count; c++)
-            eval->slots[checks->row_slot + check->columns[c]] = result->values[check->columns[c]];
-        result->violates |= expr_truth(check->condition, eval, &truth) != STATUS_OK || truth == 0;
-    }
-}
-
-/* The result is valid until the next call. */
 static enum status evaluate(struct dml_logging *logging, struct slice row,
-                            struct evaluation *result_out) {
-    const struct row_layout *layout = logging->table->layout;
-    const enum status status = logging->slots == NULL ? expressions_open(logging) : STATUS_OK;
-    if (status != STATUS_OK) return status;
-    struct eval_context eval = *logging->execution->eval;
-    struct diagnostics ignored;
-    arena_reset(logging->row_arena);
-    diagnostics_open(&ignored, logging->row_arena, 0);
-    eval.diagnostics = &ignored;
-    eval.arena = logging->row_arena;
-    eval.slots = logging->slots;
-    eval.in_sets = NULL; /* Those belong to the IN lists of the statement. */
-    eval.mode &= ~(uint32_t)EVAL_STRICT;
-    *result_out =
-        (struct evaluation){.values = arena_array(eval.arena, struct value, layout->column_count)};
-    row_values(layout, row, eval.arena, result_out->values);
-    evaluate_columns(logging, &eval, result_out);
-    evaluate_checks(&logging->bound.checks, &eval, result_out);
-    if (arena_over_budget(eval.arena))
-        return diagnostics_over_budget(logging->execution->eval->diagnostics);
-    waiter_count(eval.waiter, row.size + eval.arena->used_bytes / 8);
-    return waiter_must_stop(eval.waiter) ? STATUS_CANCELLED : STATUS_OK;
+                            struct row_evaluation *result_out) {
+    return dml_evaluate_row(&logging->evaluator, logging->execution->eval, row, result_out);
 }
 
 /* LOGGING-1 */
 static enum status restate(struct row_restater *restater, struct slice row, struct arena *arena,
                            struct slice *row_out) {
     struct dml_logging *logging = CONTAINER_OF(restater, struct dml_logging, restater);
-    struct evaluation result;
+    struct row_evaluation result;
     *row_out = SLICE_EMPTY;
     const enum status status = evaluate(logging, row, &result);
     if (status != STATUS_OK || !result.has_added || PLANTED(SKIP_RESTATING)) return status;
@@ -216,7 +136,7 @@ static enum status restate(struct row_restater *restater, struct slice row, stru
 
 /* LOGGING-3. A replica computes the columns of the old row too, but checks only the new one. */
 static enum status check_write(struct dml_logging *logging, const struct row_write *write) {
-    struct evaluation old = {0}, new = {0};
+    struct row_evaluation old = {0}, new = {0};
     if (write->kind == ROW_INSERT || row_is_stub(write->old_row)) return STATUS_OK;
     enum status status = evaluate(logging, write->old_row, &old);
     if (status == STATUS_OK && write->kind == ROW_UPDATE)
@@ -240,8 +160,10 @@ struct dml_logging *dml_logging_open(struct execution *execution, const struct t
                              .is_partly_recorded = table_is_partly_recorded(table->definition)};
     note_state(logging);
     if (!dml_logging_needs_rows(logging)) return logging;
-    logging->bound_arena = exec_arena_open(execution);
-    logging->row_arena = exec_arena_open(execution);
+    logging->evaluator = (struct row_evaluator){.table = table,
+                                                .sql_mode = execution->context->sql_mode,
+                                                .bound_arena = exec_arena_open(execution),
+                                                .row_arena = exec_arena_open(execution)};
     return logging;
 }
 
@@ -253,7 +175,8 @@ bool dml_logging_needs_rows(const struct dml_logging *logging) {
 struct slice dml_logging_before(struct dml_logging *logging, struct slice row) {
     struct slice restated;
     if (logging == NULL || !logging->is_partly_recorded) return row;
-    const enum status status = restate(&logging->restater, row, logging->row_arena, &restated);
+    const enum status status =
+        restate(&logging->restater, row, logging->evaluator.row_arena, &restated);
     return status == STATUS_OK && restated.size > 0 ? restated : row;
 }
 

@@ -22,6 +22,7 @@ sources = files(
     'foreign_key.c',
     'foreign_key_action.c',
     'foreign_key_lookup.c',
+    'recompute.c',
     'replay.c',
     'replay_find.c',
     'row.c',

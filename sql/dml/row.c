@@ -507,11 +507,11 @@ enum status dml_default(struct execution *execution, const struct column_definit
 
 /* ---- generated columns ---- */
 
-struct bind_input dml_bind_input(const struct execution *execution) {
-    const struct eval_context *eval = execution->eval;
-    return (struct bind_input){.arena = execution->arena,
+struct bind_input dml_bind_input(const struct eval_context *eval, uint32_t sql_mode,
+                                 struct arena *arena) {
+    return (struct bind_input){.arena = arena,
                                .diagnostics = eval->diagnostics,
-                               .sql_mode = execution->context->sql_mode,
+                               .sql_mode = sql_mode,
                                .connection_collation = eval->connection_collation,
                                .quotient_places_more =
                                    (int8_t)(eval->division_scale_increment - DECIMAL_DIV_INCREMENT),

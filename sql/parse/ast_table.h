@@ -275,6 +275,7 @@ struct ast_alter_table {
     struct slice algorithm, lock; /* The values of the ALGORITHM and LOCK options, as written. */
     enum ast_tristate validation;
     bool omits_lost; /* The statement stands for REPAIR TABLE .. USE_FRM. */
+    bool recomputes; /* The statement stands for REPAIR TABLE .. EXTENDED. */
 };
 
 /* A DROP TABLE, DROP VIEW or TRUNCATE TABLE statement. */

@@ -18,6 +18,8 @@
 #include "sql/catalog/replica_state.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
+#include "sql/dml/recompute.h"
+#include "sql/function/function.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -163,6 +165,7 @@ struct maintenance {
     bool checks;         /* CHECK and REPAIR read the whole table. */
     bool counts;         /* ANALYZE refreshes the statistics. */
     bool salvages;       /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
+    bool recomputes;     /* CHECK .. FOR UPGRADE and REPAIR .. EXTENDED evaluate the expressions. */
     bool has_lost;       /* The table had some that could not be read. */
 };
 
@@ -227,16 +230,50 @@ static enum status check_index_tables(struct session *session, const struct tabl
     return STATUS_OK;
 }
 
+/* Looks for rows whose expressions have other results than when they were written. */
+static enum status check_expressions(struct session *session, const struct table_definition *names,
+                                     const char **damage_out) {
+    const struct table *table = catalog_find(session, names->database, names->name);
+    if (table == NULL || !table_has_expressions(table->definition)) return STATUS_OK;
+    struct eval_context eval;
+    struct outdated_rows rows;
+    frame_push(session);
+    query_context(session, frame_add_arena(session), &eval);
+    eval.regexps = regexps_open(frame_add_arena(session));
+    struct row_evaluator evaluator = {.table = table,
+                                      .sql_mode = (uint32_t)session->settings->sql_mode,
+                                      .bound_arena = frame_add_arena(session),
+                                      .row_arena = frame_add_arena(session)};
+    const enum status status =
+        dml_count_outdated_rows(&evaluator, &eval, session->transaction->txn, &rows);
+    regexps_close(eval.regexps);
+    frame_pop(session);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    if (rows.refused_count > 0)
+        *damage_out = arena_printf(
+            session->frame->arena,
+            "a CHECK constraint or a generated column refuses %llu rows; change it or the rows",
+            (unsigned long long)rows.refused_count);
+    else if (rows.differing_count > 0)
+        *damage_out =
+            arena_printf(session->frame->arena,
+                         "%llu rows have outdated generated values; run REPAIR TABLE .. EXTENDED",
+                         (unsigned long long)rows.differing_count);
+    return STATUS_OK;
+}
+
 /* Counts the rows through the primary key and through each index, and sets *damage_out if the
  * counts differ or a file is unreadable. All counts use one snapshot, because other sessions may
  * be writing. */
-static enum status check_table(struct session *session, const struct table *table,
-                               const char **damage_out) {
+static enum status check_table(struct session *session, const struct maintenance *what,
+                               const struct table *table, const char **damage_out) {
     const struct table_definition *definition =
         names_copy(session->frame->arena, table->definition);
     uint64_t rows = 0, found = 0;
     transaction_begin_reading(session);
     enum status status = count_rows(session, definition, 0, &rows);
+    if (status == STATUS_OK && what->recomputes)
+        status = check_expressions(session, definition, damage_out);
     if (status == STATUS_OK) status = check_index_tables(session, definition, damage_out);
     for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++) {
         status = count_rows(session, definition, i, &found);
@@ -279,7 +316,7 @@ static enum status maintain_row(struct session *session, const struct maintenanc
         row[3] = text_value("Operation failed");
     } else if (what->checks) {
         const char *damage = NULL;
-        status = check_table(session, found, &damage);
+        status = check_table(session, what, found, &damage);
         const struct value note[] = {row[0], row[1], text_value("warning"),
                                      text_value("Any rows that no replica could read were given "
                                                 "up. The binlog has no events for them.")};
@@ -393,7 +430,7 @@ static enum status salvage_table(struct session *session, const struct ast_name 
 }
 
 /* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
- * OPTIMIZE also does so if it has used row versions, which a rebuild makes available again. Other
+ * REPAIR .. EXTENDED also does so if it has expressions, and OPTIMIZE if it has used row versions, which a rebuild makes available again. Other
  * tables have nothing to gain, because the shards reclaim space continuously. */
 static enum status rebuild_table(struct session *session, struct maintenance *what,
                                  const struct ast_name *name) {
@@ -403,10 +440,11 @@ static enum status rebuild_table(struct session *session, struct maintenance *wh
     const struct table *table = catalog_find(session, database, name->object);
     if (table == NULL) return STATUS_OK;
     if (what->salvages) return salvage_table(session, name, table, &what->has_lost);
-    if (!cluster_has_lost_entries(session_cluster(session), table) &&
+    const bool recomputes = what->recomputes && table_has_expressions(table->definition);
+    if (!recomputes && !cluster_has_lost_entries(session_cluster(session), table) &&
         (what->checks || table_row_version(table->definition) == 0))
         return STATUS_OK;
-    return force_run(session, (struct ast_alter_table){.table = *name});
+    return force_run(session, (struct ast_alter_table){.table = *name, .recomputes = recomputes});
 }
 
 /* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. In InnoDB, REPAIR moves rows that are in the
@@ -420,6 +458,8 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
                                                       : "repair",
         .checks = statement->kind == AST_CHECK_TABLE || statement->kind == AST_REPAIR_TABLE,
         .counts = statement->kind == AST_ANALYZE_TABLE,
+        .recomputes =
+            has_option(maintain, statement->kind == AST_CHECK_TABLE ? "UPGRADE" : "EXTENDED"),
         .salvages = statement->kind == AST_REPAIR_TABLE && has_option(maintain, "USE_FRM")};
     if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));

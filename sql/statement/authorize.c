@@ -226,6 +226,8 @@ enum status needs_for_maintenance(struct session *session, const struct ast_stat
     for (uint32_t i = 0; i < statement->maintain->options.count; i++)
         if (slice_is_word(statement->maintain->options.items[i], "USE_FRM"))
             needed |= PRIVILEGE(ALTER) | PRIVILEGE(DELETE); /* It gives up rows (R17). */
+        else if (!only_reads && slice_is_word(statement->maintain->options.items[i], "EXTENDED"))
+            needed |= PRIVILEGE(UPDATE); /* It computes the generated columns again. */
     enum status status = STATUS_OK;
     if (statement->kind == AST_OPTIMIZE_TABLE && statement->maintain->no_write_to_binlog)
         status = privilege_check_global(session, PRIVILEGE(OPTIMIZE_LOCAL_TABLE));

@@ -150,6 +150,7 @@ live_tests = {
     'schema/ndb': [],
     'schema/late_dictionary': ['extended'],
     'schema/online_rebuild': ['extended'],
+    'schema/outdated_values': ['extended'],
     'security/client_certificates': ['extended'],
     'security/console_access': [],
     'security/encryption_at_rest': ['extended'],

@@ -93,7 +93,10 @@ static bool level_raise(const struct deployment *deployment, struct arena *arena
     if (level == before)
         printf("the format level is already %u\n", level);
     else
-        printf("the format level is now %u, and older programs are refused\n", level);
+        printf("the format level is now %u, and older programs are refused\n"
+               "Run CHECK TABLE .. FOR UPGRADE on tables with generated columns, functional "
+               "indexes or CHECK constraints.\n",
+               level);
     return true;
 }
 
