@@ -15,7 +15,6 @@
 #include "sql/dml/copy.h"
 #include "sql/expr/locale.h"
 #include "sql/expr/timezone.h"
-#include "sql/function/function.h"
 
 #define CONVERSION_FIXED_BYTES_MAX 80
 /* The largest row id that is derived from a dropped primary key. It leaves room for new rows. */
@@ -110,7 +109,6 @@ static enum status eval_open(struct image_maker *maker, const struct image_optio
                                         .cipher_key_bytes = conversion->cipher_key_bytes,
                                         .locale = locale_find(conversion->locale),
                                         .diagnostics = options->diagnostics,
-                                        .regexps = regexps_open(options->arena),
                                         .waiter = options->eval->waiter,
                                         .spatial_engine = options->eval->spatial_engine,
                                         .packet_bytes_max = conversion->packet_bytes_max,
