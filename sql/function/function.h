@@ -51,7 +51,7 @@ extern const struct function_list function_strings, function_numbers, function_t
     function_json_texts, function_json_value, function_compress, function_monitoring,
     function_gtids, function_spatial_formats, function_spatial_measures, function_spatial_parts,
     function_spatial_casts, function_spatial_geohashes, function_spatial_lines,
-    function_spatial_operators;
+    function_spatial_operators, function_xml;
 
 /* A cache of compiled regular expressions for one execution of a statement. It holds the patterns
  * that are the same for all rows. regexps_close must be called, because ICU allocates outside the

@@ -32,5 +32,6 @@ sources = files(
     'spatial_parts.c',
     'strings.c',
     'times.c',
+    'xml.c',
     'zones.c',
 )

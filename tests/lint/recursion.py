@@ -57,6 +57,7 @@ OTHERS = {
     "ALTER TABLE .. FORCE exchanges no partition": "sql/ddl/replica_alter.c:force_rebuild",
     "a subpartition has no subpartitions": "sql/statement/replica/adapt.c:adapt_partitions",
     "mysql.replica_state has no expression that a write could evaluate": "sql/catalog/replica_state.c:replica_state_write",
+    "an XPath has XPATH_DEPTH_MAX levels": "sql/function/xml.c:read_condition",
     "a search has MATCH_DEPTH_MAX levels":
         "sql/expr/match.c:cover_node sql/expr/match.c:node_count sql/expr/match.c:parse_list "
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",

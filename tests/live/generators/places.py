@@ -110,6 +110,7 @@ UUID()
 b LIKE 't%' ESCAPE '|'
 b LIKE ? ESCAPE ?
 b REGEXP '^t'
+EXTRACTVALUE(CONCAT('<p>', b, '</p>'), '//p[1]')
 MATCH (t.b) AGAINST ('two')
 MATCH (t.b) AGAINST (? IN BOOLEAN MODE)
 MATCH (t.b) AGAINST ('+t* -one "two"' IN BOOLEAN MODE)

@@ -152,6 +152,7 @@ CONDITIONS = {
     "regular expressions": listed("SELECT 1 FROM t WHERE ...", "s REGEXP 'x#'", " OR "),
     "MATCH conditions": listed("SELECT 1 FROM t WHERE ...", "MATCH (s) AGAINST ('word#')", " OR "),
     "words of MATCH": listed("SELECT 1 FROM t WHERE MATCH (s) AGAINST ('...' IN BOOLEAN MODE)", "word#", " "),
+    "steps of an XPath": listed("SELECT EXTRACTVALUE('<p/>', '...')", "p[1]/..", "/"),
     "JSON members": listed("SELECT JSON_LENGTH(JSON_OBJECT(...))", "'k#', #"),
     "JSON changes": listed("SELECT JSON_LENGTH(JSON_SET('{}', ...))", "'$.k#', #"),
     "JSON merges": listed("SELECT JSON_LENGTH(JSON_MERGE_PATCH(...))", "'{\"k#\": 1}'"),

@@ -154,7 +154,7 @@ class Move:
 
     def lists_obstacles(self):
         run(self.mysql, "CREATE TABLE shop.old (n INT) ENGINE BLACKHOLE")
-        run(self.mysql, "CREATE VIEW shop.xml AS SELECT EXTRACTVALUE('<a/>', 'a') AS a")
+        run(self.mysql, "CREATE VIEW shop.xml AS SELECT ROLES_GRAPHML() AS a")
         text = self.tool("--check", status=1)
         expect("`old`" in text and "`xml`" in text and "2 obstacles" in text, text)
         expect(error_of(self.tessera, "USE shop") == 1049 and run(self.tessera, "SELECT @@gtid_executed") == (("",),), "traces remain")
