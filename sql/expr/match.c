@@ -12,6 +12,7 @@
 #include <math.h>
 
 #include "base/grow.h"
+#include "base/yielding_sort.h"
 #include "row/format/key.h"
 #include "row/text/collation.h"
 #include "sql/expr/match_private.h"
@@ -40,7 +41,7 @@ static uint32_t term_of(struct match_query *query, const struct word *word,
                               sizeof *query->terms);
     query->terms[query->term_count++] = (struct match_term){.key = buffer_slice(&key),
                                                             .text = text,
-                                                            .chars = word->chars,
+
                                                             .is_prefix = extent == TERM_PREFIX};
     CHECK(query->term_count == row + 1);
     return row;
@@ -88,6 +89,8 @@ struct match_parser {
     size_t at;
     uint32_t depth;
     uint32_t words_seen;
+    bool is_ngram;
+    bool lacks_space; /* No space has followed the last word or punctuation. */
 };
 
 static enum status report_syntax(const struct match_parser *parser, const char *what) {
@@ -97,16 +100,9 @@ static enum status report_syntax(const struct match_parser *parser, const char *
 
 static enum status report_unexpected(const struct match_parser *parser) {
     if (parser->at >= parser->text.size) return report_syntax(parser, "$end");
-    const char what[] = {'\'', (char)parser->text.data[parser->at], '\'', 0};
-    return report_syntax(parser, what);
-}
-
-/* Reports a syntax error for an operator that stands where a word or a sign is expected. */
-static enum status report_misplaced(const struct match_parser *parser) {
-    bool is_closed = parser->depth == 0 && parser->at < parser->text.size;
-    const char what[] = {(char)(is_closed ? parser->text.data[parser->at] : 0), 0};
-    if (!is_closed || (what[0] != '@' && what[0] != ')')) return report_unexpected(parser);
-    return report_syntax(parser, what[0] == '@' ? "'@', expecting $end" : "')', expecting $end");
+    const uint8_t byte = parser->text.data[parser->at];
+    const char *hint = parser->depth == 0 && (byte == '@' || byte == ')') ? ", expecting $end" : "";
+    return report_syntax(parser, arena_printf(parser->query->arena, "'%c'%s", byte, hint));
 }
 
 /* Reads the next word, and yields the fiber now and then. Fails if the search has too many terms.
@@ -161,7 +157,7 @@ static enum status parse_natural(struct match_parser *parser, struct match_node 
     struct slice rest = parser->text;
     enum status status = STATUS_END;
     while (rest.size > 0 && status == STATUS_END) {
-        const uint8_t *quote = memchr(rest.data, '"', rest.size);
+        const uint8_t *quote = parser->is_ngram ? NULL : memchr(rest.data, '"', rest.size);
         size_t size = quote == NULL ? rest.size : (size_t)(quote - rest.data);
         struct word_reader reader = full_text_reader(&query->filter, slice_part(rest, 0, size));
         struct word word;
@@ -207,21 +203,52 @@ static bool is_operator(uint8_t byte) {
            byte == '@';
 }
 
+static bool is_in_word(const struct match_parser *parser, uint32_t *size_out) {
+    const struct slice text = parser->text;
+    return parser->at < text.size &&
+           word_char_at(collation_charset(parser->query->filter.collation)->id,
+                        text.data + parser->at, text.data + text.size, size_out);
+}
+
+/* Reads a sign. It counts inside a word too, so full-text means full -text. With the ngram parser,
+ * it must stand between a space and its operand, and all other punctuation is skipped. */
+static enum match_sign parse_sign(struct match_parser *parser) {
+    enum match_sign sign = SIGN_NONE;
+    if (!parser->is_ngram) {
+        skip_blanks(parser);
+        if ((sign = sign_of(peek(parser))) != SIGN_NONE) parser->at++;
+        skip_blanks(parser);
+        return sign;
+    }
+    for (uint32_t size = 0; parser->at < parser->text.size && !is_in_word(parser, &size) &&
+                            memchr("()\"", peek(parser), 3) == NULL;
+         parser->at += size) {
+        sign = parser->lacks_space ? SIGN_NONE : sign_of(peek(parser));
+        parser->lacks_space = sign == SIGN_NONE && peek(parser) != ' ';
+        waiter_count(parser->context->waiter, 1);
+    }
+    return parser->at < parser->text.size && peek(parser) != ')' ? sign : SIGN_NONE;
+}
+
 /* Parses the text up to the next blank or operator. If it splits into several words, each gets the
  * same sign. */
 static enum status parse_term(struct match_parser *parser, struct match_node *list,
                               enum match_sign sign) {
     struct match_query *query = parser->query;
     size_t from = parser->at;
-    while (parser->at < parser->text.size && !is_blank(peek(parser)) && !is_operator(peek(parser)))
+    const bool is_ngram = parser->is_ngram;
+    for (uint32_t size; is_ngram && is_in_word(parser, &size); parser->at += size)
+        waiter_count(parser->context->waiter, 1);
+    while (!is_ngram && parser->at < parser->text.size && !is_blank(peek(parser)) &&
+           !is_operator(peek(parser)))
         parser->at++;
     struct slice text = slice_part(parser->text, from, parser->at - from);
-    skip_blanks(parser);
+    parser->lacks_space = true;
+    if (!is_ngram) skip_blanks(parser);
     bool is_prefix = peek(parser) == '*';
     if (is_prefix) parser->at++;
     uint8_t charset = collation_charset(query->filter.collation)->id;
     size_t chars = charset_length(charset, text);
-    bool is_ngram = query->filter.rules.parser == WORD_PARSER_NGRAM;
     if (is_ngram && chars >= query->filter.rules.chars_min)
         return add_phrase(parser, list, sign, text);
     struct word_reader reader = full_text_reader(&query->filter, text);
@@ -251,6 +278,8 @@ static enum status parse_quoted(struct match_parser *parser, struct match_node *
     struct slice text = slice_part(rest, 0, (size_t)(end - rest.data));
     parser->at += text.size + 1;
     enum status status = add_phrase(parser, list, sign, text);
+    parser->lacks_space = true;
+    if (parser->is_ngram) return status;
     skip_blanks(parser);
     if (status != STATUS_OK || peek(parser) != '@') return status;
     parser->at++;
@@ -280,13 +309,10 @@ static enum status parse_inner(struct match_parser *parser, struct match_node *l
 
 static enum status parse_list(struct match_parser *parser, struct match_node *list) {
     for (;;) {
-        skip_blanks(parser);
-        if (parser->at >= parser->text.size || (peek(parser) == ')' && parser->depth > 0))
+        const enum match_sign sign = parse_sign(parser);
+        if (sign == SIGN_NONE &&
+            (parser->at >= parser->text.size || (peek(parser) == ')' && parser->depth > 0)))
             return STATUS_OK;
-        /* A sign counts inside a word too, so full-text means full -text. */
-        enum match_sign sign = sign_of(peek(parser));
-        if (sign != SIGN_NONE) parser->at++;
-        skip_blanks(parser);
         enum status status = STATUS_OK;
         if (peek(parser) == '(')
             status = parse_inner(parser, list, sign);
@@ -295,7 +321,7 @@ static enum status parse_list(struct match_parser *parser, struct match_node *li
         else if (peek(parser) == '*' && sign == SIGN_NONE)
             parser->at++;
         else if (parser->at >= parser->text.size || is_operator(peek(parser)))
-            status = sign == SIGN_NONE ? report_misplaced(parser) : report_unexpected(parser);
+            status = report_unexpected(parser);
         else
             status = parse_term(parser, list, sign);
         if (status != STATUS_OK) return status;
@@ -317,6 +343,7 @@ enum status match_parse(struct eval_context *context, struct arena *arena,
     value_table_open(&query->known, arena, collations, 2, 0);
     value_table_open(&query->added, arena, &binary, 1, 0);
     struct match_parser parser = {.context = context, .query = query, .text = input->text};
+    parser.is_ngram = input->rules.parser == WORD_PARSER_NGRAM;
     enum status status =
         input->mode == MATCH_BOOLEAN ? parse_list(&parser, root) : parse_natural(&parser, root);
     match_sort_terms(query);
@@ -326,37 +353,24 @@ enum status match_parse(struct eval_context *context, struct arena *arena,
 
 /* ---- sorting and weighting the terms ---- */
 
-static bool is_before(const struct match_term *a, const struct match_term *b) {
-    if (a->is_prefix != b->is_prefix) return b->is_prefix;
-    return slice_compare(a->key, b->key) <= 0;
-}
-
-/* Does one pass of a bottom-up merge sort: merges adjacent runs of `width` terms from `from` into
- * `to`. */
-static void merge_runs(const struct match_query *query, const uint32_t *from, uint32_t *to,
-                       uint32_t width) {
-    for (uint32_t start = 0; start < query->term_count; start += 2 * width) {
-        uint32_t middle = MIN(start + width, query->term_count);
-        uint32_t end = MIN(start + 2 * width, query->term_count), a = start, b = middle;
-        for (uint32_t at = start; at < end; at++) {
-            bool is_left = b == end || (a < middle &&
-                                        is_before(&query->terms[from[a]], &query->terms[from[b]]));
-            to[at] = is_left ? from[a++] : from[b++];
-        }
-    }
+static int term_order(const void *left, const void *right, void *unused) {
+    const struct match_term *a = left, *b = right;
+    (void)unused;
+    return a->is_prefix != b->is_prefix ? a->is_prefix - b->is_prefix
+                                        : slice_compare(a->key, b->key);
 }
 
 void match_sort_terms(struct match_query *query) {
-    uint32_t *from = arena_array(query->arena, uint32_t, query->term_count + 1);
-    uint32_t *to = arena_array(query->arena, uint32_t, query->term_count + 1);
-    for (uint32_t i = 0; i < query->term_count; i++) from[i] = i;
-    for (uint32_t width = 1; width < query->term_count; width *= 2) {
-        merge_runs(query, from, to, width);
-        uint32_t *merged = to;
-        to = from;
-        from = merged;
-    }
-    query->sorted_terms = from;
+    struct yielding_sort sort = {
+        .count = query->term_count, .compare = term_order, .arena = query->arena};
+    sort.items = arena_array(query->arena, const void *, sort.count + 1);
+    for (uint32_t i = 0; i < sort.count; i++) sort.items[i] = &query->terms[i];
+    const enum status status = yielding_sort(&sort);
+    CHECK(status == STATUS_OK); /* It has no fiber that could be cancelled. */
+    query->sorted_terms = arena_array(query->arena, uint32_t, sort.count + 1);
+    for (uint32_t i = 0; i < sort.count; i++)
+        query->sorted_terms[i] =
+            (uint32_t)((const struct match_term *)sort.items[i] - query->terms);
     query->counts = arena_array(query->arena, uint32_t, query->term_count + 1);
     query->word_count = 0;
     for (uint32_t i = 0; i < query->term_count; i++)

@@ -20,6 +20,7 @@
  */
 #include <float.h>
 
+#include "base/wait.h"
 #include "row/text/collation.h"
 #include "sql/expr/match_private.h"
 
@@ -70,11 +71,15 @@ static enum status count_prefix(struct eval_context *context, struct match_query
                 if (status != STATUS_OK) return status;
                 continue;
             }
-            struct slice head =
-                slice_part(word.text, 0, charset_offset(charset, word.text, term->chars));
-            if (full_text_takes(&query->filter, &word) &&
-                collation_equal(query->filter.collation, head, term->text))
-                count++;
+            /* An equal head may have another length, because of ligatures and contractions. */
+            bool begins = false;
+            for (uint32_t n = full_text_takes(&query->filter, &word) ? word.chars : 0;
+                 n > 0 && !begins; n--)
+                begins = collation_equal(
+                    query->filter.collation, term->text,
+                    slice_part(word.text, 0, charset_offset(charset, word.text, n)));
+            waiter_count(context->waiter, word.text.size * FULL_TEXT_CHARS_MAX);
+            count += begins;
         }
     }
     query->counts[place] = count;
