@@ -367,6 +367,7 @@ static enum status read_member(struct json_parser *p, struct json *object) {
     struct slice key;
     enum status status = read_string(p, &key);
     if (status != STATUS_OK) return status;
+    p->reading->has_long_key |= key.size > UINT16_MAX;
     skip_space(p);
     if (!next_is(p, ':'))
         return fail_at(p, p->at, "Missing a colon after a name of object member.");

@@ -76,6 +76,7 @@ struct json_reading {
     bool is_normal;
     bool is_validation_only; /* only validate the syntax and build no tree */
     struct json_fault fault; /* set when json_read returns INVALID */
+    bool has_long_key; /* Set if a member's name exceeds the 65,535 bytes that MySQL can store. */
 };
 /* Parses a JSON document into a tree in `arena`. Returns OK or
  *   - INVALID for a syntax error, which reading->fault describes,

@@ -198,7 +198,10 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
         *out = value_slice(c->value);
     } else {
         *out = value_text(c->value, arena_alloc(c->arena, VALUE_TEXT_BYTES_MAX));
-        if (c->value->kind != VALUE_BIT) return STATUS_OK;
+        if (c->value->kind == VALUE_JSON && to != CHARSET_UTF8MB4)
+            from = CHARSET_UTF8MB4;
+        else if (c->value->kind != VALUE_BIT)
+            return STATUS_OK;
     }
     const struct charset_work work = {c->arena, c->options->waiter};
     if (from == CHARSET_BINARY && charset_is_recoded(to)) {
@@ -534,11 +537,12 @@ static enum status to_json(const struct conversion *c, struct value *out) {
         uint8_t from = collation_charset(c->value->collation)->id;
         if (from == CHARSET_BINARY) return STATUS_INVALID;
         struct slice text;
-        struct json_fault fault;
+        struct json_reading reading = {0};
         enum status status =
             charset_convert(from, CHARSET_UTF8MB4, value_slice(c->value), c->arena, &text);
-        if (status == STATUS_OK) status = json_parse(text, c->arena, &json, &fault);
+        if (status == STATUS_OK) status = json_read(text, c->arena, &reading, &json);
         if (status == STATUS_OK) *out = json_value(&json, c->arena);
+        if (status == STATUS_OK && reading.has_long_key) return STATUS_OUT_OF_RANGE;
         return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
     }
     json = json_of_value(c->value, c->arena);

@@ -450,9 +450,17 @@ static struct decimal temporal_rounded(const struct value *value) {
     return temporal_decimal(&whole);
 }
 
+/* Reads a JSON DOUBLE with a fraction, which is rounded to even, unlike a string. */
+static bool is_json_fraction(const struct value *value, double *out) {
+    return value->kind == VALUE_JSON && json_root_kind(value_slice(value)) == JSON_DOUBLE &&
+           text_to_double(number_text(value), out) == STATUS_OK && *out != trunc(*out);
+}
+
 enum status value_to_int(const struct value *value, int64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
+        double real;
+        if (is_json_fraction(value, &real)) return double_to_int(real, out);
         return text_to_int(number_text(value), out);
     }
     if (is_temporal(value)) {
@@ -475,6 +483,8 @@ enum status value_to_int(const struct value *value, int64_t *out) {
 enum status value_to_uint(const struct value *value, uint64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
+        double real;
+        if (is_json_fraction(value, &real)) return double_to_uint(real, out);
         return text_to_uint(number_text(value), out);
     }
     if (is_temporal(value)) {

@@ -191,6 +191,7 @@ struct function_call bind_call_of(struct binder *binder, struct expr *expr) {
                                   .diagnostics = binder->diagnostics,
                                   .connection_collation = binder->input->connection_collation,
                                   .sql_mode = binder->input->sql_mode,
+                                  .is_of_table = binder->is_stored_text,
                                   .quotient_places = bind_quotient_places(binder)};
 }
 

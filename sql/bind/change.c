@@ -77,6 +77,10 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
                                  uint32_t column, struct expr *value) {
     const uint8_t target = table->base->definition->columns[column].type.kind;
     const bool is_blob = column_kind_is_blob(target);
+    /* BIT takes the text of a document, and so does YEAR unless it is copied from a column. */
+    if (value->type.kind == COLUMN_JSON &&
+        (target == COLUMN_BIT || (target == COLUMN_YEAR && value->kind != EXPR_COLUMN)))
+        return coerce_text(binder->arena, value, COLLATION_UTF8MB4_BIN);
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();

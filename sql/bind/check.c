@@ -21,12 +21,24 @@ static void note_columns(struct binder *binder, const struct expr *expr,
     for (uint32_t i = 0; i < expr->arg_count; i++) note_columns(binder, expr->args[i], check);
 }
 
+/* Lets JSON_TYPE(j) = 'object' hold as in release 0.9, wherever that can only admit more rows. */
+static void relax_json_types(struct expr *expr) {
+    const bool is_equality = expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        if (expr->kind == EXPR_AND || expr->kind == EXPR_OR) relax_json_types(expr->args[i]);
+        if ((is_equality || expr->kind == EXPR_IN) && expr_is_call_of(expr->args[i], "JSON_TYPE") &&
+            expr->collation == COLLATION_UTF8MB4_BIN)
+            expr->collation = COLLATION_UTF8MB4_GENERAL_CI;
+    }
+}
+
 static enum status bind_one(struct binder *binder, const struct check_definition *definition,
                             struct bound_checks *checks) {
     struct bound_check *check = BIND_PUSH(binder->arena, &checks->items, &checks->count);
     *check = (struct bound_check){.definition = definition};
     enum status status = bind_stored_text(binder, definition->text, &check->condition);
     if (status == STATUS_OK) note_columns(binder, check->condition, check);
+    if (status == STATUS_OK) relax_json_types(check->condition);
     return status;
 }
 

@@ -20,6 +20,7 @@
 #include "sql/dml/copy.h"
 #include "sql/expr/geometry/geometry.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 #include "sql/expr/timezone.h"
 
 /* ---- messages ---- */
@@ -181,6 +182,9 @@ static struct conversion_error conversion_error_of(struct execution *execution,
 static enum status report_conversion(struct execution *execution,
                                      const struct column_definition *column,
                                      const struct value *given, enum status status) {
+    /* A dump of release 0.9 may have such a key, and is loaded without strict mode. */
+    if (column->type.kind == COLUMN_JSON && status == STATUS_OUT_OF_RANGE)
+        return expr_warn_or_fail(execution->eval, ER_JSON_KEY_TOO_BIG);
     struct conversion_error error = conversion_error_of(execution, column, given, status);
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if (is_strict(execution) || column->type.kind == COLUMN_JSON) {
@@ -306,6 +310,18 @@ enum status dml_check_date(struct execution *execution, const struct column_defi
     return report_conversion(execution, column, &date, STATUS_INVALID);
 }
 
+/* Returns whether a JSON string such as "2.5" was converted to a type for which MySQL refuses it.
+ * A generated column takes it, because release 0.9 may have stored such rows. */
+static bool is_unfit_json(const struct column_definition *column, const struct value *given) {
+    if (given->kind != VALUE_JSON || (column->options & COLUMN_GENERATED) != 0 ||
+        json_root_kind(value_slice(given)) != JSON_STRING)
+        return false;
+    const struct slice text = value_scalar_text(given);
+    if (column->type.kind == COLUMN_TIME) return memchr(text.data, ':', text.size) == NULL;
+    return (column_kind_is_integer(column->type.kind) || column->type.kind == COLUMN_YEAR) &&
+           operand_parse_integer(text, &(uint64_t){0}) != STATUS_OK;
+}
+
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
@@ -324,6 +340,7 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         return report_conversion(execution, column, given, STATUS_INVALID);
     const struct zoned_conversion conversion = timezone_conversion_of(execution->eval);
     enum status status = timezone_convert(&conversion, given, &column->type, out);
+    if (status == STATUS_OK && is_unfit_json(column, given)) status = STATUS_INVALID;
     if (status != STATUS_OK && arena_over_budget(execution->eval->arena))
         return diagnostics_over_budget(execution->eval->diagnostics);
     if (status != STATUS_OK) return report_conversion(execution, column, given, status);

@@ -281,7 +281,16 @@ void coerce_text_argument(struct function_call *call, uint32_t place) {
 }
 
 void coerce_texts_like(struct function_call *call, uint32_t subject, uint32_t count) {
-    const struct collation_mix mix = mix_of(call, call->expr->args[subject]);
+    struct collation_mix mix = mix_of(call, call->expr->args[subject]);
+    /* A table of release 0.9 may have rows for which the subject's character set is too small. */
+    for (uint32_t i = 0; call->is_of_table && i < call->expr->arg_count; i++) {
+        const struct collation_mix next = mix_of(call, call->expr->args[i]);
+        if (mix.collation != COLLATION_BINARY &&
+            !has_all_of_unicode(collation_charset(mix.collation)) &&
+            next.coercibility == COERCE_IMPLICIT &&
+            has_all_of_unicode(collation_charset(next.collation)))
+            mix = next;
+    }
     take_collation(call, subject, 1, &mix);
     for (uint32_t i = 0; i < count; i++) coerce_text_argument(call, i);
 }

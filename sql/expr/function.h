@@ -34,6 +34,7 @@ struct function_call {
     uint16_t connection_collation;
     uint32_t sql_mode;
     uint32_t quotient_places; /* div_precision_increment */
+    bool is_of_table;         /* The call is part of a table's definition. */
 };
 
 struct function {

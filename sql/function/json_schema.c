@@ -291,6 +291,13 @@ static bool holds_array(struct walk *walk, struct place place) {
 
 /* ---- objects ---- */
 
+static bool refuse_reference(struct walk *walk) {
+    if (walk->items.status == STATUS_OK)
+        walk->items.status =
+            diagnostics_unsupported(walk->items.context->diagnostics, "references in JSON Schema");
+    return false;
+}
+
 /* Validates one member of an object against `properties` and `patternProperties`. A member that
  * neither of them covers is validated against `additionalProperties`. */
 static bool holds_member(struct walk *walk, struct place place, const struct json *member) {
@@ -298,6 +305,8 @@ static bool holds_member(struct walk *walk, struct place place, const struct jso
     const struct json *patterns = keyword_of(place.schema, "patternProperties");
     const struct json *own = named == NULL ? NULL : json_member(named, member->key);
     bool is_known = own != NULL;
+    if (is_known && own->kind == JSON_STRING && slice_equal(own->key, word("$ref")))
+        return refuse_reference(walk);
     if (own != NULL &&
         !validate_nested(walk, (struct place){own, member}, "properties", member->key, member->key))
         return false;
@@ -395,10 +404,7 @@ static const struct json *referred(const struct walk *walk, struct slice name) {
 static bool holds_reference(struct walk *walk, struct place place, const struct json *name) {
     const struct json *schema = name->kind == JSON_STRING ? referred(walk, name->text) : NULL;
     if (schema != NULL) return validate_schema(walk, (struct place){schema, place.document});
-    if (walk->items.status == STATUS_OK)
-        walk->items.status =
-            diagnostics_unsupported(walk->items.context->diagnostics, "references in JSON Schema");
-    return false;
+    return refuse_reference(walk);
 }
 
 static bool holds_kind(struct walk *walk, struct place place) {

@@ -63,6 +63,8 @@ enum status json_document_of(const struct expr *expr, struct eval_context *conte
     if (status != STATUS_OK) return status;
     struct json_reading reading = {.is_normal = value->kind == VALUE_JSON};
     status = json_read_text(context, text, &reading, out);
+    if (status == STATUS_OK && reading.has_long_key && expr->kind == EXPR_CAST)
+        return expr_warn_or_fail(context, ER_JSON_KEY_TOO_BIG);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
     if (status != STATUS_INVALID) return status;

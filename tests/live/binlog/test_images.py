@@ -50,7 +50,8 @@ def test_a_row_that_no_event_can_carry_can_be_deleted(cluster):
     cluster.tool("binlog", "off")
     with connect(cluster.port) as client:
         run_all(client, "CREATE DATABASE old\nUSE old\nCREATE TABLE t (id INT PRIMARY KEY, n INT, j JSON)\n"
-                        "INSERT INTO t VALUES (1, 0, JSON_OBJECT(REPEAT('k', 70000), 1))")
+                        "SET sql_mode = ''\n"  # A dump has the document as a string, and is loaded without strict mode.
+                        "INSERT INTO t VALUES (1, 0, CONCAT(JSON_OBJECT(REPEAT('k', 70000), 1)))\nSET sql_mode = DEFAULT")
         cluster.tool("binlog", "on")
         start = value(client, "SELECT @@gtid_executed")
         run(client, "UPDATE t SET n = 1 WHERE id = 1")
