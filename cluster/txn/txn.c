@@ -494,6 +494,10 @@ bool txn_has_written(const struct txn *txn) {
     return false;
 }
 
+bool txn_may_have_written(const struct txn *txn, uint64_t table_id) {
+    return (txn->written_tables >> table_id % 64 & 1) != 0;
+}
+
 bool txn_has_locks(const struct txn *txn) {
     /* The first request of an XA branch locks only its name. */
     if (txn->branch.size > 0 && txn->shard_count == 1) return txn->shards[0].request_count > 1;

@@ -124,7 +124,8 @@ struct txn {
     /* The last number that was used for a round of tentative locks. Such locks are requested in
      * parallel without waiting, and are released again if one of them meets a conflict (X15). */
     uint32_t lock_round_last;
-    bool has_unlocked; /* Some shard may have has_unconfirmed_unlock set. */
+    bool has_unlocked;       /* Some shard may have has_unconfirmed_unlock set. */
+    uint64_t written_tables; /* bit id % 64 for each table that txn_write has written */
     enum lock_order lock_order;
     /* The number that tags all locks of a statement that locks in batches without waiting, so that
      * a restart can release them together. It is 0 if there was no such statement (LOCK-ORDER-1).

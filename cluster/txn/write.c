@@ -611,6 +611,7 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     enum status status = txn_check_writable(txn, spec->table);
     if (status == STATUS_OK) status = cluster_check_entries(txn->cluster, spec->table);
     txn_note_expressions(txn, spec->table);
+    txn->written_tables |= UINT64_C(1) << spec->table->definition->id % 64;
     const uint32_t statement_first = txn_coming_batch(txn);
     if (status == STATUS_OK && spec->restater != NULL) {
         status = restate_old_rows(txn, spec, arena);

@@ -595,6 +595,7 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
     if (expr_is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         const uint8_t flags = expr->args[i]->flags;
+        if (expr_is_call_of(expr, "MATCH") && i == expr->key_arg) inner.is_any = true;
         enum status status = lift(&inner, &expr->args[i]);
         if (status != STATUS_OK) return status;
         expr->flags |= expr->args[i]->flags & ~flags & EXPR_NULLABLE; /* by ROLLUP */

@@ -112,31 +112,29 @@ static enum status bind_search(struct binder *binder, const struct ast_expr *ast
     return status == STATUS_OK ? search_add(binder, match, number_out) : status;
 }
 
-/* Returns an expression that reads the full-text word list, which is column number `list` of the
- * base table. The expression is a column of the same table as the searched column `text`. If that
- * is a derived table, a hidden column is added to it and to each derived table below it. */
-static struct expr *word_list_column(struct binder *binder, struct expr *text, uint32_t list) {
+/* Returns an expression that reads a column of the base table, through the table of the searched
+ * column `text`. A derived table, and each one below it, gets a hidden column for that. */
+static struct expr *stored_column(struct binder *binder, struct expr *text, uint32_t column) {
     struct bound_table *table = table_of(&text, 1);
-    if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
-    struct expr *inner = word_list_column(binder, table->query->items[text->column].expr, list);
+    if (table->kind == BOUND_BASE) return bind_column_of(binder, table, column);
+    struct expr *inner = stored_column(binder, table->query->items[text->column].expr, column);
     return bind_pass_on(binder, table, inner);
 }
 
-/* Returns the expression that reads the row's word list, the hidden column that MATCH searches. If
- * the table belongs to an outer block, the list is recorded as an outer reference. */
-static struct expr *words_of(struct binder *binder, struct expr *text,
-                             const struct index_definition *index) {
+/* Works like stored_column, and records a column of an outer block as an outer reference. */
+static struct expr *hidden_argument(struct binder *binder, struct expr *text, uint32_t column) {
     const struct bound_table *table = text->table;
-    struct expr *words = word_list_column(binder, text, index_list_column(index));
+    struct expr *arg = stored_column(binder, text, column);
     for (const struct scope *scope = binder->scope; scope != NULL; scope = scope->outer)
         for (uint32_t i = 0; i < scope->table_count; i++)
-            if (scope->tables[i] == table) bind_note_outer(binder, scope, words->slot);
-    return words;
+            if (scope->tables[i] == table) bind_note_outer(binder, scope, arg->slot);
+    return arg;
 }
 
 enum status bind_match(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     uint32_t count = ast->arg_count - 1;
-    struct expr **args = arena_array(binder->arena, struct expr *, count + 1);
+    struct expr **args =
+        arena_array(binder->arena, struct expr *, count + 1 + INDEX_PART_COUNT_MAX);
     struct bound_table *table = NULL;
     struct expr **stored = arena_array(binder->arena, struct expr *, count);
     enum status status = bind_exprs(binder, ast->args + 1, count, args + 1);
@@ -154,9 +152,14 @@ enum status bind_match(struct binder *binder, const struct ast_expr *ast, struct
     uint16_t number = 0;
     status = bind_search(binder, ast, &match, &number);
     if (status != STATUS_OK) return status;
-    args[0] = words_of(binder, args[1], &definition->indexes[index]);
-    status = bind_function(binder, "MATCH", args, count + 1, out);
-    if (status == STATUS_OK) (*out)->operation = number;
+    const struct index_definition *primary = table_primary(definition);
+    args[0] = hidden_argument(binder, args[1], index_list_column(&definition->indexes[index]));
+    for (uint32_t i = 0; i < primary->part_count; i++)
+        args[count + 1 + i] = hidden_argument(binder, args[1], primary->parts[i].column);
+    status = bind_function(binder, "MATCH", args, count + 1 + primary->part_count, out);
+    if (status != STATUS_OK) return status;
+    (*out)->operation = number;
+    (*out)->key_arg = count + 1;
     return status;
 }
 

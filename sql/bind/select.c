@@ -503,9 +503,9 @@ static bool follows_from_items(struct binder *binder, const struct expr *expr) {
         bind_count(binder, select->item_count / 4);
         if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return false;
     }
-    for (uint32_t i = 0; i < expr->arg_count; i++) {
+    const bool is_match = expr_is_call_of(expr, "MATCH"); /* Only its texts count. */
+    for (uint32_t i = is_match; i < (is_match ? expr->key_arg : expr->arg_count); i++)
         if (!follows_from_items(binder, expr->args[i])) return false;
-    }
     return true;
 }
 

@@ -10,9 +10,12 @@
  */
 #include "sql/exec/match.h"
 
+#include "base/yielding_copy.h"
 #include "cluster/statistics.h"
+#include "cluster/txn_options.h"
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
+#include "sql/expr/timezone.h"
 
 #define COUNTS_AT_ONCE 16
 /* WITH QUERY EXPANSION takes the words of this many most relevant rows, like MySQL's
@@ -24,15 +27,16 @@
 struct searching {
     struct execution *execution;
     const struct bound_match *match;
+    const struct table *table;
+    const struct index_definition *index;
     struct match_query *query;
     struct arena *arena;
     struct slice count_program;
     const struct row_layout *count_row;
+    struct txn *txn;    /* It counts and expands, and sees no own changes of the table. */
+    struct txn *newest; /* If the table has such changes, it reads at a new snapshot. */
+    struct best_rows *best;
 };
-
-static const struct table *table_of(const struct searching *searching) {
-    return searching->match->table->base;
-}
 
 /* ---- document frequencies ---- */
 
@@ -41,7 +45,7 @@ static enum status make_count_program(struct searching *searching) {
     struct buffer bytes = buffer_of(searching->arena);
     struct column_type type = column_type_bigint(0);
     struct program *program;
-    const struct row_layout *layout = table_of(searching)->layout;
+    const struct row_layout *layout = searching->table->layout;
     program_builder_open(&builder, searching->arena, layout->column_count);
     program_begin(&builder, SECTION_OUTPUT);
     program_add_aggregate(&builder, AGGREGATE_COUNT_ROWS, OPERAND_NONE, &type);
@@ -53,11 +57,12 @@ static enum status make_count_program(struct searching *searching) {
     return status;
 }
 
-static enum status open_scan(struct searching *searching, const struct access_list *list,
-                             struct slice program, struct scan **out) {
+static enum status open_scan(struct searching *searching, struct txn *txn,
+                             const struct access_list *list, struct slice program,
+                             struct scan **out) {
     struct access_positions positions;
     access_pack(list, searching->arena, &positions);
-    const struct scan_spec spec = {.table = table_of(searching),
+    const struct scan_spec spec = {.table = searching->table,
                                    .index = searching->match->index,
                                    .position_kind = positions.kind,
                                    .positions = positions.packed,
@@ -66,7 +71,7 @@ static enum status open_scan(struct searching *searching, const struct access_li
                                    .order = SCAN_ANY_ORDER,
                                    .counting = SCAN_COUNTS_FOR_INDEX,
                                    .extent = SCAN_PART};
-    return scan_open(searching->execution->context->txn, &spec, searching->arena, out);
+    return scan_open(txn, &spec, searching->arena, out);
 }
 
 static enum status open_count(struct searching *searching, const struct match_term *term,
@@ -74,7 +79,7 @@ static enum status open_count(struct searching *searching, const struct match_te
     struct key_range range = match_range(term, searching->arena);
     struct access_position position = {range.lower, range.upper, range.upper.size == 0};
     const struct access_list list = {.kind = ACCESS_RANGE, .items = &position, .count = 1};
-    return open_scan(searching, &list, searching->count_program, out);
+    return open_scan(searching, searching->txn, &list, searching->count_program, out);
 }
 
 static enum status read_count(struct searching *searching, struct scan *scan, uint64_t *rows_out) {
@@ -117,10 +122,10 @@ static enum status count_terms(struct searching *searching, uint32_t from) {
 static enum status weigh(struct searching *searching) {
     struct exec_context *context = searching->execution->context;
     enum status status =
-        cluster_statistics_refresh(context->cluster, context->waiter, table_of(searching));
+        cluster_statistics_refresh(context->cluster, context->waiter, searching->table);
     if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     const struct table_statistics *statistics =
-        cluster_statistics(context->cluster, table_of(searching));
+        cluster_statistics(context->cluster, searching->table);
     match_weigh(searching->query, statistics == NULL ? 0 : statistics->rows);
     return STATUS_OK;
 }
@@ -147,47 +152,50 @@ static void best_add(struct best_rows *best, struct slice list, double rank, str
 }
 
 static struct slice text_of(const struct searching *searching, struct slice row, uint32_t part) {
-    const struct table *table = table_of(searching);
-    const struct index_definition *index = &table->definition->indexes[searching->match->index];
     struct value value =
-        row_value(table->layout, row, index->parts[part].column, searching->execution->eval->arena);
+        row_value(searching->table->layout, row, searching->index->parts[part].column,
+                  searching->execution->eval->arena);
     return value_is_null(&value) ? SLICE_EMPTY : value_slice(&value);
 }
 
-static enum status judge_row(struct searching *searching, struct slice row,
-                             struct best_rows *best) {
-    struct slice texts[INDEX_PART_COUNT_MAX];
-    const struct table_definition *definition = table_of(searching)->definition;
-    uint32_t count = definition->indexes[searching->match->index].part_count - 1u;
-    for (uint32_t i = 0; i < count; i++) texts[i] = text_of(searching, row, i + 1);
-    const struct match_row own = {text_of(searching, row, 0), texts, count};
-    double rank;
-    enum status status = match_rank(searching->execution->eval, searching->query, &own, &rank);
-    if (status == STATUS_OK && rank != 0) best_add(best, own.list, rank, searching->arena);
-    exec_free_temporaries(searching->execution);
-    return status == STATUS_OK ? exec_yield(searching->execution) : status;
+static enum status judge_rows(struct searching *searching, const struct scan_batch *batch) {
+    struct slice texts[INDEX_PART_COUNT_MAX] = {0};
+    enum status status = STATUS_OK;
+    for (uint32_t r = 0; r < batch->count && status == STATUS_OK; r++) {
+        const uint32_t count = searching->index->part_count;
+        for (uint32_t i = 0; i < count; i++) texts[i] = text_of(searching, batch->rows[r].bytes, i);
+        const struct match_row own = {texts[0], texts + 1, count - 1};
+        double rank;
+        status = match_rank(searching->execution->eval, searching->query, &own, &rank);
+        if (status != STATUS_OK) return status;
+        if (rank != 0) best_add(searching->best, own.list, rank, searching->arena);
+        exec_free_temporaries(searching->execution);
+        status = exec_yield(searching->execution);
+    }
+    return status;
 }
 
-static enum status find_best(struct searching *searching, struct best_rows *best) {
+static enum status scan_candidates(struct searching *searching, struct txn *txn,
+                                   enum status (*judge)(struct searching *,
+                                                        const struct scan_batch *)) {
     struct access_list list;
     struct scan *scan;
     struct scan_batch batch;
     access_of_search(searching->query, searching->arena, &list);
     if (list.count == 0) return STATUS_OK;
-    enum status status = open_scan(searching, &list, SLICE_EMPTY, &scan);
+    enum status status = open_scan(searching, txn, &list, SLICE_EMPTY, &scan);
     if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     enum status judged = STATUS_OK;
     while (judged == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count && judged == STATUS_OK; i++)
-            judged = judge_row(searching, batch.rows[i].bytes, best);
+        judged = judge(searching, &batch);
     scan_close(scan);
     if (judged != STATUS_OK) return judged;
     return status == STATUS_END ? STATUS_OK : exec_report_failure(searching->execution, status);
 }
 
 static enum status expand(struct searching *searching) {
-    struct best_rows *best = arena_new(searching->arena, struct best_rows);
-    enum status status = find_best(searching, best);
+    struct best_rows *best = searching->best = arena_new(searching->arena, struct best_rows);
+    enum status status = scan_candidates(searching, searching->txn, judge_rows);
     uint32_t before = searching->query->term_count;
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < best->count; i++) {
@@ -206,11 +214,88 @@ static enum status expand(struct searching *searching) {
     return status == STATUS_OK ? weigh(searching) : status;
 }
 
+/* ---- uncommitted rows (FULL-TEXT-3) ---- */
+
+static bool has_same_texts(const struct searching *searching, struct slice a, struct slice b) {
+    struct waiter *waiter = searching->execution->context->waiter;
+    for (uint32_t i = 1; i < searching->index->part_count; i++)
+        if (!yielding_equal(waiter, text_of(searching, a, i), text_of(searching, b, i)))
+            return false;
+    return true;
+}
+
+/* Sets is_seen[i] if `reader` sees row i of `own` with the same texts. */
+static enum status mark_seen(struct searching *searching, struct txn *reader,
+                             const struct scan_batch *own, bool *is_seen) {
+    struct arena *arena = searching->execution->eval->arena;
+    struct buffer points = buffer_of(arena), key = buffer_of(arena);
+    struct scan_spec spec = {.table = searching->table, .position_kind = POSITION_POINTS};
+    uint32_t *places = arena_array(arena, uint32_t, own->count);
+    for (uint32_t i = 0; i < own->count; i++, key.size = 0) {
+        if (is_seen[i]) continue;
+        key_of_row(spec.table->index_keys[0], own->rows[i].bytes, &key);
+        scan_add_point(&points, buffer_slice(&key));
+        places[spec.position_count++] = i;
+    }
+    if (spec.position_count == 0) return STATUS_OK;
+    spec.positions = buffer_slice(&points);
+    struct scan *scan;
+    enum status status = scan_open(reader, &spec, arena, &scan);
+    if (status != STATUS_OK) return status;
+    for (struct scan_batch batch; (status = scan_next(scan, &batch)) == STATUS_OK;)
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const uint32_t at = places[batch.rows[i].ordinal];
+            is_seen[at] = has_same_texts(searching, own->rows[at].bytes, batch.rows[i].bytes);
+        }
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static void hide_row(struct searching *searching, struct slice row) {
+    const struct table *table = searching->table;
+    const struct index_part *parts = table_primary(table->definition)->parts;
+    const struct eval_context *eval = searching->execution->eval;
+    struct value_table *hidden = &searching->query->hidden;
+    struct value *key = arena_array(eval->arena, struct value, hidden->key_count);
+    for (uint32_t i = 0; i < hidden->key_count; i++) {
+        key[i] = row_value(table->layout, row, parts[i].column, eval->arena);
+        if (key[i].kind == VALUE_TIMESTAMP) key[i] = timezone_to_local(eval->zone, &key[i]);
+    }
+    value_table_add(hidden, value_table_hash(hidden, key), key, hidden->key_count);
+}
+
+/* An UPDATE of other columns may have brought committed texts that are newer than the snapshot. */
+static enum status hide_rows(struct searching *searching, const struct scan_batch *batch) {
+    struct execution *execution = searching->execution;
+    bool *is_seen = arena_alloc_zeroed(execution->eval->arena, batch->count * sizeof(bool));
+    enum status status = mark_seen(searching, searching->txn, batch, is_seen);
+    if (status == STATUS_OK) status = mark_seen(searching, searching->newest, batch, is_seen);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    for (uint32_t i = 0; i < batch->count; i++)
+        if (!is_seen[i]) hide_row(searching, batch->rows[i].bytes);
+    exec_free_temporaries(execution);
+    return exec_yield(execution);
+}
+
+static enum status hide_uncommitted(struct searching *searching) {
+    const struct exec_context *context = searching->execution->context;
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
+    const uint32_t count = table_primary(searching->table->definition)->part_count;
+    uint16_t *collations = arena_array(searching->arena, uint16_t, count);
+    for (uint32_t i = 0; i < count; i++) collations[i] = COLLATION_BINARY;
+    value_table_open(&searching->query->hidden, searching->arena, collations, count, 0);
+    searching->newest = txn_open(context->cluster, context->waiter, &options);
+    txn_begin_statement(searching->newest);
+    const enum status status = scan_candidates(searching, context->txn, hide_rows);
+    txn_rollback(searching->newest, &(uint64_t){0});
+    return status;
+}
+
 /* ---- all searches of a statement ---- */
 
 static enum status parse(struct searching *searching, const struct value *text) {
-    const struct table_definition *definition = table_of(searching)->definition;
-    const struct index_definition *index = &definition->indexes[searching->match->index];
+    const struct table_definition *definition = searching->table->definition;
+    const struct index_definition *index = searching->index;
     struct match_input input = {
         .collation = definition->columns[index->parts[1].column].type.collation,
         .mode = (enum match_mode)searching->match->mode,
@@ -218,13 +303,11 @@ static enum status parse(struct searching *searching, const struct value *text) 
             value_is_null(text) ? SLICE_EMPTY : arena_copy(searching->arena, value_slice(text))};
     bool is_index =
         full_text_rules_of(definition->columns[index->parts[0].column].default_text, &input.rules);
-    /* The text cannot be invalid, because ddl/full_text.c generated it when the index was created.
-     */
-    CHECK(is_index);
+    CHECK(is_index); /* ddl/full_text.c has generated the text. */
     return match_parse(searching->execution->eval, searching->arena, &input, &searching->query);
 }
 
-static enum status open_search(struct searching *searching, const struct value *text) {
+static enum status prepare(struct searching *searching, const struct value *text) {
     const struct bound_match *match = searching->match;
     enum status status = parse(searching, text);
     if (status != STATUS_OK || searching->query->term_count == 0) return status;
@@ -235,6 +318,19 @@ static enum status open_search(struct searching *searching, const struct value *
     status = count_terms(searching, 0);
     if (status == STATUS_OK && is_ranked) status = weigh(searching);
     return status == STATUS_OK && match->expands ? expand(searching) : status;
+}
+
+static enum status open_search(struct searching *searching, const struct value *text) {
+    struct txn *own = searching->txn = searching->execution->context->txn;
+    if (!txn_may_have_written(own, searching->table->definition->id))
+        return prepare(searching, text);
+    enum status status = txn_take_snapshot(own);
+    if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
+    searching->txn = txn_open_reader(own);
+    status = prepare(searching, text);
+    if (status == STATUS_OK) status = hide_uncommitted(searching);
+    txn_rollback(searching->txn, &(uint64_t){0});
+    return status;
 }
 
 /* Returns the prepared search of an earlier, identical MATCH if it can be reused, or else NULL. */
@@ -264,6 +360,8 @@ enum status exec_matches_open(struct execution *execution) {
     for (uint32_t i = 0; i < bound->match_count; i++) {
         struct searching searching = {
             .execution = execution, .match = &bound->matches[i], .arena = arena};
+        searching.table = searching.match->table->base;
+        searching.index = &searching.table->definition->indexes[searching.match->index];
         enum status status = expr_eval(bound->matches[i].against, execution->eval, &texts[i]);
         if (status != STATUS_OK) return status;
         texts[i] = value_copy(&texts[i], arena);

@@ -171,6 +171,7 @@ struct expr {
         struct { /* for CALL */
             const struct function *function;
             const struct json_column *json_column; /* for JSON_VALUE and casts to arrays */
+            uint32_t key_arg;                      /* for MATCH: where its primary key begins */
         };
         struct {
             /* The name of a VARIABLE or ROUTINE. For error messages, CAST_CHARSET keeps the

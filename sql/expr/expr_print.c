@@ -52,10 +52,12 @@ static void print_call(const char *name, const struct expr *expr, struct printer
     buffer_append_byte(printer->out, ')');
 }
 
-/* Prints a MATCH call without its first argument, which is the hidden word list. */
+/* Prints a MATCH call without the word list and the primary key. */
 static void print_match(const struct expr *expr, struct printer *printer) {
+    struct expr shown = *expr;
+    shown.arg_count = expr->key_arg;
     print_text(printer, "(match ");
-    print_list(expr, 1, ",", printer);
+    print_list(&shown, 1, ",", printer);
     print_text(printer, " against ?)");
 }
 

@@ -9,8 +9,7 @@
  */
 #include "sql/expr/full_text.h"
 
-#include <stdlib.h>
-
+#include "base/yielding_sort.h"
 #include "row/text/collation.h"
 #include "sql/expr/function_read.h"
 
@@ -75,13 +74,9 @@ bool full_text_rules_of(struct slice expression, struct full_text_rules *out) {
 
 /* ---- word lengths and stop words ---- */
 
-static struct value text_value(const struct full_text_filter *filter, struct slice text) {
-    return value_of_string(text, filter->collation);
-}
-
 static bool is_stop(const struct full_text_filter *filter, struct slice text) {
     if (filter->stops.count == 0) return false;
-    struct value value = text_value(filter, text);
+    struct value value = value_of_string(text, filter->collation);
     uint64_t hash = value_table_hash(&filter->stops, &value);
     return value_table_find(&filter->stops, hash, &value) != ROW_NONE &&
            (!filter->has_ascii_stops || charset_check(CHARSET_ASCII, text) == text.size);
@@ -99,7 +94,7 @@ void full_text_filter_open(struct full_text_filter *filter, const struct full_te
     value_table_open(&filter->stops, arena, collations, 1, 0);
     while ((word = take_word(&rest)).size > 0) {
         if (charset_convert(CHARSET_UTF8MB4, charset, word, arena, &own) != STATUS_OK) continue;
-        struct value value = text_value(filter, own);
+        struct value value = value_of_string(own, filter->collation);
         if (is_stop(filter, own)) continue;
         value_table_add(&filter->stops, value_table_hash(&filter->stops, &value), &value, 1);
     }
@@ -149,7 +144,7 @@ static enum status count_words(struct eval_context *context, const struct full_t
             if (paused != STATUS_OK) return paused;
         }
         if (status == STATUS_BUSY || !full_text_takes(filter, &word)) continue;
-        struct value value = text_value(filter, word.text);
+        struct value value = value_of_string(word.text, filter->collation);
         uint64_t hash = value_table_hash(words, &value);
         uint32_t row = value_table_find(words, hash, &value);
         if (row == ROW_NONE) row = value_table_add(words, hash, &value, 1);
@@ -160,52 +155,35 @@ static enum status count_words(struct eval_context *context, const struct full_t
     return STATUS_OK;
 }
 
-static int item_order(const void *a, const void *b) {
+static int item_order(const void *a, const void *b, void *unused) {
+    (void)unused;
     const struct key_list_item *left = a, *right = b;
     return slice_compare(left->key, right->key);
 }
 
-/* Appends the items to `list` in key order. It sorts short runs and then merges them, so that it
- * can yield the fiber in between. */
-static void append_sorted(struct eval_context *context, struct key_list_item *items, uint32_t count,
-                          struct buffer *list) {
-    uint32_t heads[FULL_TEXT_KEYS_MAX / KEYS_PER_YIELD + 1];
-    uint32_t run_count = (count + KEYS_PER_YIELD - 1) / KEYS_PER_YIELD;
-    for (uint32_t run = 0; run < run_count; run++) {
-        uint32_t from = heads[run] = run * KEYS_PER_YIELD;
-        qsort(items + from, MIN((uint32_t)KEYS_PER_YIELD, count - from), sizeof *items, item_order);
-        if (run > 0) expr_yield_now(context);
-    }
-    struct slice last = SLICE_EMPTY;
-    for (uint32_t done = 0; done < count; done++) {
-        uint32_t best = UINT32_MAX;
-        for (uint32_t run = 0; run < run_count; run++) {
-            bool is_done = heads[run] == MIN((run + 1) * (uint32_t)KEYS_PER_YIELD, count);
-            if (is_done) continue;
-            if (best == UINT32_MAX || item_order(&items[heads[run]], &items[heads[best]]) < 0)
-                best = run;
-        }
-        const struct key_list_item *item = &items[heads[best]++];
-        if (!slice_equal(item->key, last)) key_list_add(list, item);
-        last = item->key;
-        if (done % KEYS_PER_YIELD == KEYS_PER_YIELD - 1) expr_yield_now(context);
-    }
-}
-
 /* Builds a row's sorted word list. A word whose sort key is too long for an index is left out, like
  * a word with too many characters. */
-static void put_list(struct eval_context *context, const struct full_text_filter *filter,
-                     const struct value_table *words, struct buffer *list) {
+static enum status put_list(struct eval_context *context, const struct full_text_filter *filter,
+                            const struct value_table *words, struct buffer *list) {
     struct key_list_item *items = arena_array(context->arena, struct key_list_item, words->count);
-    uint32_t count = 0;
+    struct yielding_sort sort = {.items = arena_array(context->arena, const void *, words->count),
+                                 .compare = item_order,
+                                 .arena = context->arena,
+                                 .waiter = context->waiter};
     for (uint32_t row = 0; row < words->count; row++) {
         struct buffer key = buffer_of(context->arena);
         collation_sort_key(filter->collation, value_slice(words->rows[row]), &key);
         if (key.size == 0 || key.size > KEY_BYTES_MAX) continue;
         const uint64_t *number = value_table_note(words, row);
-        items[count++] = (struct key_list_item){buffer_slice(&key), *number};
+        items[row] = (struct key_list_item){buffer_slice(&key), *number};
+        sort.items[sort.count++] = &items[row];
     }
-    append_sorted(context, items, count, list);
+    if (yielding_sort(&sort) != STATUS_OK)
+        return diagnostics_status(context->diagnostics, STATUS_CANCELLED);
+    for (uint32_t i = 0; i < sort.count; i++)
+        if (i == 0 || item_order(sort.items[i - 1], sort.items[i], NULL) != 0)
+            key_list_add(list, sort.items[i]);
+    return STATUS_OK;
 }
 
 static enum status eval_keys(const struct expr *expr, struct eval_context *context,
@@ -226,9 +204,9 @@ static enum status eval_keys(const struct expr *expr, struct eval_context *conte
             status = count_words(context, &filter, value_slice(&value), &words);
         if (status != STATUS_OK) return status;
     }
-    put_list(context, &filter, &words, &list);
+    status = put_list(context, &filter, &words, &list);
     *out = value_of_binary(buffer_slice(&list));
-    return STATUS_OK;
+    return status;
 }
 
 static enum status resolve_keys(struct function_call *call) {
@@ -241,26 +219,25 @@ static enum status resolve_keys(struct function_call *call) {
 
 /* ---- MATCH ---- */
 
-/* Evaluates MATCH. The arguments are the row's word list and then its text columns. A null-extended
- * row of an outer join has no list, and gets the relevance 0. */
+/* Evaluates MATCH. The arguments are the row's word list, its text columns, and from number
+ * expr->key_arg on its primary key. A null-extended row has no list, and gets the relevance 0. */
 static enum status eval_match(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct match_query *query = match_query_of(expr, context);
-    struct slice *texts = arena_array(context->arena, struct slice, expr->arg_count);
-    struct match_row row = {.texts = texts};
+    struct slice *texts = arena_array(context->arena, struct slice, expr->key_arg);
+    struct value *values = arena_array(context->arena, struct value, expr->arg_count);
     double rank = 0;
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++) {
-        struct value value;
-        status = expr_eval(expr->args[i], context, &value);
-        if (status != STATUS_OK) return status;
-        struct slice bytes = value_is_null(&value) ? SLICE_EMPTY : value_slice(&value);
-        if (i == 0)
-            row.list = bytes;
-        else
-            texts[row.text_count++] = bytes;
-    }
+    enum status status = function_args(expr, context, values, &(bool){false});
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < expr->key_arg; i++)
+        texts[i] = value_is_null(&values[i]) ? SLICE_EMPTY : value_slice(&values[i]);
+    const struct match_row row = {texts[0], texts + 1, expr->key_arg - 1};
     if (row.list.size > 0) status = match_rank(context, query, &row, &rank);
+    const struct value_table *hidden = &query->hidden;
+    const struct value *key = values + expr->key_arg;
+    if (hidden->count > 0 &&
+        value_table_find(hidden, value_table_hash(hidden, key), key) != ROW_NONE)
+        rank = 0;
     *out = value_of_double(rank);
     return status;
 }

@@ -10,6 +10,8 @@
  *       settings are.
  *   (FULL-TEXT-2) Searches are parsed once per execution, before any row is read
  *       (sql/exec/match.c). A MATCH node finds its search by the number that the binder gave it.
+ *   (FULL-TEXT-3) As in InnoDB, a search does not find a row that its own transaction has inserted,
+ *       or whose searched text that transaction has changed.
  */
 #ifndef SQL_EXPR_FULL_TEXT_H
 #define SQL_EXPR_FULL_TEXT_H
@@ -70,7 +72,6 @@ struct match_term {
     /* the word's index key, or for a prefix the start of the keys that it matches */
     struct slice key;
     struct slice text; /* the word as it appears in the search string */
-    uint32_t chars;
     uint8_t is_prefix; /* The term was written as word*. */
     uint64_t rows;     /* number of rows that contain the term */
     double weight;     /* inverse document frequency: log10(all rows / rows) */
@@ -81,8 +82,9 @@ struct match_query {
     struct arena *arena;
     struct match_term *terms;
     uint32_t term_count, term_capacity;
-    struct value_table known; /* terms by text and prefix flag; entry n is terms[n] */
-    struct value_table added; /* the keys that were passed to match_add_key */
+    struct value_table known;  /* terms by text and prefix flag; entry n is terms[n] */
+    struct value_table added;  /* the keys that were passed to match_add_key */
+    struct value_table hidden; /* the primary keys of uncommitted rows (FULL-TEXT-3) */
     /* positions in `terms`, sorted by key, with all prefixes last */
     uint32_t *sorted_terms;
     uint32_t word_count;           /* number of terms that are not prefixes */
