@@ -461,7 +461,7 @@ struct front *front_open(const struct front_options *options) {
     front->tasks.on_step_end = front_on_step_end;
     front->tasks.queue.clock_us = clock_monotonic_us;
     front->tasks.queue.side = side_open(options->loop);
-    front->spatial_engine = spatial_workers_open(options->loop, options->memory_bytes);
+    front->spatial_engine = spatial_workers_open(options->loop);
     slice_map_open(&front->passwords, options->source, entropy_u64());
     deadline_open(&front->deadlines, options->source);
     list_open(&front->listeners);

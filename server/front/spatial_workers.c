@@ -2,19 +2,22 @@
  *
  * A fiber takes a worker, exchanges one request and reply with it, and hands it to the first fiber
  * in the queue that may have it. A worker whose exchange was interrupted is killed.
+ *
+ * The worker's heap counts as memory of the statement. Its size cannot be foreseen, so a job that
+ * exhausts it runs again with at least twice as much, as long as the statement has room.
  */
 #include "server/front/spatial_workers.h"
 
 #include <sched.h>
 #include <signal.h>
 #include <spawn.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/meter.h"
 #include "base/work_budget.h"
 #include "io/log.h"
 #include "io/socket.h"
@@ -22,19 +25,20 @@
 
 #define WORKERS_MAX         4
 #define ACCOUNT_WORKERS_MAX (WORKERS_MAX - 1)
-#define HEAP_BYTES_MIN      (64 * MIB)
+#define HEAP_PER_INPUT_BYTE 8
+#define HEAP_STEP_BYTES     (8 * MIB)
+#define HEAP_BYTES_MAX      (16 * GIB)
 
 struct spatial_worker {
     struct loop_watch watch; /* It is open while there is a process. */
     pid_t pid;               /* 0 if there is no process */
-    bool is_killed;
+    enum status failure;     /* Unless it is OK, the process is ending for this reason. */
     struct waiter *owner;
 };
 
 struct spatial_workers {
     struct spatial_engine engine;
     struct loop *loop;
-    uint64_t heap_bytes_max;
     cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
     struct spatial_worker workers[WORKERS_MAX];
     struct list queue; /* of struct claim, at most one for each fiber */
@@ -51,12 +55,18 @@ struct claim {
 /* If the process has yet to end, its closed socket brings the loop here again. */
 static void worker_reap(struct spatial_worker *worker, int wait_options) {
     const int fd = worker->watch.fd;
+    int how = 0;
     kill(worker->pid, SIGKILL);
-    if (waitpid(worker->pid, NULL, wait_options) == 0) return;
+    if (waitpid(worker->pid, &how, wait_options) == 0) return;
+    if (wait_options == WNOHANG &&
+        (worker->failure == STATUS_OK || worker->failure == STATUS_UNAVAILABLE))
+        log_warning("tessera-spatial (pid %d) has died with %s %d. The next call starts another.",
+                    (int)worker->pid, WIFSIGNALED(how) ? "signal" : "exit status",
+                    WIFSIGNALED(how) ? WTERMSIG(how) : WEXITSTATUS(how));
     loop_watch_close(&worker->watch);
     close(fd);
     worker->pid = 0;
-    worker->is_killed = false;
+    worker->failure = STATUS_OK;
 }
 
 /* A dying process closes its socket after it has freed its memory. It is reaped only then, so that
@@ -67,17 +77,16 @@ static void on_ready(struct loop_watch *watch, enum loop_interest what) {
     uint8_t unread[16 * KIB];
     size_t size;
     if (worker->owner != NULL) waiter_wake(worker->owner);
-    if (worker->owner != NULL && !worker->is_killed)
+    if (worker->owner != NULL && worker->failure == STATUS_OK)
         loop_watch_want(watch, LOOP_NOTHING);
     else if (socket_receive(watch->fd, unread, sizeof unread, &size) == STATUS_END)
         worker_reap(worker, WNOHANG);
 }
 
-static int spawn(const struct spatial_workers *pool, int fd, pid_t *pid_out) {
-    char path[PATH_MAX], protocol[] = SPATIAL_PROTOCOL, heap_bytes[24];
+static int spawn(int fd, pid_t *pid_out) {
+    char path[PATH_MAX], protocol[] = SPATIAL_PROTOCOL;
     program_path("tessera-spatial", path);
-    (void)snprintf(heap_bytes, sizeof heap_bytes, "%llu", (unsigned long long)pool->heap_bytes_max);
-    char *const arguments[] = {path, protocol, heap_bytes, NULL};
+    char *const arguments[] = {path, protocol, NULL};
     posix_spawn_file_actions_t actions;
     int error = posix_spawn_file_actions_init(&actions);
     if (error != 0) return error;
@@ -89,15 +98,16 @@ static int spawn(const struct spatial_workers *pool, int fd, pid_t *pid_out) {
 }
 
 static enum status worker_start(struct spatial_workers *pool, struct spatial_worker *worker) {
-    while (worker->is_killed)
+    while (worker->failure != STATUS_OK)
         if (waiter_wait(worker->owner, WAIT_WORKER) != WAIT_WOKEN) return STATUS_CANCELLED;
     if (worker->pid != 0) return STATUS_OK;
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
         return STATUS_UNAVAILABLE;
-    const int error = spawn(pool, fds[1], &worker->pid);
+    const int error = spawn(fds[1], &worker->pid);
     close(fds[1]);
     if (error != 0) {
+        log_warning("cannot start tessera-spatial: %s", strerror(error));
         close(fds[0]);
         return STATUS_UNAVAILABLE;
     }
@@ -130,10 +140,6 @@ static enum status transfer(struct spatial_worker *worker, enum loop_interest di
 
 static enum status exchange(struct spatial_worker *worker, struct arena *arena,
                             struct spatial_job *job, struct spatial_reply *reply) {
-    for (size_t i = 0; i < SPATIAL_INPUTS_MAX; i++) {
-        if (job->inputs[i].size > UINT32_MAX) return STATUS_FULL;
-        job->request.input_sizes[i] = (uint32_t)job->inputs[i].size;
-    }
     enum status status = transfer(worker, LOOP_WRITE, slice_of(&job->request, sizeof job->request));
     for (size_t i = 0; i < SPATIAL_INPUTS_MAX && status == STATUS_OK; i++)
         status = transfer(worker, LOOP_WRITE, job->inputs[i]);
@@ -180,26 +186,45 @@ static void worker_give(struct spatial_workers *pool, struct spatial_worker *wor
     }
 }
 
-static enum status run_job(struct spatial_engine *engine, struct waiter *waiter,
-                           struct arena *arena, struct spatial_job *job) {
-    struct spatial_workers *pool = CONTAINER_OF(engine, struct spatial_workers, engine);
+static enum status run_once(struct spatial_workers *pool, struct waiter *waiter,
+                            struct arena *arena, struct spatial_job *job) {
     struct spatial_reply reply = {0};
     struct spatial_worker *worker = worker_take(pool, waiter);
     if (worker == NULL) return STATUS_CANCELLED;
+    meter_charge(arena->source, job->request.heap_bytes);
     enum status status = worker_start(pool, worker);
     if (status == STATUS_OK) status = exchange(worker, arena, job, &reply);
-    worker->is_killed = status != STATUS_OK && worker->pid != 0;
-    if (worker->is_killed) kill(worker->pid, SIGKILL);
+    if (status != STATUS_OK && worker->pid != 0) {
+        worker->failure = status;
+        kill(worker->pid, SIGKILL);
+    }
+    meter_refund(arena->source, job->request.heap_bytes);
     worker_give(pool, worker);
     return status == STATUS_OK ? (enum status)reply.status : status;
 }
 
-struct spatial_engine *spatial_workers_open(struct loop *loop, uint64_t memory_bytes) {
+static enum status run_job(struct spatial_engine *engine, struct waiter *waiter,
+                           struct arena *arena, struct spatial_job *job) {
+    struct spatial_request *request = &job->request;
+    for (size_t i = 0; i < SPATIAL_INPUTS_MAX; i++) {
+        if (job->inputs[i].size > UINT32_MAX) return STATUS_FULL;
+        request->input_sizes[i] = (uint32_t)job->inputs[i].size;
+        request->heap_bytes += HEAP_PER_INPUT_BYTE * job->inputs[i].size;
+    }
+    enum status status = STATUS_FULL;
+    while (status == STATUS_FULL && request->heap_bytes <= HEAP_BYTES_MAX &&
+           !arena_over_budget(arena) && arena_has_room(arena, request->heap_bytes)) {
+        status = run_once(CONTAINER_OF(engine, struct spatial_workers, engine), waiter, arena, job);
+        request->heap_bytes = 2 * request->heap_bytes + HEAP_STEP_BYTES;
+    }
+    return status;
+}
+
+struct spatial_engine *spatial_workers_open(struct loop *loop) {
     struct spatial_workers *pool = calloc(1, sizeof *pool);
     if (pool == NULL) die_no_memory("the spatial workers");
     pool->engine.run_job = run_job;
     pool->loop = loop;
-    pool->heap_bytes_max = MAX(memory_bytes / 2 / WORKERS_MAX, (uint64_t)HEAP_BYTES_MIN);
     (void)sched_getaffinity(0, sizeof pool->processors, pool->processors);
     list_open(&pool->queue);
     return &pool->engine;

@@ -5,8 +5,8 @@
 #include "io/loop.h"
 #include "sql/common/spatial_engine.h"
 
-/* Starts no process yet. The workers' limit derives from `memory_bytes`, the statements' memory. */
-struct spatial_engine *spatial_workers_open(struct loop *loop, uint64_t memory_bytes);
+/* Starts no process yet. */
+struct spatial_engine *spatial_workers_open(struct loop *loop);
 /* Kills the workers. All fibers that use them must have ended or been abandoned. */
 void spatial_workers_close(struct spatial_engine *engine);
 

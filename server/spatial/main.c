@@ -3,6 +3,7 @@
  * Its standard input is a socket, on which it answers one request after the other.
  * sql/expr/geometry/README.md has the design.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
@@ -12,24 +13,24 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "server/process/setting.h"
 #include "server/spatial/operations.h"
 
-#define NICENESS 5
+#define NICENESS       5
+#define OWN_HEAP_BYTES (8 * MIB) /* for the libraries' data, and for small jobs */
+
+static struct rlimit inherited_heap;
 
 /* Makes the daemons go first when processors or memory are short. A core file would hold data. */
-static bool confine(rlim_t heap_bytes) {
+static bool confine(void) {
     (void)!nice(NICENESS);
     FILE *score = fopen("/proc/self/oom_score_adj", "w");
     if (score != NULL) {
         fputs("1000", score);
         fclose(score);
     }
-    struct rlimit heap;
-    if (getrlimit(RLIMIT_DATA, &heap) != 0) return false;
-    /* The sanitizers' shadow memory exceeds any limit. */
-    if (!sanitize_address && !sanitize_thread) heap.rlim_cur = MIN(heap.rlim_cur, heap_bytes);
-    return setrlimit(RLIMIT_DATA, &heap) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0 &&
+    return getrlimit(RLIMIT_DATA, &inherited_heap) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0 &&
            prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
 }
 
@@ -43,10 +44,22 @@ static bool read_inputs(struct spatial_job *job) {
     return true;
 }
 
-static bool answer(struct spatial_job *job) {
-    enum status status =
+static enum status run_in_heap(struct spatial_job *job) {
+    struct rlimit heap = inherited_heap;
+    /* The sanitizers' shadow memory exceeds any limit. */
+    if (!sanitize_address && !sanitize_thread)
+        heap.rlim_cur = MIN(heap.rlim_cur, OWN_HEAP_BYTES + job->request.heap_bytes);
+    if (setrlimit(RLIMIT_DATA, &heap) != 0) return STATUS_UNAVAILABLE;
+    errno = 0;
+    const enum status status =
         job->request.operation < SPATIAL_TRANSFORM ? planar_run(job) : geodetic_run(job);
-    if (job->result.size > UINT32_MAX) status = STATUS_FULL;
+    /* A library may report a failed allocation as another error, or go on with a coarser method. */
+    const bool is_full = errno == ENOMEM || job->result.size > UINT32_MAX;
+    return setrlimit(RLIMIT_DATA, &inherited_heap) != 0 || is_full ? STATUS_FULL : status;
+}
+
+static bool answer(struct spatial_job *job) {
+    const enum status status = run_in_heap(job);
     const struct spatial_reply reply = {status,
                                         status == STATUS_OK ? (uint32_t)job->result.size : 0};
     fwrite(&reply, sizeof reply, 1, stdout);
@@ -62,21 +75,20 @@ static int serve(void) {
                   answer(&job);
         for (size_t i = 0; i < SPATIAL_INPUTS_MAX; i++) free((void *)job.inputs[i].data);
         free((void *)job.result.data);
-        if (job.inputs[0].size + job.inputs[1].size + job.result.size > BUFSIZ) malloc_trim(0);
+        if (job.request.heap_bytes + job.result.size > 64 * KIB) malloc_trim(0);
     }
     return 0;
 }
 
 int main(int argc, char **argv) {
-    if (argc == 3 && strcmp(argv[1], SPATIAL_PROTOCOL) == 0)
-        return confine(strtoull(argv[2], NULL, 10)) ? serve() : 1;
+    if (argc == 2 && strcmp(argv[1], SPATIAL_PROTOCOL) == 0) return confine() ? serve() : 1;
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
         setting_print_version("tessera-spatial");
         return 0;
     }
     const bool wants_help =
         argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
-    fputs("Usage: tessera-spatial PROTOCOL HEAP_BYTES\n\n"
+    fputs("Usage: tessera-spatial PROTOCOL\n\n"
           "Computes spatial functions for a tessera-sqld of the same release, which starts it.\n",
           wants_help ? stdout : stderr);
     return wants_help ? 0 : 2;

@@ -13,8 +13,9 @@
 #include "base/wait.h"
 
 /* During an upgrade a daemon may start a newer worker, so any change here needs a new number. */
-#define SPATIAL_PROTOCOL   "1"
-#define SPATIAL_INPUTS_MAX 3
+#define SPATIAL_PROTOCOL      "1"
+#define SPATIAL_INPUTS_MAX    3
+#define SPATIAL_CIRCLE_POINTS 32 /* the default for the round parts of a buffer */
 
 enum spatial_operation {
     /* The inputs and the result of these are well-known binary. */
@@ -37,6 +38,7 @@ enum spatial_operation {
 struct spatial_request {
     uint32_t operation; /* enum spatial_operation */
     uint32_t input_sizes[SPATIAL_INPUTS_MAX];
+    uint64_t heap_bytes; /* The worker may allocate this much beyond its own small heap. */
     double distance;
     double semi_major_m, flattening;
     /* The points in a full circle of a buffer. 0 means flat ends, mitred joins or square points. */
@@ -50,7 +52,7 @@ struct spatial_reply {
 };
 
 struct spatial_job {
-    struct spatial_request request; /* The engine sets input_sizes. */
+    struct spatial_request request; /* The engine sets input_sizes and heap_bytes. */
     struct slice inputs[SPATIAL_INPUTS_MAX];
     struct slice result;
 };
@@ -59,7 +61,7 @@ struct spatial_engine {
     /* (fiber) Runs the job, and allocates its result in the arena. Returns
      *   INVALID      the library has rejected the geometries
      *   UNSUPPORTED  PROJ lacks the projection
-     *   FULL         the worker or the arena has too little memory
+     *   FULL         the arena has no room for the worker's heap or the result
      *   UNAVAILABLE  the worker has died or cannot start
      *   CANCELLED    the statement was killed */
     enum status (*run_job)(struct spatial_engine *engine, struct waiter *waiter,

@@ -62,6 +62,7 @@ def test_the_death_of_a_worker_fails_one_statement(server):
     os.kill(workers(server)[0], signal.SIGKILL)
     assert call.result() == 3035
     assert start(server, SHORT)[1].result() == 8
+    assert wait_until(lambda: "has died with signal 9" in Path(server.data, "sql1/tessera.log").read_text())
 
 
 def test_a_worker_is_not_pinned_with_the_event_loop(server):
@@ -71,10 +72,13 @@ def test_a_worker_is_not_pinned_with_the_event_loop(server):
     assert [os.sched_getaffinity(pid) for pid in workers(server)] == [processors]
 
 
-def test_the_memory_of_a_worker_is_limited(server):
+def test_the_memory_of_a_worker_counts_against_its_statement(server):
     if "san.so" in Path(f"/proc/{server.daemon}/maps").read_text():
         pytest.skip("a sanitizer needs unlimited address space")
-    circles = """SELECT ST_NumGeometries(ST_Buffer(ST_LineInterpolatePoints(LINESTRING(POINT(0, 0), POINT(1, 0)), 0.004), 1,
+    circles = """SELECT ST_NumGeometries(ST_Buffer(ST_LineInterpolatePoints(LINESTRING(POINT(0, 0), POINT(9, 0)), 0.5), 1,
                  ST_Buffer_Strategy('point_circle', 65536)))"""
-    assert start(server, circles)[1].result() == 1038
-    assert start(server, SHORT)[1].result() == 8
+    server.mysql("CREATE USER guest; SET GLOBAL connection_memory_limit = 7000000")
+    assert start(server, circles)[1].result() == 2
+    assert start(server, circles.replace("0.5", "0.004"), "guest")[1].result() == 4082
+    assert start(server, SHORT, "guest")[1].result() == 8
+    assert "has died" not in Path(server.data, "sql1/tessera.log").read_text()
