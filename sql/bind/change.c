@@ -451,6 +451,14 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
      * reported before the reason why the view is not insertable. */
     for (uint32_t i = 0; named->kind == BOUND_VIEW && i < named->view->select->table_count; i++)
         bind_need_target(binder, named, named->view->select->tables[i], NEED_INSERT);
+    for (uint32_t i = 0;
+         named->kind == BOUND_VIEW && i < MIN(ast->columns.count, named->column_count); i++) {
+        const struct slice name = ast->columns.items[i]->column.column;
+        const int32_t column = bound_find_column(named, name);
+        if (column >= 0 && bind_view_item(named, (uint32_t)column) == NULL)
+            return diagnostics_error(binder->diagnostics, ER_NONUPDATEABLE_COLUMN,
+                                     bind_text(binder, name));
+    }
     if (named->kind == BOUND_DERIVED || !bind_view_is_insertable(named))
         return diagnostics_error(binder->diagnostics, ER_NON_INSERTABLE_TABLE,
                                  bind_text(binder, named->alias), what);

@@ -8,7 +8,8 @@
  *
  *     ALGORITHM=INSTANT   no row is read or written
  *     ALGORITHM=INPLACE   writers can run, or MySQL would not copy the table either. As in
- *                         MySQL, a rebuild that also checks a new foreign key is refused.
+ *                         MySQL, a rebuild that also checks a new foreign key is refused. As in
+ *                         NDB, so is one that leaves an NDB table without its primary key.
  *     LOCK=NONE           writers can run
  *
  *   (ALTER-METHOD-1) A change in place is atomic, because the controller prepares new indexes and
@@ -289,6 +290,10 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct ast_alter
     status = alter_compare_with_mysql(alter, definition);
     if (status != STATUS_OK) return status;
     const struct rule rule = rule_of(changes | (alter->table.recomputes ? ALTER_REWRITES_ROWS : 0));
+    if (definition->is_ndb && clauses->algorithm_kind == ALTER_INPLACE &&
+        primary_key_presented(alter->old) != NULL && primary_key_presented(definition) == NULL)
+        return refuse(alter->table.diagnostics, "ALGORITHM=INPLACE",
+                      rule_of(ALTER_DROPS_PRIMARY_KEY).reason, "ALGORITHM=COPY");
     alter->is_in_place_in_mysql = rule.in_mysql == MYSQL_IN_PLACE;
     if (alter->table.session->frame->repeats_mysql && alter->converts_charset)
         alter->is_in_place_in_mysql = !alter->is_copied_by_mysql;

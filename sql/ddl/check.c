@@ -124,7 +124,6 @@ static enum status check_node(const struct condition_check *check, const struct 
 
 static enum status check_names(const struct condition_check *check, const struct ast_expr *expr) {
     enum status status = check_node(check, expr);
-    if (status == STATUS_OK) status = ddl_spatial_check_level(check->table, expr);
     for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++)
         status = check_names(check, expr->args[i]);
     return status;

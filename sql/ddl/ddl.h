@@ -205,11 +205,6 @@ MUST_USE enum status ddl_column_default(struct ddl_table *table, const struct as
 /* Gives a spatial type the attribute SRID. */
 MUST_USE enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid,
                                       struct column_type *type);
-/* Refuses a node of a table's expression that a SQL daemon of 0.9 could not evaluate. */
-MUST_USE enum status ddl_spatial_check_level(const struct ddl_table *table,
-                                             const struct ast_expr *expr);
-/* Returns whether the node calls GEOS or PROJ. */
-bool ddl_spatial_uses_library(const struct ast_expr *expr);
 /* Returns whether the key is spatial, because it is declared SPATIAL or has a spatial column. */
 bool ddl_key_is_spatial(const struct ddl_table *table, const struct ast_key *key);
 MUST_USE enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key,

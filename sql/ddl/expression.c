@@ -70,6 +70,10 @@ static enum status refuse(const struct expression_check *check, enum mysql_error
     return diagnostics_error(check->table->diagnostics, number, check->owner);
 }
 
+static enum status refuse_call(const struct expression_check *check, const char *name) {
+    return diagnostics_error(check->table->diagnostics, check->use->function, check->owner, name);
+}
+
 static enum status report_unknown(const struct expression_check *check, struct slice name) {
     const struct ddl_table *table = check->table;
     bool was_there = check->old != NULL && table_find_column(check->old, name) >= 0;
@@ -123,19 +127,23 @@ static bool default_may_call(const struct ast_expr *call) {
     return (function->flags & FUNCTION_WAITS) == 0;
 }
 
+static bool is_one_of(const struct function *function, const struct function_list *list) {
+    return function != NULL && function >= list->functions &&
+           function < list->functions + list->count;
+}
+
 bool ddl_call_is_deterministic(const struct ast_expr *expr) {
     const struct function *function = ddl_call_builtin(expr);
     if (function == NULL) return false;
-    const struct function *clocks = function_clocks.functions;
-    bool is_clock = function >= clocks && function < clocks + function_clocks.count;
+    bool is_clock = is_one_of(function, &function_clocks);
     bool is_epoch = expr->arg_count == 0 && strcmp(function->name, "UNIX_TIMESTAMP") == 0;
     uint8_t varying =
         FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_READS_SESSION | FUNCTION_INTERNAL;
     return !is_clock && !is_epoch && (function->flags & varying) == 0;
 }
 
-/* Returns whether the expression may be computed again to find an index entry. Any indexed virtual
- * column or key part counts, because it may read the column that has the expression. */
+/* Returns whether the expression may be computed again to find an index entry or a partition. Any
+ * virtual column or key part with such a use counts, because it may read this column. */
 static bool may_feed_index(const struct expression_check *check) {
     const struct ddl_table *table = check->table;
     if (check->use == &of_key) return true;
@@ -148,7 +156,10 @@ static bool may_feed_index(const struct expression_check *check) {
                 return true;
         }
     }
-    return false;
+    uint8_t *is_virtual = arena_array(table->arena, uint8_t, table->column_count);
+    for (uint32_t i = check->column; i < table->column_count; i++)
+        is_virtual[i] = (table->columns[i].options & COLUMN_GENERATED_VIRTUAL) != 0;
+    return ddl_partitions_read(table, is_virtual);
 }
 
 static enum status check_call(const struct expression_check *check, const struct ast_expr *expr) {
@@ -156,13 +167,13 @@ static enum status check_call(const struct expression_check *check, const struct
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
-    if (ddl_spatial_uses_library(expr) && may_feed_index(check))
-        return diagnostics_unsupported(check->table->diagnostics,
-                                       "an index on a result of GEOS or PROJ that is not STORED");
+    if (is_one_of(function, &function_spatial_operators) && may_feed_index(check))
+        return diagnostics_unsupported(
+            check->table->diagnostics,
+            "indexing or partitioning by a result of GEOS or PROJ that is not STORED");
     if (check->use == &of_default ? default_may_call(expr) : ddl_call_is_deterministic(expr))
         return STATUS_OK;
-    return diagnostics_error(check->table->diagnostics, check->use->function, check->owner,
-                             ddl_call_name(expr, check->table->arena));
+    return refuse_call(check, ddl_call_name(expr, check->table->arena));
 }
 
 static enum status check_node(const struct expression_check *check, const struct ast_expr *expr) {
@@ -177,15 +188,26 @@ static enum status check_node(const struct expression_check *check, const struct
     case AST_EXPR_ASSIGN:
     case AST_EXPR_SYSTEM_VARIABLE: return refuse(check, check->use->variable);
     case AST_EXPR_CALL: return check_call(check, expr);
+    case AST_EXPR_MATCH: return check->use == &of_default ? STATUS_OK : refuse_call(check, "match");
     case AST_EXPR_CAST:
         if (expr->cast.is_array) return bind_refuse_array(check->table->diagnostics);
     }
     return STATUS_OK;
 }
 
+/* Refuses the forms that release 0.9 accepted. A table that has one must remain alterable. */
+static enum status check_node_of_new_table(const struct expression_check *check,
+                                           const struct ast_expr *expr) {
+    const struct slice name = expr->kind == AST_EXPR_CALL ? expr->call.name : SLICE_EMPTY;
+    if (check->table->before != NULL || ddl_was_accepted(check->table)) return STATUS_OK;
+    if (slice_is_word(name, "NAME_CONST")) return refuse(check, check->use->query);
+    if (slice_is_word(name, "JSON_MERGE")) return refuse_call(check, "json_merge_preserve");
+    return expr->kind == AST_EXPR_VALUES_OF ? refuse_call(check, "values") : STATUS_OK;
+}
+
 static enum status check_nodes(const struct expression_check *check, const struct ast_expr *expr) {
     enum status checked = check_node(check, expr);
-    if (checked == STATUS_OK) checked = ddl_spatial_check_level(check->table, expr);
+    if (checked == STATUS_OK) checked = check_node_of_new_table(check, expr);
     if (checked != STATUS_OK) return checked;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         enum status status = check_nodes(check, expr->args[i]);

@@ -62,9 +62,7 @@ static enum status name_foreign_key(struct ddl_table *table, struct slice given,
     if (ddl_name_fits(table->session, out->name) != STATUS_OK) return STATUS_INVALID;
     uint64_t other = schema_constraint(table->session->schema, table->definition.database,
                                        CONSTRAINT_FOREIGN_KEY, out->name);
-    bool is_taken = ddl_foreign_key_find(table, out->name) >= 0 ||
-                    (other != 0 && other != table->definition.id);
-    if (!is_taken) return STATUS_OK;
+    if (other == 0 || other == table->definition.id) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_FK_DUP_NAME, ddl_text(table, out->name));
 }
 

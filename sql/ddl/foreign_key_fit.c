@@ -424,6 +424,9 @@ enum status ddl_foreign_keys_finish(struct ddl_table *table, struct table_defini
                    : diagnostics_error(table->diagnostics, ER_CANNOT_ADD_FOREIGN);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < table->foreign_key_count && status == STATUS_OK; i++) {
+        const struct slice name = table->foreign_keys[i].name;
+        if (ddl_foreign_key_find(table, name) != (int32_t)i)
+            return diagnostics_error(table->diagnostics, ER_FK_DUP_NAME, ddl_text(table, name));
         status = check_child_columns(table, definition, i);
         if (status == STATUS_OK) status = check_parent(table, definition, i);
     }

@@ -283,7 +283,8 @@ static void yield_names(struct ddl_table *table) {
     for (uint32_t i = 0; i < table->index_count; i++) {
         struct index_definition *index = &table->indexes[i];
         for (uint32_t j = 0; j < table->index_count && index->is_implicit && index->id == 0; j++)
-            if (j != i && slice_equal_nocase(table->indexes[j].name, index->name))
+            if (!table->indexes[j].is_implicit &&
+                slice_equal_nocase(table->indexes[j].name, index->name))
                 index->name = SLICE_EMPTY;
     }
 }
@@ -355,8 +356,8 @@ static enum status key_fit(struct ddl_table *table, struct index_definition *key
 
 enum status ddl_indexes_finish(struct ddl_table *table) {
     drop_redundant(table);
-    mark_imported(table);
     if (table->definition.is_ndb) yield_names(table);
+    mark_imported(table);
     if (table->index_count > INDEXES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);
     enum status status = key_fit(table, &table->primary);

@@ -7,7 +7,15 @@
 #include "cluster/cluster.h"
 #include "sql/ddl/ndb.h"
 #include "sql/expr/geometry/srs.h"
-#include "sql/function/function.h"
+
+static bool is_known_to_0_9(uint64_t srid) {
+    static const uint16_t ranges[][2] = {{0, 0},         {3857, 3857},   {4258, 4258},
+                                         {4269, 4269},   {4326, 4326},   {25828, 25837},
+                                         {26901, 26923}, {32601, 32660}, {32701, 32760}};
+    for (size_t i = 0; i < ARRAY_COUNT(ranges); i++)
+        if (srid >= ranges[i][0] && srid <= ranges[i][1]) return true;
+    return false;
+}
 
 enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct column_type *type) {
     if (srid > UINT32_MAX)
@@ -16,32 +24,13 @@ enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct colu
         return diagnostics_error(table->diagnostics, ER_WRONG_USAGE, "SRID", "non-geometry column");
     if (srs_find((uint32_t)srid) == NULL)
         return diagnostics_error(table->diagnostics, ER_SRS_NOT_FOUND, (unsigned)srid);
+    if (!is_known_to_0_9(srid) &&
+        cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_0_10)
+        return diagnostics_unsupported(table->diagnostics,
+                                       "this SRID before the upgrade is finished");
     type->flags |= COLUMN_HAS_SRID;
     type->srid = (uint32_t)srid;
     return STATUS_OK;
-}
-
-static bool calls_one_of(const struct ast_expr *expr, const struct function_list *list) {
-    const struct function *function = expr->kind == AST_EXPR_CALL ? ddl_call_builtin(expr) : NULL;
-    return function != NULL && function >= list->functions &&
-           function < list->functions + list->count;
-}
-
-bool ddl_spatial_uses_library(const struct ast_expr *expr) {
-    return calls_one_of(expr, &function_spatial_operators);
-}
-
-enum status ddl_spatial_check_level(const struct ddl_table *table, const struct ast_expr *expr) {
-    const bool is_cast = expr->kind == AST_EXPR_CAST &&
-                         expr->cast.type->kind >= AST_TYPE_GEOMETRY &&
-                         expr->cast.type->kind <= AST_TYPE_GEOMETRYCOLLECTION;
-    const bool is_new = is_cast || ddl_spatial_uses_library(expr) ||
-                        calls_one_of(expr, &function_spatial_geohashes) ||
-                        calls_one_of(expr, &function_spatial_lines);
-    if (!is_new || cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_10)
-        return STATUS_OK;
-    return diagnostics_unsupported(
-        table->diagnostics, "this spatial function in a table before the upgrade is finished");
 }
 
 bool ddl_key_is_spatial(const struct ddl_table *table, const struct ast_key *key) {
@@ -83,10 +72,14 @@ static enum status check_syntax(struct diagnostics *diagnostics, const struct as
 
 enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key,
                               struct index_definition *index) {
-    enum status status = check_syntax(table->diagnostics, key);
+    const struct ast_key_part *first = &key->parts.items[0];
+    const int32_t place = first->expr == NULL ? ddl_table_find(table, first->column) : -1;
+    /* As in MySQL, a virtual column is the first fault to be reported. */
+    const bool is_virtual =
+        place >= 0 && (table->columns[place].options & COLUMN_GENERATED_VIRTUAL) != 0;
+    enum status status = is_virtual ? STATUS_OK : check_syntax(table->diagnostics, key);
     if (status != STATUS_OK) return status;
-    const char *name = ddl_text(table, key->parts.items[0].column);
-    int32_t place = ddl_table_find(table, key->parts.items[0].column);
+    const char *name = ddl_text(table, first->column);
     if (place < 0) return diagnostics_error(table->diagnostics, ER_KEY_COLUMN_DOES_NOT_EXITS, name);
     status = check_column(table, &table->columns[place]);
     if (status != STATUS_OK) return status;

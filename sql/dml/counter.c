@@ -5,8 +5,9 @@
  *
  *   (DML-COUNTER-1) A generated value above the column's maximum is clamped to that maximum, and
  *       fails with ER_DUP_ENTRY (1062) if a row already has it. In strict mode, any such value
- *       after the statement's first generated value fails with ER_WARN_DATA_OUT_OF_RANGE (1264). A
- *       sequence that has reached 2^64 - 1 fails with ER_AUTOINC_READ_FAILED (1467).
+ *       after the statement's first generated value fails with ER_WARN_DATA_OUT_OF_RANGE (1264). So
+ *       does the first one if auto_increment_increment would skip the maximum. A sequence that has
+ *       reached 2^64 - 1 fails with ER_AUTOINC_READ_FAILED (1467).
  *   (DML-COUNTER-2) Each SQL daemon caches a range of the sequence. A client of another daemon may
  *       insert a value of that range explicitly. When a generated value turns out to be a
  *       duplicate, we therefore discard the range and give the rows new values (X11).
@@ -238,7 +239,11 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
     bool is_first = insertion->counter.first_generated == 0 && insertion->group.index < 0;
     bool is_strict =
         (execution->eval->mode & EVAL_STRICT) != 0 && (execution->eval->mode & EVAL_IGNORE) == 0;
-    if (status == STATUS_OK || is_first || !is_strict) return STATUS_OK;
+    if (status == STATUS_OK || !is_strict) return STATUS_OK;
+    const uint64_t excess =
+        generated - insertion_counter_number(&insertion->values[insertion->counter_column]);
+    if (is_first && excess % MAX(execution->context->auto_increment_increment, (uint64_t)1) == 0)
+        return STATUS_OK;
     return diagnostics_error(execution->eval->diagnostics, ER_WARN_DATA_OUT_OF_RANGE,
                              arena_text(execution->arena, column->name),
                              (long)insertion->row_at + 1);

@@ -17,6 +17,9 @@ ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
 ER_NO_SUCH_TABLE = 1146
 NEW_COLLATIONS = ["DO 'a' COLLATE utf8mb4_ja_0900_as_cs", "SET collation_server = 308",
                   "CREATE PROCEDURE shop.sorts() BEGIN DECLARE a TEXT CHARSET utf8mb4 COLLATE utf8mb4_zh_0900_as_cs; END"]
+NEW_SPATIAL = ["CREATE TABLE shop.sites (spot POINT SRID 2154)", "CREATE VIEW shop.discs AS SELECT st_buffer(POINT(0, 0), 1)",
+               "CREATE FUNCTION shop.cell(spot POINT) RETURNS TEXT DETERMINISTIC RETURN ST_GeoHash(spot, 5)",
+               "CREATE TABLE shop.stops (spot POINT, spots MULTIPOINT AS (CAST(spot AS MULTIPOINT)))"]
 each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
 
 
@@ -50,11 +53,15 @@ def test_a_directory_of_a_release_opens(archive):
         assert wait_until(lambda: session.answer(f"SELECT GTID_SUBSET('{uuid}:1-{int(number) + 3}', @@gtid_executed)") == ["1"])
         assert json.loads(cluster.tool("status", "--json"))["format_level"] == level, "the release could not be put back"
         assert [session.answer(text) for text in NEW_COLLATIONS] == [["ERROR 1235"] * (level == 17)] * len(NEW_COLLATIONS)
+        refused = NEW_SPATIAL * (level == 17)
+        assert [session.answer(text) for text in refused] == [["ERROR 1235"]] * len(refused)
+        assert session.answer("CREATE TABLE shop.fields (spot POINT SRID 25832, x DOUBLE AS (ST_X(spot)))") == []
         assert session.answer("CREATE TABLE shop.drinks (name TEXT, FULLTEXT (name)) SELECT 'thé' AS name") == []
         assert session.answer("SELECT name FROM shop.drinks WHERE MATCH (name) AGAINST ('thé')") == ["thé"] * (level > 17)
         cluster.tool("upgrade", "--finish")
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
         assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
+        assert [session.answer(text) for text in NEW_SPATIAL] == [[]] * len(NEW_SPATIAL)
 
 
 @each_archive
