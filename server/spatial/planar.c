@@ -8,6 +8,7 @@
  * so that only planar_run has to look at the status.
  */
 #define GEOS_USE_ONLY_R_API
+#include <complex.h>
 #include <geos_c.h>
 #include <math.h>
 #include <stdlib.h>
@@ -39,17 +40,18 @@ static void on_error(const char *message, void *unused) {
         job_status = strstr(message, "bad_alloc") != NULL ? STATUS_FULL : STATUS_INVALID;
 }
 
+/* Makes room for one more item, unless that fails the job. */
+static void *grow(void *items, size_t count, size_t item_bytes) {
+    if ((count & (count - 1)) != 0) return items;
+    void *grown = reallocarray(items, 2 * count + 1, item_bytes);
+    if (grown == NULL) job_status = STATUS_FULL;
+    return grown == NULL ? items : grown;
+}
+
 /* The list owns the geometry. Nothing is freed after STATUS_FULL, which ends the process. */
 static bool push(struct geometries *list, GEOSGeometry *geometry) {
-    if (geometry == NULL) return false;
-    if ((list->count & (list->count - 1)) == 0) {
-        void *items = reallocarray(list->items, 2 * (size_t)list->count + 1, sizeof(void *));
-        if (items == NULL) {
-            job_status = STATUS_FULL;
-            return false;
-        }
-        list->items = items;
-    }
+    list->items = grow(list->items, list->count, sizeof(void *));
+    if (geometry == NULL || job_status == STATUS_FULL) return false;
     list->items[list->count++] = geometry;
     return true;
 }
@@ -171,36 +173,145 @@ static const GEOSGeometry *merge(struct layers layers) {
 
 /* ---- buffers ---- */
 
-/* GEOS's own circles have a multiple of four points, but a strategy may ask for any number. */
-static GEOSGeometry *point_buffer(const GEOSGeometry *point,
-                                  const struct spatial_request *request) {
-    const double radius = request->distance;
-    double x = 0, y = 0, angle = 0;
-    GEOSGeomGetX_r(geos, point, &x);
-    GEOSGeomGetY_r(geos, point, &y);
-    if (request->circle_points == 0)
-        return GEOSGeom_createRectangle_r(geos, x - radius, y - radius, x + radius, y + radius);
-    const unsigned count = MAX((unsigned)request->circle_points, 3u);
-    GEOSCoordSequence *points = GEOSCoordSeq_create_r(geos, count + 1, 2);
-    if (points == NULL) return NULL;
-    for (unsigned i = 0; i < count; i++, angle -= 2 * M_PI / count)
-        GEOSCoordSeq_setXY_r(geos, points, i, x + radius * cos(angle), y + radius * sin(angle));
-    GEOSCoordSeq_setXY_r(geos, points, count, x + radius, y);
-    GEOSGeometry *ring = GEOSGeom_createLinearRing_r(geos, points);
+/* GEOS lacks MySQL's strategies: its ends and joins share one number of points, which must be a
+ * multiple of four, and it cuts mitres flat. For a call with strategies we therefore draw the raw
+ * offset curve, and GEOS keeps the area around which it winds (Chen and McMains, "Polygon
+ * Offsetting by Computing Winding Numbers", 2005). Complex numbers serve as vectors. */
+
+#define DETAIL_MIN  0.001 /* As in MySQL, details below this part of the distance are dropped. */
+#define ANGLE_ERROR 1e-14 /* It covers the rounding of an angle, in radians. */
+
+struct curve {
+    const struct spatial_request *request;
+    double complex *points;
+    unsigned count;
+};
+
+static void curve_add(struct curve *curve, double complex point) {
+    curve->points = grow(curve->points, curve->count, sizeof point);
+    if (job_status == STATUS_OK) curve->points[curve->count++] = point;
+}
+
+/* Adds `count` points clockwise around the centre, beginning at centre + ray. */
+static void curve_add_arc(struct curve *curve, double complex centre, double complex ray,
+                          double step, double count) {
+    double angle = 0;
+    for (unsigned i = 0; i < count; i++, angle -= step)
+        curve_add(curve, centre + ray * cexp(angle * (double complex)I));
+}
+
+static GEOSGeometry *curve_close(struct curve *curve) {
+    if (curve->count > 0) curve_add(curve, curve->points[0]);
+    GEOSCoordSequence *points =
+        job_status != STATUS_OK
+            ? NULL
+            : GEOSCoordSeq_copyFromBuffer_r(geos, (double *)curve->points, curve->count, 0, 0);
+    free(curve->points);
+    GEOSGeometry *ring = points == NULL ? NULL : GEOSGeom_createLinearRing_r(geos, points);
     return ring == NULL ? NULL : GEOSGeom_createPolygon_r(geos, ring, NULL, 0);
 }
 
-static struct layers buffer(struct layers given, const struct spatial_request *request) {
+static double complex left_of(double complex edge, double distance) {
+    return edge / cabs(edge) * distance * (double complex)I;
+}
+
+/* Goes round the left side of a vertex. A path that turns back gets an end there. */
+static void curve_add_corner(struct curve *curve, double complex vertex, double complex before,
+                             double complex after, double distance) {
+    const struct spatial_request *request = curve->request;
+    const double complex ray = left_of(before, distance);
+    const double turn = carg(before * conj(after)); /* It is positive to the right. */
+    curve_add(curve, vertex + ray);
+    if (fabs(turn) > M_PI - ANGLE_ERROR) {
+        const double points = fmax(4, request->end_points);
+        if (request->end_points > 0)
+            curve_add_arc(curve, vertex, ray, 2 * M_PI / points, points / 2);
+    } else if (turn <= 0) {
+        curve_add(curve, vertex);
+    } else if (request->join_points > 0) {
+        const double points = ceil(fmax(4, request->join_points) * turn / (2 * M_PI));
+        curve_add_arc(curve, vertex, ray, turn / points, points);
+    } else {
+        const double complex middle = ray + left_of(after, distance);
+        const double limit = fmax(1, request->miter_limit) * distance;
+        curve_add(curve, vertex + middle * fmin(1 / (1 + cos(turn)), limit / cabs(middle)));
+    }
+    curve_add(curve, vertex + left_of(after, distance));
+}
+
+static double complex vertex_at(const GEOSGeometry *path, int index) {
+    double x = 0, y = 0;
+    GEOSCoordSeq_getXY_r(geos, GEOSGeom_getCoordSeq_r(geos, path), (unsigned)index, &x, &y);
+    return x + y * (double complex)I;
+}
+
+static GEOSGeometry *point_buffer(double complex centre, const struct spatial_request *request) {
+    const double radius = fabs(request->distance), x = creal(centre), y = cimag(centre);
+    if (request->circle_points == 0)
+        return GEOSGeom_createRectangle_r(geos, x - radius, y - radius, x + radius, y + radius);
+    const double points = fmax(3, request->circle_points);
+    struct curve curve = {0};
+    curve_add_arc(&curve, centre, radius, 2 * M_PI / points, points);
+    return curve_close(&curve);
+}
+
+/* Follows a path there and back. A ring repeats its first two edges in place of ends. Only its left
+ * side matters, and the other is just wide enough to leave no gap beside the polygon. */
+static GEOSGeometry *path_buffer(const GEOSGeometry *given, enum layer layer,
+                                 const struct spatial_request *request) {
+    const double distance = fabs(request->distance), detail = DETAIL_MIN * distance;
+    const GEOSGeometry *path = keep(GEOSSimplify_r(geos, given, detail));
+    const bool is_ring = layer == POLYGONS;
+    const int count = GEOSGetNumCoordinates_r(geos, path), last = count - 1 + 2 * is_ring;
+    if (count < (is_ring ? 4 : 2) || vertex_at(path, 0) == vertex_at(path, 1))
+        return point_buffer(vertex_at(given, 0), request);
+    struct curve curve = {.request = request};
+    for (int i = 0; i < 2 * last && job_status == STATUS_OK; i++) {
+        double complex at[3];
+        for (int k = 0; k < 3; k++)
+            at[k] = vertex_at(path, (last - abs((i + k) % (2 * last) - last)) % (count - is_ring));
+        const bool is_wide = !is_ring || i < last;
+        if (is_ring && (i + 1) % last == 0)
+            curve_add(&curve, at[1]);
+        else
+            curve_add_corner(&curve, at[1], at[1] - at[0], at[2] - at[1],
+                             is_wide ? distance : 2 * detail);
+    }
+    return GEOSBuffer_r(geos, keep(curve_close(&curve)), 0, 1);
+}
+
+static GEOSGeometry *polygon_buffer(const GEOSGeometry *polygon,
+                                    const struct spatial_request *request) {
     struct geometries list = {0};
-    for (int i = 0; i < part_count(given.of[POINTS]) && job_status == STATUS_OK; i++)
-        push(&list, point_buffer(part_at(given.of[POINTS], i), request));
-    const int end = request->end_points > 0 ? GEOSBUF_CAP_ROUND : GEOSBUF_CAP_FLAT;
-    const int join = request->join_points > 0 ? GEOSBUF_JOIN_ROUND : GEOSBUF_JOIN_MITRE;
-    for (enum layer i = LINES; i < LAYER_COUNT; i++) {
-        const double points = fmax(request->join_points, i == LINES ? request->end_points : 0);
-        const int quadrant_points = (int)fmax(1, ceil(points / 4));
-        push(&list, GEOSBufferWithStyle_r(geos, given.of[i], request->distance, quadrant_points,
-                                          end, join, fmax(1, request->miter_limit)));
+    const bool grows = request->distance > 0;
+    const GEOSGeometry *rings = keep(GEOSBoundary_r(geos, polygon));
+    for (int i = 0; i < part_count(rings) && job_status == STATUS_OK; i++) {
+        const GEOSGeometry *ring = part_at(rings, i);
+        char is_counterclockwise = 0;
+        GEOSCoordSeq_isCCW_r(geos, GEOSGeom_getCoordSeq_r(geos, ring), &is_counterclockwise);
+        const bool has_area_on_left = (is_counterclockwise != 0) == (i == 0);
+        if (has_area_on_left == grows) ring = keep(GEOSReverse_r(geos, ring));
+        if (job_status == STATUS_OK) push(&list, path_buffer(ring, POLYGONS, request));
+    }
+    const GEOSGeometry *bands = split(collect(&list, LAYER_COUNT)).of[POLYGONS];
+    return grows ? GEOSUnion_r(geos, polygon, bands) : GEOSDifference_r(geos, polygon, bands);
+}
+
+static struct layers buffer(struct layers given, const struct spatial_request *request) {
+    const bool is_default = request->end_points == SPATIAL_CIRCLE_POINTS &&
+                            request->join_points == SPATIAL_CIRCLE_POINTS;
+    struct geometries list = {0};
+    for (enum layer i = 0; i < LAYER_COUNT; i++) {
+        for (int j = 0; j < part_count(given.of[i]) && job_status == STATUS_OK; j++) {
+            const GEOSGeometry *part = part_at(given.of[i], j);
+            if (i == POINTS)
+                push(&list, point_buffer(vertex_at(part, 0), request));
+            else if (is_default) /* GEOS's own buffer is faster on detailed paths. */
+                push(&list, GEOSBuffer_r(geos, part, request->distance, SPATIAL_CIRCLE_POINTS / 4));
+            else
+                push(&list,
+                     i == LINES ? path_buffer(part, i, request) : polygon_buffer(part, request));
+        }
     }
     return split(collect(&list, LAYER_COUNT));
 }
@@ -241,7 +352,7 @@ static struct slice compute(const struct spatial_request *request, const GEOSGeo
     case SPATIAL_SYMMETRIC_DIFFERENCE:
         return wkb_of(merge(unite(difference(split(a), split(b)), difference(split(b), split(a)))));
     case SPATIAL_UNION: return wkb_of(merge(unite(split(a), split(b))));
-    case SPATIAL_BUFFER: return wkb_of(merge(buffer(split(a), request)));
+    case SPATIAL_BUFFER: return wkb_of(merge(buffer(split(merge(split(a))), request)));
     case SPATIAL_CONVEX_HULL: {
         GEOSGeometry *hull = keep(GEOSConvexHull_r(geos, a));
         GEOSNormalize_r(geos, hull);

@@ -222,7 +222,8 @@ static enum status eval_from_geojson(const struct expr *expr, struct eval_contex
     int64_t option = expr->arg_count > 1 ? call.in.args[1].i : DIMENSIONS_REFUSED;
     if (option < DIMENSIONS_REFUSED || option > DIMENSIONS_OPTION_MAX)
         return refuse_number(&call, "option", option);
-    struct geojson_reader reader = {&call, option != DIMENSIONS_REFUSED, SRID_WGS84};
+    struct geojson_reader reader = {&call, option != DIMENSIONS_REFUSED, SRID_WGS84,
+                                    expr->arg_count > 2};
     status = json_document_of(expr, context, 0, &call.in.args[0].value, &document);
     if (status != STATUS_OK || document.kind == JSON_NULL) return status;
     status = geojson_read(&reader, &document, &made->geometry);

@@ -242,6 +242,12 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
     }
     const int first = call.values[0].paths.dimension, second = call.values[1].paths.dimension;
     if (!predicate_is_defined(predicate, first, second)) return STATUS_OK;
+    /* Even an invalid polygon, whose relations are undefined, equals itself. */
+    if (predicate == PREDICATE_EQUALS &&
+        slice_equal(value_slice(&call.in.args[0].value), value_slice(&call.in.args[1].value))) {
+        *out = value_of_int(1);
+        return STATUS_OK;
+    }
     if (!build_shapes(&call, shapes)) return spatial_status(&call);
     struct spatial_relation relation = {0};
     if (predicate == PREDICATE_INTERSECTS || predicate == PREDICATE_DISJOINT)

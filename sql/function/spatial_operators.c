@@ -124,20 +124,16 @@ static enum status eval_convex_hull(const struct expr *expr, struct eval_context
     return status == STATUS_OK ? give_oriented(&call, out) : status;
 }
 
-/* Makes a ring begin at the vertex that is farthest from its start. Simplification keeps the ends
- * of a line, and that vertex is a true corner. */
-static void rotate_ring(struct spatial_call *call, struct geometry *ring) {
-    const struct coordinate *old = ring->points;
-    uint32_t start = 0;
+static uint32_t farthest_vertex(struct geometry_work *work, const struct geometry *ring,
+                                struct coordinate from) {
+    uint32_t found = 0;
     double farthest = 0;
-    for (uint32_t i = 1; i < ring->count && geometry_step(&call->work); i++) {
-        const double distance = hypot(old[i].x - old[0].x, old[i].y - old[0].y);
-        if (distance > farthest) start = i;
+    for (uint32_t i = 0; i < ring->count && geometry_step(work); i++) {
+        const double distance = hypot(ring->points[i].x - from.x, ring->points[i].y - from.y);
+        if (distance > farthest) found = i;
         farthest = fmax(farthest, distance);
     }
-    ring->points = geometry_allocate(&call->work, ring->count, sizeof *old);
-    for (uint32_t i = 0; i < ring->count && geometry_step(&call->work); i++)
-        ring->points[i] = old[(start + i) % (ring->count - 1)];
+    return found;
 }
 
 static enum status simplify_line(struct spatial_call *call, struct geometry *line) {
@@ -150,6 +146,33 @@ static enum status simplify_line(struct spatial_call *call, struct geometry *lin
     return STATUS_OK;
 }
 
+static int area_sign(struct spatial_call *call, const struct geometry *ring) {
+    const struct geometry_path path = {ring->points, ring->count, PATH_SHELL};
+    const double area = measure_ring(&call->work, call->values[0].srs, &path).area;
+    return (area > 0) - (area < 0);
+}
+
+/* Simplification keeps the ends of a line, so a ring must begin at a true corner, such as the
+ * vertex that is farthest from another. As in MySQL, a ring that collapses or turns over gets three
+ * more attempts from other corners. */
+static enum status simplify_ring(struct spatial_call *call, struct geometry *ring) {
+    const struct geometry old = *ring;
+    const uint32_t moves[] = {0, old.count / 4, old.count / 8, old.count / 4};
+    struct geometry rotated = old;
+    rotated.points = geometry_allocate(&call->work, old.count, sizeof *old.points);
+    for (uint32_t attempt = 0, start = 0; attempt < ARRAY_COUNT(moves); attempt++) {
+        start =
+            farthest_vertex(&call->work, &old, old.points[(start + moves[attempt]) % old.count]);
+        for (uint32_t i = 0; i < old.count && geometry_step(&call->work); i++)
+            rotated.points[i] = old.points[(start + i) % (old.count - 1)];
+        *ring = rotated;
+        const enum status status = simplify_line(call, ring);
+        if (status != STATUS_OK || area_sign(call, ring) == area_sign(call, &old)) return status;
+    }
+    ring->count = 0;
+    return STATUS_OK;
+}
+
 /* Simplifies each line and ring alone, because GEOS would repair polygons and MySQL does not. A
  * geometry that collapses gets the count 0. */
 static enum status simplify(struct spatial_call *call, struct geometry *geometry) {
@@ -159,8 +182,7 @@ static enum status simplify(struct spatial_call *call, struct geometry *geometry
     uint32_t kept = 0;
     for (uint32_t i = 0; i < geometry->count && geometry_step(&call->work); i++) {
         struct geometry part = geometry->parts[i];
-        if (has_rings) rotate_ring(call, &part);
-        const enum status status = simplify(call, &part);
+        const enum status status = has_rings ? simplify_ring(call, &part) : simplify(call, &part);
         if (status != STATUS_OK) return status;
         if (part.count >= (has_rings ? GEOMETRY_RING_POINTS_MIN : 1u))
             geometry->parts[kept++] = part;
@@ -186,7 +208,6 @@ static enum status eval_simplify(const struct expr *expr, struct eval_context *c
 
 /* ---- buffers ---- */
 
-#define CIRCLE_POINTS       32
 #define CIRCLE_POINTS_MAX   65536ul /* the default of max_points_in_geometry */
 #define BUFFER_DISTANCE_MIN 1e-11   /* MySQL takes a distance up to this one for 0. */
 #define STRATEGY_BYTES      12      /* | enum strategy, 4 bytes | its number, a double | */
@@ -235,7 +256,7 @@ static bool read_strategies(const struct spatial_call *call, struct spatial_requ
     const struct spatial_value *given = &call->values[0];
     unsigned features = given->paths.is_collection ? ~0u : by_dimension[given->paths.dimension];
     double *points[] = {&request->end_points, &request->join_points, &request->circle_points};
-    request->end_points = request->join_points = request->circle_points = CIRCLE_POINTS;
+    request->end_points = request->join_points = request->circle_points = SPATIAL_CIRCLE_POINTS;
     for (uint32_t i = 2; i < call->expr->arg_count; i++) {
         const struct slice bytes = call->in.args[i].text;
         if (bytes.size != STRATEGY_BYTES) return false;
@@ -260,7 +281,7 @@ static enum status buffer_on_ellipsoid(struct spatial_call *call, double radius,
     if (radius >= given->srs->semi_major_m * (1 - given->srs->flattening) * M_PI / 2)
         return diagnostics_unsupported(call->context->diagnostics,
                                        "a buffer that spans a hemisphere");
-    struct coordinate points[CIRCLE_POINTS + 1] = {given->geometry.points[0]};
+    struct coordinate points[SPATIAL_CIRCLE_POINTS + 1] = {given->geometry.points[0]};
     struct geometry ring = {
         .type = GEOMETRY_LINESTRING, .count = ARRAY_COUNT(points), .points = points};
     const struct geometry polygon = {.type = GEOMETRY_POLYGON, .count = 1, .parts = &ring};

@@ -211,7 +211,7 @@ static bool srid_after(struct slice name, struct slice prefix, uint64_t *out) {
 
 static enum status read_crs(struct geojson_reader *reader, const struct json *object) {
     const struct json *crs = find_member(object, "crs"), *type, *properties, *name;
-    if (crs == NULL || crs->kind == JSON_NULL) return STATUS_OK;
+    if (reader->ignores_crs || crs == NULL || crs->kind == JSON_NULL) return STATUS_OK;
     if (crs->kind != JSON_OBJECT) return refuse_type(reader, "crs", "object");
     enum status status = read_member(reader, crs, "type", JSON_STRING, &type);
     if (status == STATUS_OK)

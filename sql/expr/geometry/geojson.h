@@ -25,6 +25,7 @@ struct geojson_reader {
     struct spatial_call *call;
     bool drops_extra_dimensions; /* otherwise a third coordinate is an error */
     uint32_t srid;               /* replaced by the SRID in the document's "crs", if it has one */
+    bool ignores_crs;            /* The call gives the SRID. */
 };
 
 /* Converts a GeoJSON document to a geometry. A Feature without a geometry gives the type

@@ -260,6 +260,8 @@ static struct spatial_relation walk_shape(const struct shape *own, const struct 
 }
 
 struct spatial_relation relate_shapes(const struct shape *a, const struct shape *b) {
+    if (!srs_is_geographic(a->srs) && !box_intersects(&a->boxes[1], &b->boxes[1]))
+        return (struct spatial_relation){.shared_dimension = -1, .meets_exterior = {true, true}};
     const struct spatial_relation first = walk_shape(a, b), second = walk_shape(b, a);
     return (struct spatial_relation){
         .intersects = first.intersects || second.intersects,

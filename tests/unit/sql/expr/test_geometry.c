@@ -112,6 +112,13 @@ Test(geometry, relating_large_polygons_does_not_compare_all_pairs_of_edges) {
     cr_expect_lt(work.steps, 500 * (uint64_t)edge_count);
 }
 
+Test(geometry, relating_distant_polygons_visits_no_edge) {
+    const struct shape a = circle(100, 0, 0), b = circle(100, 5, 0);
+    work.steps = 0;
+    cr_expect_not(relate_shapes(&a, &b).intersects);
+    cr_expect_eq(work.steps, 0);
+}
+
 Test(geometry, the_distance_of_large_polygons_does_not_compare_all_pairs_of_edges) {
     const uint32_t edge_count = 20000;
     const struct shape a = circle(edge_count, 3, 4), b = circle(edge_count, 0, 0);
