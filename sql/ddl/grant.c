@@ -70,6 +70,13 @@ static bool is_stored_user(const struct grant *grant, const struct ast_privilege
            slice_equal_nocase(privilege->name, SLICE_LITERAL("NDB_STORED_USER"));
 }
 
+/* MySQL takes every name that its grammar does not know for that of a dynamic privilege. */
+static bool may_be_dynamic(const struct ast_privilege *privilege) {
+    const enum privilege_place place = privilege_find(privilege->name);
+    return !privilege->is_role &&
+           (place == PRIVILEGE_COUNT || (BIT(place) & PRIVILEGES_DYNAMIC) != 0);
+}
+
 static enum status privileges_of(struct grant *grant) {
     const struct ast_grant *ast = grant->ast;
     struct session *session = grant->session;
@@ -83,10 +90,16 @@ static enum status privileges_of(struct grant *grant) {
             if (ast->privileges.count == 1) return STATUS_OK;
             continue;
         }
-        if (grant_named_is_dynamic(session, privilege)) {
-            if (grant->level != PRIVILEGE_GLOBAL)
+        if (grant->level != PRIVILEGE_GLOBAL && may_be_dynamic(privilege)) {
+            const char *name = session_text(session, privilege->name);
+            if (!ast->if_exists)
                 return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_PRIVILEGE_LEVEL,
-                                         session_text(session, privilege->name));
+                                         name);
+            diagnostics_warn(session->frame->diagnostics, CONDITION_WARNING,
+                             ER_ILLEGAL_PRIVILEGE_LEVEL, name);
+            continue;
+        }
+        if (grant_named_is_dynamic(session, privilege)) {
             grant->has_named = true;
             continue;
         }
@@ -101,9 +114,6 @@ static enum status privileges_of(struct grant *grant) {
         bool fits = of_columns ? (privilege_info(place)->levels & PRIVILEGE_COLUMN) != 0 &&
                                      grant->level == PRIVILEGE_TABLE
                                : (of_level & bit) != 0;
-        if ((bit & PRIVILEGES_DYNAMIC) != 0 && grant->level != PRIVILEGE_GLOBAL)
-            return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_PRIVILEGE_LEVEL,
-                                     session_text(session, privilege->name));
         if (!fits && grant->level == PRIVILEGE_DATABASE)
             return diagnostics_error(session->frame->diagnostics, ER_WRONG_USAGE, "DB GRANT",
                                      "GLOBAL PRIVILEGES");
