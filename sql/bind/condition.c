@@ -15,8 +15,9 @@
 /* Returns the value that `column IS NULL` finds in a NOT NULL column, or NULL if there is none. For
  * the sake of ODBC clients, MySQL finds the zero date in a DATE or DATETIME column and, under
  * sql_auto_is_null, the last inserted id in an AUTO_INCREMENT column (MySQL manual, "Comparison
- * Functions and Operators"). */
-static struct expr *value_found_by_is_null(struct binder *binder, const struct expr *column) {
+ * Functions and Operators"). `id` is 0 where the second rule does not apply. */
+static struct expr *value_found_by_is_null(struct binder *binder, const struct expr *column,
+                                           uint64_t id) {
     bool is_plain = column->kind == EXPR_COLUMN && !column_type_is_nullable(&column->type);
     if (!is_plain) return NULL;
     if (column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME) {
@@ -25,26 +26,26 @@ static struct expr *value_found_by_is_null(struct binder *binder, const struct e
                              &column->type);
     }
     const struct table *base = column->table->base;
-    if (binder->input->inserted_id == 0 || column->table->kind != BOUND_BASE) return NULL;
+    if (id == 0 || column->table->kind != BOUND_BASE || column->table->is_nullable) return NULL;
     if (table_auto_increment_column(base->definition) != (int32_t)column->column) return NULL;
     binder->statement->depends_on_values = 1;
     const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
-    return expr_constant(binder->arena, value_of_uint(binder->input->inserted_id), &type);
+    return expr_constant(binder->arena, value_of_uint(id), &type);
 }
 
 /* Rewrites `column IS NULL` in a condition as `column = value` in MySQL's two special cases: zero
  * dates and sql_auto_is_null. The IS NULL test is kept too if an outer join can make the column
- * NULL. */
-static enum status rewrite_is_null(struct binder *binder, struct expr **condition) {
+ * NULL. Only a test that is the whole WHERE clause finds the inserted id. */
+static enum status rewrite_is_null(struct binder *binder, uint64_t id, struct expr **condition) {
     struct expr *expr = *condition, *column = expr->arg_count > 0 ? expr->args[0] : NULL;
     enum status status = STATUS_OK;
     if (expr->kind == EXPR_AND || expr->kind == EXPR_OR) {
         for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++)
-            status = rewrite_is_null(binder, &expr->args[i]);
+            status = rewrite_is_null(binder, 0, &expr->args[i]);
         return status;
     }
     if (expr->kind != EXPR_IS_NULL || (expr->flags & EXPR_IS_NEGATED) != 0) return STATUS_OK;
-    struct expr *asked = value_found_by_is_null(binder, column);
+    struct expr *asked = value_found_by_is_null(binder, column, id);
     if (asked == NULL) return STATUS_OK;
     struct expr *either = expr_new(binder->arena, EXPR_OR, 2);
     status = bind_compare(binder, PROGRAM_EQ, column, asked, condition);
@@ -113,8 +114,9 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
     binder->predicate = ast;
     binder->is_predicate_negated = false;
     enum status status = bind_expr(binder, ast, &condition);
+    const uint64_t id = binder->scope->clause == CLAUSE_WHERE ? binder->input->inserted_id : 0;
     if (status == STATUS_OK && binder->scope->clause != CLAUSE_ON)
-        status = rewrite_is_null(binder, &condition);
+        status = rewrite_is_null(binder, id, &condition);
     if (status != STATUS_OK) return status;
     /* HAVING keeps its form, because its parts are matched with the expressions of GROUP BY. */
     if (binder->scope->clause != CLAUSE_HAVING)
