@@ -176,6 +176,17 @@ static bool text_plain_uint(const uint8_t *at, const uint8_t *end, uint64_t *out
     return true;
 }
 
+/* Parses a number that will be rounded to an integer, so that it may have any number of places. */
+static enum status text_to_unrounded(struct slice text, struct decimal *out) {
+    const enum status status = decimal_from_text(text, out);
+    if (status != STATUS_TRUNCATED) return status;
+    const uint8_t *at = text.data, *end = text.data + text.size;
+    while (at < end && ascii_is_space(*at)) at++;
+    at = number_end(at, end);
+    while (at < end && ascii_is_space(*at)) at++;
+    return at == end ? STATUS_OK : status;
+}
+
 enum status text_to_int(struct slice text, int64_t *out) {
     const uint8_t *end = text.data + text.size;
     uint64_t magnitude;
@@ -185,7 +196,7 @@ enum status text_to_int(struct slice text, int64_t *out) {
         return STATUS_OK;
     }
     struct decimal decimal;
-    enum status read = decimal_from_text(text, &decimal);
+    enum status read = text_to_unrounded(text, &decimal);
     enum status rounded = decimal_to_int(&decimal, out);
     if (rounded == STATUS_OUT_OF_RANGE || read == STATUS_OUT_OF_RANGE) return STATUS_OUT_OF_RANGE;
     return read;
@@ -194,7 +205,7 @@ enum status text_to_int(struct slice text, int64_t *out) {
 enum status text_to_uint(struct slice text, uint64_t *out) {
     if (text_plain_uint(text.data, text.data + text.size, out)) return STATUS_OK;
     struct decimal decimal;
-    enum status read = decimal_from_text(text, &decimal);
+    enum status read = text_to_unrounded(text, &decimal);
     enum status rounded = decimal_to_uint(&decimal, out);
     if (rounded == STATUS_OUT_OF_RANGE || read == STATUS_OUT_OF_RANGE) return STATUS_OUT_OF_RANGE;
     return read;

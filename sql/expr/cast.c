@@ -23,6 +23,8 @@
  *       usable.
  *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
+#include <math.h>
+
 #include "base/codec/hex.h"
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
@@ -221,6 +223,8 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
 
 /* ---- DECIMAL, FLOAT and DOUBLE ---- */
 
+#define DECIMAL_STEP 1e-30 /* the smallest positive DECIMAL */
+
 /* Replaces a string or a JSON document by the number that it holds. */
 static enum status parse_number(const struct expr *expr, struct eval_context *context,
                                 struct value *value_io) {
@@ -229,6 +233,13 @@ static enum status parse_number(const struct expr *expr, struct eval_context *co
     if (mode_of(expr) == CAST_COMPARED && operand_is_blank(&text)) return STATUS_OK;
     if (expr->type.kind != COLUMN_DECIMAL)
         return operand_to_double(expr->args[0], context, &text, &value_io->d);
+    /* A constant such as '1e-40' must not round to 0, and so equal an integer. */
+    double real;
+    if (mode_of(expr) == CAST_COMPARED && (expr->flags & EXPR_STATEMENT_CONSTANT) &&
+        value_to_double(&text, &real) == STATUS_OK && real != 0 && fabs(real) < DECIMAL_STEP) {
+        value_io->d = copysign(DECIMAL_STEP, real);
+        return STATUS_OK;
+    }
     struct decimal number;
     enum status status = operand_to_decimal(expr->args[0], context, &text, &number);
     *value_io = value_of_decimal(&number, context->arena);

@@ -97,6 +97,7 @@ static struct value plain_value(const struct value *value, struct arena *arena) 
     case VALUE_BIT:
     case VALUE_ENUM:
     case VALUE_SET: return value_of_uint(value->u);
+    case VALUE_DOUBLE: /* It loses a fixed number of decimals. */
     case VALUE_FLOAT: return value_of_double(value->d);
     case VALUE_JSON:
         return value_of_string(json_tags_split(value_slice(value)).text, COLLATION_DEFAULT);
