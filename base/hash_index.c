@@ -67,7 +67,9 @@ uint64_t hash_of_name(const void *name) {
     uint64_t hash = 0;
     for (size_t at = 0; at < text->size; at += sizeof folded) {
         size_t size = MIN(sizeof folded, text->size - at);
-        for (size_t i = 0; i < size; i++) folded[i] = text->data[at + i] | ('a' - 'A');
+        /* All bytes outside ASCII count alike, so that a caller may fold other letters too. */
+        for (size_t i = 0; i < size; i++)
+            folded[i] = MIN(text->data[at + i], (uint8_t)0x80) | ('a' - 'A');
         hash = hash_bytes_seeded(slice_of(folded, size), hash);
     }
     return hash;

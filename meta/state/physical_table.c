@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "meta/state/physical_table.h"
+#include "row/table/partition.h"
 #include "row/text/collation.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */
@@ -173,7 +174,7 @@ static bool levels_are_alike(const struct table_definition *before, const struct
     for (uint32_t i = 0; i < old->column_count; i++)
         if (table_slot_of(before, old->columns[i]) != table_slot_of(after, new->columns[i]))
             return false;
-    return ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0;
+    return ((old->flags ^ new->flags) & (PARTITIONING_LINEAR | PARTITIONING_NULL_IS_LEAST)) == 0;
 }
 
 bool physical_may_change(const struct table_definition *before,

@@ -194,12 +194,12 @@ bool partition_rule_is_unambiguous(const struct partition_rule *rule) {
 
 /* ---- finding a row's partition ---- */
 
-/* Decodes the key of an integer or YEAR column back to its number. NULL gives 0. */
-static uint64_t number_of_key(const struct row_column *column, struct slice key) {
+/* Decodes the key of an integer, BIT or YEAR column back to its number. */
+static uint64_t number_of_key(const struct row_column *column, struct slice key, uint64_t if_null) {
     if (column->is_nullable) key = slice_part(key, 1, key.size);
     uint64_t number = 0;
     for (size_t i = 0; i < key.size && i < 8; i++) number = number << 8 | key.data[i];
-    if (key.size == 0) return 0;
+    if (key.size == 0) return if_null;
     if (column->read == READ_YEAR) return number == 0 ? 0 : number + 1900;
     if (!row_read_is_signed(column->read)) return number;
     return number - (UINT64_C(1) << (8 * column->width - 1)); /* undo the sign flip */
@@ -216,7 +216,9 @@ static uint32_t place_of_hash(const struct partitioning *partitioning, uint64_t 
 
 static int32_t place_of_number(const struct partition_rule *rule, struct slice key) {
     const struct partitioning *partitioning = rule->partitioning;
-    int64_t number = (int64_t)number_of_key(column_of(rule->key, 0), key);
+    const uint64_t if_null =
+        partitioning->flags & PARTITIONING_NULL_IS_LEAST ? UINT64_C(1) << 63 : 0;
+    int64_t number = (int64_t)number_of_key(column_of(rule->key, 0), key, if_null);
     if (partitioning->flags & PARTITIONING_LINEAR)
         return (int32_t)place_of_hash(partitioning, (uint64_t)number);
     int64_t rest = number % partitioning->count;

@@ -5,7 +5,7 @@
  *
  *   RANGE  a row belongs to the first partition whose bound is greater than its key
  *   LIST   each listed value's key maps to one partition
- *   HASH   the number modulo the partition count, or its low bits if LINEAR; NULL counts as 0
+ *   HASH   the number modulo the partition count, or its low bits if LINEAR
  *   KEY    like HASH, applied to a hash of the key
  *
  * Partitions are identified by their index in partitioning->items (table.h). With subpartitions,
@@ -16,6 +16,10 @@
 #define ROW_TABLE_PARTITION_H
 
 #include "row/format/key.h"
+
+/* With this bit beside those of enum partitioning_flag, HASH takes NULL for -2^63 as MySQL does.
+ * Without it, NULL counts as 0. It needs FORMAT_LEVEL_0_10. */
+#define PARTITIONING_NULL_IS_LEAST 64
 
 struct partition_bound;
 struct partition_rule {

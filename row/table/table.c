@@ -7,6 +7,7 @@
 
 #include "row/table/expiry.h"
 #include "row/text/collation.h"
+#include "row/text/unicode.h"
 #include "row/type/convert.h"
 
 #define ROW_ID_NAME SLICE_LITERAL("$row_id")
@@ -17,13 +18,17 @@ int32_t table_find_column(const struct table_definition *table, struct slice nam
         if (column->options & COLUMN_HIDDEN) continue;
         if (slice_equal_nocase(column->name, name)) return (int32_t)i;
     }
-    /* Retry with the slower comparison that also folds non-ASCII letters. */
+    /* Retry with the slower comparisons. One that ignores accents is the last resort, because a
+     * definition from 0.9.0 may rely on it. */
+    int32_t similar = -1;
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
         if (column->options & COLUMN_HIDDEN) continue;
-        if (collation_equal(COLLATION_UTF8MB3_GENERAL_CI, column->name, name)) return (int32_t)i;
+        if (!collation_equal(COLLATION_UTF8MB3_GENERAL_CI, column->name, name)) continue;
+        if (unicode_equal_nocase(column->name, name)) return (int32_t)i;
+        if (similar < 0) similar = (int32_t)i;
     }
-    return -1;
+    return similar;
 }
 
 int32_t table_follow_column(const struct table_definition *before, struct slice name,
@@ -439,14 +444,14 @@ static bool foreign_key_legal(const struct table_definition *table,
            foreign_key->on_update <= FOREIGN_KEY_SET_NULL;
 }
 
-/* Returns whether a column may be a partitioning column. HASH needs an integer or YEAR, and the
- * other methods accept every type except JSON. */
+/* Returns whether a column may be a partitioning column. HASH needs an integer, BIT or YEAR, and
+ * the other methods accept every type except JSON. */
 static bool partition_column_legal(const struct table_definition *table,
                                    const struct partitioning *level, uint16_t place) {
     if (place >= table->column_count) return false;
     uint8_t kind = table->columns[place].type.kind;
     if (level->kind == PARTITION_BY_HASH)
-        return column_kind_is_integer(kind) || kind == COLUMN_YEAR;
+        return column_kind_is_integer(kind) || kind == COLUMN_YEAR || kind == COLUMN_BIT;
     return kind != COLUMN_JSON;
 }
 

@@ -8,6 +8,7 @@
 #include <unicode/uchar.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 
 #define UNICODE_VERSION 1500 /* 100 times the major number, plus the minor one */
 static_assert(U_ICU_VERSION_MAJOR_NUM >= 72, "ICU 72 is the first to know Unicode 15.0");
@@ -34,4 +35,20 @@ uint32_t unicode_lower(uint32_t code_point) {
 bool unicode_is_alphanumeric(uint32_t code_point) {
     const uint32_t kinds = U_GC_L_MASK | U_GC_M_MASK | U_GC_N_MASK;
     return (U_GET_GC_MASK((UChar32)code_point) & kinds) != 0 && !is_too_new(code_point);
+}
+
+bool unicode_equal_nocase(struct slice a, struct slice b) {
+    if (a.size != b.size) return false;
+    for (size_t at = 0, size; at < a.size; at += size) {
+        uint32_t left, right;
+        size = utf8_decode(a.data + at, a.data + a.size, &left);
+        if (size == 0) return slice_equal_nocase(a, b);
+        if (utf8_decode(b.data + at, b.data + b.size, &right) != size) return false;
+        if (left == right) continue;
+        /* The first test spares most pairs the slow look at their ages. */
+        if (u_tolower((UChar32)left) != u_tolower((UChar32)right) ||
+            unicode_lower(left) != unicode_lower(right))
+            return false;
+    }
+    return true;
 }

@@ -9,9 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
+
 /* These return the character in the other case, or the character itself if it has no such form. */
 uint32_t unicode_upper(uint32_t code_point);
 uint32_t unicode_lower(uint32_t code_point);
+/* Compares two names in UTF-8 as MySQL compares those of columns: accents count, and case does
+ * not. */
+bool unicode_equal_nocase(struct slice a, struct slice b);
 /* Returns whether the character is a letter, a mark or a number. */
 bool unicode_is_alphanumeric(uint32_t code_point);
 

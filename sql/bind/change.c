@@ -71,8 +71,9 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return status;
 }
 
-/* Casts a value that MySQL writes into a string column as a plain number, and not as it
- * displays the value. A column that is copied into a TEXT or BLOB keeps its display form. */
+/* Casts a value that MySQL writes into a string column as a plain number, and not as it displays
+ * the value. A column that is copied into a TEXT or BLOB keeps its display form. A literal such as
+ * X'41' is the name of a member of an ENUM or SET, and not its number. */
 static struct expr *written_form(struct binder *binder, const struct bound_table *table,
                                  uint32_t column, struct expr *value) {
     const uint8_t target = table->base->definition->columns[column].type.kind;
@@ -81,6 +82,10 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     if (value->type.kind == COLUMN_JSON &&
         (target == COLUMN_BIT || (target == COLUMN_YEAR && value->kind != EXPR_COLUMN)))
         return coerce_text(binder->arena, value, COLLATION_UTF8MB4_BIN);
+    if ((target == COLUMN_ENUM || target == COLUMN_SET) && coerce_is_bit_literal(value)) {
+        const struct column_type bytes = coerce_text_type(sizeof(uint64_t), COLLATION_BINARY);
+        return coerce_cast(binder->arena, value, &bytes);
+    }
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();
@@ -170,7 +175,9 @@ static enum status bind_columns(struct binder *binder, const struct ast_insert *
     if (ast->has_columns || ast->columns.count > 0) {
         enum status status = list_columns(binder, ast, insert);
         if (status != STATUS_OK) return status;
-        if (insert->column_count == 0 && first_row_count(ast) > 0)
+        const bool has_values =
+            ast->query != NULL ? !ast->copies_generated : first_row_count(ast) > 0;
+        if (insert->column_count == 0 && has_values)
             all_columns(binder, insert); /* INSERT INTO t () VALUES (1, 2) */
         return STATUS_OK;
     }
@@ -312,7 +319,8 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     struct query_context context = {0};
     derive_selected(binder, ast->query->body, insert);
     enum status status = bind_query(binder, ast->query, &context, &insert->query);
-    if (status != STATUS_OK) return status;
+    /* A copy that keeps no column takes only the number of rows from its query. */
+    if (status != STATUS_OK || (ast->copies_generated && insert->column_count == 0)) return status;
     if (insert->query->column_count != insert->column_count) return report_value_count(binder, 1);
     keep_utc_timestamps(binder, insert);
     if (ast->copies_generated) return STATUS_OK;

@@ -17,6 +17,8 @@
  * This file assigns column slots (SQL-BIND-1) and records outer references (SQL-BIND-2).
  */
 #include "cluster/table.h"
+#include "row/text/collation.h"
+#include "row/text/unicode.h"
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
 
@@ -57,11 +59,15 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
     if (table->name_index != NULL) {
         const struct hashed_list list = {
             .items = table->column_names, .item_bytes = sizeof name, .count = count};
-        return (int32_t)hash_index_find_name(table->name_index, list, name);
+        const uint32_t found = hash_index_find_name(table->name_index, list, name);
+        if (found != HASH_INDEX_NONE) return (int32_t)found;
     }
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < count && table->name_index == NULL; i++) {
         if (slice_equal_nocase(table->column_names[i], name)) return (int32_t)i;
     }
+    if (charset_check(CHARSET_ASCII, name) == name.size) return -1;
+    for (uint32_t i = 0; i < MIN(count, (uint32_t)COLUMNS_MAX); i++)
+        if (unicode_equal_nocase(table->column_names[i], name)) return (int32_t)i;
     return -1;
 }
 
@@ -294,7 +300,7 @@ int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice
     *count_out = 0;
     for (uint32_t i; *count_out < 2 && hash_search_next(&search, &i);) {
         const struct bound_item *item = &select->items[i];
-        if (!slice_equal_nocase(item->name, name)) continue;
+        if (!unicode_equal_nocase(item->name, name)) continue;
         if (item->expr->kind != EXPR_COLUMN) {
             *count_out = 1;
             return (int32_t)i;
@@ -460,7 +466,7 @@ static bool is_forward_reference(const struct scope *scope, struct slice name) {
         if (scope->ast == NULL || scope->are_aliases_visible) continue;
         for (uint32_t i = 0; i < scope->ast->items.count; i++) {
             const struct ast_select_item *item = &scope->ast->items.items[i];
-            if (item->has_alias && slice_equal_nocase(item->alias, name)) return true;
+            if (item->has_alias && unicode_equal_nocase(item->alias, name)) return true;
         }
     }
     return false;

@@ -17,6 +17,7 @@
 #include "sql/ddl/alter.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/text/unicode.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
@@ -38,6 +39,8 @@ static int32_t find_index(const struct ddl_alter *alter, struct slice name) {
     const struct ddl_table *table = &alter->table;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (slice_equal_nocase(table->indexes[i].name, name)) return (int32_t)i;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (unicode_equal_nocase(table->indexes[i].name, name)) return (int32_t)i;
     return -1;
 }
 
@@ -117,16 +120,16 @@ static enum status rename_indexes(struct ddl_alter *alter, const struct ast_alte
  * CHECK constraint. */
 static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
     struct ddl_table *table = &alter->table;
-    bool is_primary = slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"));
+    bool is_primary = table->primary.part_count > 0 && slice_is_word(name, "PRIMARY");
     int32_t index = find_index(alter, name);
-    uint32_t count = index >= 0 && table->indexes[index].kind == INDEX_UNIQUE ? 1 : 0;
+    uint32_t count = is_primary || (index >= 0 && table->indexes[index].kind == INDEX_UNIQUE);
     bool is_check = false, is_foreign_key = ddl_foreign_key_find(table, name) >= 0;
     for (uint32_t i = 0; i < table->check_count; i++)
         is_check |= slice_equal_nocase(table->checks[i].name, name);
     if (count + is_check + is_foreign_key > 1)
         return diagnostics_error(table->diagnostics, ER_MULTIPLE_CONSTRAINTS_WITH_SAME_NAME,
                                  ddl_text(table, name));
-    if (is_primary || count > 0) return drop_index(alter, name);
+    if (count > 0) return drop_index(alter, name);
     if (is_check) return ddl_check_drop(table, name);
     if (is_foreign_key) return ddl_foreign_key_drop(table, name);
     return diagnostics_error(table->diagnostics, ER_CONSTRAINT_NOT_FOUND, ddl_text(table, name));
@@ -358,6 +361,9 @@ static enum status alter_yield(struct ddl_alter *alter) {
 
 static enum status alter_actions(struct ddl_alter *alter, const struct ast_alters *actions) {
     enum status status = STATUS_OK;
+    /* A partitioning that the statement replaces no longer protects its columns. */
+    for (uint32_t i = 0; i < actions->count; i++)
+        if (actions->items[i].kind == AST_ALTER_PARTITION_BY) alter->table.partitioning = NULL;
     for (uint32_t pass = 0; pass < PASS_COUNT; pass++) {
         if (pass == PASS_DROPPED_COLUMNS && status == STATUS_OK)
             status = rename_indexes(alter, actions);

@@ -4,7 +4,8 @@
  * before the statement, and only one of them may name each column. All new names take effect at
  * once, so two columns can exchange their names.
  */
-#include "sql/ddl/ddl.h"
+#include "row/text/unicode.h"
+#include "sql/ddl/replica.h"
 
 static bool changes_column(const struct ast_alter *action) {
     return action->kind == AST_ALTER_MODIFY_COLUMN || action->kind == AST_ALTER_CHANGE_COLUMN ||
@@ -23,6 +24,11 @@ static enum status note_name(struct ddl_alter *alter, const struct ast_alter *ac
                              struct slice *names) {
     struct ddl_table *table = &alter->table;
     int32_t place = ddl_table_find(table, action->name);
+    /* As in MySQL, a fault in the new definition is reported before the unknown name. */
+    struct column_definition unused;
+    if (place < 0 && action->column != NULL &&
+        ddl_column_make(table, action->column, &unused) != STATUS_OK)
+        return STATUS_INVALID;
     if (place < 0 || names[place].size > 0)
         return diagnostics_error(table->diagnostics, ER_BAD_FIELD_ERROR,
                                  ddl_text(table, action->name),
@@ -32,7 +38,7 @@ static enum status note_name(struct ddl_alter *alter, const struct ast_alter *ac
         return diagnostics_error(table->diagnostics, ER_WRONG_COLUMN_NAME, ddl_text(table, name));
     names[place] = name;
     enum status status = ddl_name_fits(table->session, name);
-    if (status != STATUS_OK || slice_equal_nocase(name, action->name)) return status;
+    if (status != STATUS_OK || unicode_equal_nocase(name, action->name)) return status;
     return ddl_partitions_check_column(alter, (uint32_t)place);
 }
 
@@ -50,7 +56,7 @@ enum status ddl_columns_rename(struct ddl_alter *alter, const struct ast_alters 
         if (names[i].size > 0) table->columns[i].name = names[i];
     for (uint32_t i = 0; i < table->column_count; i++)
         for (uint32_t j = 0; names[i].size > 0 && j < table->column_count; j++)
-            if (j != i && slice_equal_nocase(table->columns[j].name, names[i]))
+            if (j != i && ddl_names_clash(table, table->columns[j].name, names[i]))
                 return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
                                          ddl_text(table, names[i]));
     return STATUS_OK;

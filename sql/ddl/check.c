@@ -47,7 +47,8 @@ uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struc
 static uint32_t next_ordinal(const struct ddl_table *table) {
     uint32_t largest = 0;
     for (uint32_t i = 0; i < table->check_count; i++)
-        largest = MAX(largest, table->checks[i].ordinal);
+        largest =
+            MAX(largest, ddl_ordinal_of(table, SLICE_LITERAL("_chk_"), table->checks[i].name));
     return largest + 1;
 }
 

@@ -10,6 +10,7 @@
 #include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
 #include "sql/ddl/ndb_comment.h"
+#include "sql/ddl/replica.h"
 
 static enum status refuse_default(struct ddl_table *table, const struct column_definition *column) {
     return diagnostics_error(table->diagnostics, ER_INVALID_DEFAULT, ddl_text(table, column->name));
@@ -95,6 +96,11 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
         source.collation == COLLATION_BINARY &&
         members_match(&type, value_slice(&source), table->arena, &converted))
         status = STATUS_OK;
+    if (status == STATUS_TRUNCATED && type.kind == COLUMN_DECIMAL && source.kind == VALUE_STRING &&
+        is_strict(table))
+        return diagnostics_error(table->diagnostics, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, "decimal",
+                                 ddl_text(table, value_slice(&source)),
+                                 ddl_text(table, column->name), 1L);
     if (status != STATUS_OK) {
         if (is_strict(table) || !has_zeros(given, type.kind, table->arena))
             return refuse_default(table, column);
@@ -309,7 +315,11 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
 enum status ddl_column_push(struct ddl_table *table, const struct column_definition *column) {
     if (table->column_count == COLUMNS_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_FIELDS);
-    if (ddl_table_find(table, column->name) >= 0)
+    if (ddl_is_system_column(column->name) && ddl_reserves_names(table))
+        return diagnostics_error(table->diagnostics, ER_WRONG_COLUMN_NAME,
+                                 ddl_text(table, column->name));
+    const int32_t other = ddl_table_find(table, column->name);
+    if (other >= 0 && ddl_names_clash(table, table->columns[other].name, column->name))
         return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
                                  ddl_text(table, column->name));
     table->columns = array_grow(table->arena, table->columns, table->column_count,

@@ -61,7 +61,7 @@ static struct ast_orders order_of(const struct ddl_alter *alter) {
     return orders;
 }
 
-/* Builds the INSERT .. SELECT. Returns NULL if no column is copied. */
+/* Builds the INSERT .. SELECT. */
 static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
                                                   const struct table *copy) {
     struct arena *arena = alter->table.arena;
@@ -70,7 +70,6 @@ static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
     const int32_t *copied = alter_copied_sources(alter, copy->definition);
     const struct ast_exprs targets = columns_of(alter, copied, COPY_TO),
                            sources = columns_of(alter, copied, COPY_FROM);
-    if (targets.count == 0) return NULL;
     struct ast_query *query = ast_make_select(arena, &sources, &from, NULL);
     query->order = order_of(alter);
     if (alter->omits_lost) { /* Only a scan of the rows themselves can omit some. */
@@ -194,9 +193,6 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     if (old == NULL || copy == NULL)
         return diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
     const struct ast_statement *statement = copy_statement(alter, copy);
-    if (statement == NULL)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "ALTER TABLE that replaces all columns of a table");
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .fault = transaction_fault(session),
                                .floor = session->transaction->floor,
@@ -230,9 +226,6 @@ enum status ddl_copy_same_columns(struct session *session, const struct table *f
     ddl_table_of(&unchanged.table, session, from->definition);
     ddl_place_open(&unchanged, 0);
     const struct ast_statement *statement = copy_statement(&unchanged, copy);
-    if (statement == NULL)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "copying a table that has only generated columns");
     if (partition.size > 0) select_partition(statement, partition, session->frame->arena);
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .fault = transaction_fault(session),

@@ -49,8 +49,10 @@ static enum status name_foreign_key(struct ddl_table *table, struct slice given,
                                     struct foreign_key_definition *out) {
     if (given.size == 0 && table->definition.is_ndb) given = ndb_name(table);
     uint32_t largest = 0;
+    /* A declared name looks generated once RENAME TABLE has given the table its prefix. */
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
-        largest = MAX(largest, table->foreign_keys[i].ordinal);
+        largest = MAX(largest,
+                      ddl_ordinal_of(table, SLICE_LITERAL("_ibfk_"), table->foreign_keys[i].name));
     /* As in MySQL, the number of a key that this statement drops is not used again. */
     for (uint32_t i = 0; table->before != NULL && i < table->before->foreign_key_count; i++)
         largest = MAX(largest, table->before->foreign_keys[i].ordinal);

@@ -14,6 +14,7 @@
 #include "base/grow.h"
 #include "row/table/implicit_index.h"
 #include "sql/common/sql_mode.h"
+#include "sql/ddl/replica.h"
 
 #define FUNCTIONAL_NAME SLICE_LITERAL("functional_index")
 
@@ -154,7 +155,8 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
 }
 
 enum status ddl_index_check_name(struct ddl_table *table, struct slice given) {
-    if (slice_equal_nocase(given, SLICE_LITERAL("PRIMARY")))
+    if (slice_is_word(given, "PRIMARY") ||
+        (slice_is_word(given, "GEN_CLUST_INDEX") && ddl_reserves_names(table)))
         return diagnostics_error(table->diagnostics, ER_WRONG_NAME_FOR_INDEX,
                                  ddl_text(table, given));
     return ddl_name_fits(table->session, given);
@@ -214,7 +216,7 @@ enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key
     struct slice name = key->constraint.size > 0 ? key->constraint : key->name;
     struct index_part *parts;
     enum status status = parts_make(table, key, &parts);
-    if (status == STATUS_OK) status = ddl_index_check_name(table, name);
+    if (status == STATUS_OK) status = ddl_name_fits(table->session, name);
     if (status != STATUS_OK) return status;
     /* As in MySQL, the order of a part is accepted, but the index is always ascending. */
     for (uint32_t i = 0; i < key->parts.count; i++)
@@ -300,6 +302,8 @@ static bool name_is_taken(const struct ddl_table *table, uint32_t place, struct 
 /* Names an unnamed key after its first column. The suffixes are _2, _3 and so on, as in MySQL. */
 static enum status name_finish(struct ddl_table *table, uint32_t place) {
     struct index_definition *index = &table->indexes[place];
+    if (index->is_implicit && ddl_index_check_name(table, index->name) != STATUS_OK)
+        return STATUS_INVALID;
     if (index->name.size > 0 && name_is_taken(table, place, index->name))
         return diagnostics_error(table->diagnostics, ER_DUP_KEYNAME, ddl_text(table, index->name));
     if (index->name.size > 0) return STATUS_OK;

@@ -16,9 +16,11 @@
  *       shard key, so rows that share it are stored in the same shard. On an NDB table the
  *       clause does nothing else (shard_clause.c).
  */
+#include "row/table/partition.h"
 #include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/ddl/ndb.h"
 
 #include "sql/catalog/partition.h"
@@ -277,7 +279,8 @@ static enum status by_expression(struct ddl_table *table, const struct ast_expr 
 
 #define PARTITION_KEY_BYTES_MAX 4096
 
-/* Release 0.9.0 could not alter a table that is partitioned by BIT, TIME or a unique key. */
+/* Release 0.9.0 could not alter a table that is partitioned by BIT, TIME or a unique key, and would
+ * look for a hashed NULL in the first partition. */
 static bool is_upgraded(const struct ddl_table *table) {
     return cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_10;
 }
@@ -288,9 +291,7 @@ static bool is_allowed_column(const struct ddl_table *table,
     uint8_t kind = type->kind;
     if (partitioning->made.kind == PARTITION_BY_KEY) return kind != COLUMN_JSON;
     if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0)
-        return is_integer_type(type) ||
-               (kind == COLUMN_BIT && partitioning->made.kind != PARTITION_BY_HASH &&
-                is_upgraded(table));
+        return is_integer_type(type) || (kind == COLUMN_BIT && is_upgraded(table));
     bool is_short = column_kind_is_string(kind) && !column_kind_is_blob(kind);
     return column_kind_is_integer(kind) || is_short || kind == COLUMN_DATE ||
            kind == COLUMN_DATETIME || (kind == COLUMN_TIME && is_upgraded(table));
@@ -370,6 +371,8 @@ static enum status by_method(struct ddl_table *table, const struct ast_partition
     bool is_key = method->kind == AST_PARTITION_KEY;
     out->made.kind = kinds[method->kind];
     if (method->is_linear) out->made.flags |= PARTITIONING_LINEAR;
+    if (method->kind == AST_PARTITION_HASH && is_upgraded(table))
+        out->made.flags |= PARTITIONING_NULL_IS_LEAST;
     if (method->is_columns && !is_key) out->made.flags |= PARTITIONING_COLUMNS;
     if (method->algorithm == 1 && !table->definition.is_ndb)
         return diagnostics_unsupported(table->diagnostics, "KEY ALGORITHM = 1");
@@ -579,10 +582,14 @@ static void set_shard_key(const struct partitioning *partitioning,
     definition->partition_part_count = partitioning->column_count;
 }
 
+/* A foreign key of the table itself does not count, because the statement may drop it. */
 static bool is_referred_to(const struct ddl_table *table) {
     const struct table_child_key *child_keys;
-    return schema_child_keys(table->session->schema, table->definition.database,
-                             table->definition.name, table->arena, &child_keys) > 0;
+    const uint32_t count = schema_child_keys(table->session->schema, table->definition.database,
+                                             table->definition.name, table->arena, &child_keys);
+    for (uint32_t i = 0; i < count; i++)
+        if (child_keys[i].table_id != table->definition.id) return true;
+    return false;
 }
 
 /* Copies the list of partitions. The entries of each unique index are stored in a table of their

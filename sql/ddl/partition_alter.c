@@ -105,7 +105,8 @@ static enum status insert_partitions(struct ddl_alter *alter, const struct ast_p
 
 /* ---- HASH and KEY, where the number of partitions determines each row's partition ---- */
 
-/* Appends `count` partitions with generated names such as p4 and p5, skipping names that exist. */
+/* Appends `count` partitions with generated names such as p4 and p5. Only a statement that a
+ * cluster has already accepted skips the names that exist. */
 static enum status add_counted(struct ddl_alter *alter, uint64_t count) {
     struct partitioning *made = &alter->table.partitioning->made;
     if (count > (uint64_t)(PARTITION_COUNT_MAX - made->count))
@@ -114,7 +115,11 @@ static enum status add_counted(struct ddl_alter *alter, uint64_t count) {
     for (uint32_t number = made->count; count > 0; number++) {
         struct slice name =
             slice_of_text(arena_printf(alter->table.arena, "p%u", (unsigned)number));
-        if (partition_find(made, name) != PARTITION_NONE) continue;
+        if (partition_find(made, name) != PARTITION_NONE) {
+            if (ddl_was_accepted(&alter->table)) continue;
+            return diagnostics_error(alter->table.diagnostics, ER_SAME_NAME_PARTITION,
+                                     ddl_text(&alter->table, name));
+        }
         items[made->count++] = (struct partition_definition){.name = name};
         count--;
     }
@@ -169,6 +174,9 @@ static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *a
     struct partitioning *made = &alter->table.partitioning->made;
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);
     uint32_t width = partitioning_width(made), first = 0, count = action->names.count * width;
+    /* Without names, a table gets InnoDB's default number of partitions, which is 1. */
+    if (count == 0 && (made->flags & PARTITIONING_COUNTED))
+        return made->count == 1 ? STATUS_OK : coalesce(alter, made->count - 1u);
     if (count == 0) return refuse(alter, ER_REORG_NO_PARAM_ERROR);
     if (count > made->count) return refuse(alter, ER_REORG_PARTITION_NOT_EXIST);
     enum status status = mark_whole(alter, &action->names, "REORGANIZE", marks);

@@ -21,6 +21,7 @@
 #include "cluster/txn_options.h"
 #include "row/table/partition.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/replica.h"
 #include "sql/query/transaction.h"
@@ -76,6 +77,19 @@ static bool index_matches(const struct table_definition *a, const struct index_d
     return true;
 }
 
+/* Returns an option for which MySQL refuses the exchange, or NULL. It compares MAX_ROWS and
+ * MIN_ROWS with those of the partition, which has none here. */
+static const char *storage_difference(const struct table_definition *partitioned,
+                                      const struct table_definition *plain) {
+    const enum storage_option block = STORAGE_OPTION_KEY_BLOCK_SIZE;
+    if (strcmp(storage_option_row_format(partitioned), storage_option_row_format(plain)) != 0)
+        return "ROW_FORMAT";
+    if (!slice_equal(storage_option_get(partitioned, block), storage_option_get(plain, block)))
+        return "KEY_BLOCK_SIZE";
+    if (storage_option_get(plain, STORAGE_OPTION_MAX_ROWS).size > 0) return "MAX_ROWS";
+    return storage_option_get(plain, STORAGE_OPTION_MIN_ROWS).size > 0 ? "MIN_ROWS" : NULL;
+}
+
 static enum status check_definitions(const struct exchange *exchange) {
     const struct table_definition *a = exchange->partitioned->definition;
     const struct table_definition *b = exchange->table->definition;
@@ -88,6 +102,8 @@ static enum status check_definitions(const struct exchange *exchange) {
     if (!is_same) return diagnostics_error(exchange->diagnostics, ER_TABLES_DIFFERENT_METADATA);
     const char *option = table_option_difference(a, b, TRAIT_LIMITS_ROWS);
     if (option == NULL && a->collation != b->collation) option = "CHARACTER SET";
+    if (option == NULL && !ddl_was_accepted(&(struct ddl_table){.session = exchange->session}))
+        option = storage_difference(a, b);
     if (option == NULL) return STATUS_OK;
     return diagnostics_error(exchange->diagnostics, ER_PARTITION_EXCHANGE_DIFFERENT_OPTION, option);
 }

@@ -150,6 +150,8 @@ static enum status check_listed(const struct partition_builder *list, const stru
     const char *fault = NULL;
     if (row->items[0] == NULL)
         fault = "Cannot use MAXVALUE as value in VALUES IN";
+    else if (row->count > KEY_PARTS_MAX)
+        fault = "A row in VALUES IN has more values than a partitioning can have columns";
     else if (row->count == 1 && row == list->ast->values.items && row->items[0]->is_parenthesised &&
              !ddl_was_accepted(list->table))
         fault = "Row expressions in VALUES IN only allowed for multi-field column partitioning";

@@ -29,6 +29,12 @@ MUST_USE enum status ddl_report_divergence(struct session *session, const char *
 const char *ddl_new_index_obstacle(const struct table_definition *table);
 /* Returns the reason why InnoDB cannot have such a table. */
 const char *ddl_table_obstacle(const struct table_definition *table);
+/* Returns whether a new column or index of the table must avoid the names that InnoDB uses. */
+bool ddl_reserves_names(const struct ddl_table *table);
+/* Returns whether two columns of the table cannot have these names. */
+bool ddl_names_clash(const struct ddl_table *table, struct slice a, struct slice b);
+/* Returns whether InnoDB has a hidden column with this name. */
+bool ddl_is_system_column(struct slice name);
 
 /* ---- replica_alter.c ---- */
 

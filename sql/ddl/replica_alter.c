@@ -166,18 +166,6 @@ static enum status force_rebuild(struct session *session, const struct table_def
     return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
 }
 
-static const char *exchange_obstacle(const struct table_definition *partitioned,
-                                     const struct table_definition *plain) {
-    const enum storage_option block = STORAGE_OPTION_KEY_BLOCK_SIZE;
-    if (strcmp(storage_option_row_format(partitioned), storage_option_row_format(plain)) != 0 ||
-        !slice_equal(storage_option_get(partitioned, block), storage_option_get(plain, block)))
-        return "exchange a partition with a table of another ROW_FORMAT or KEY_BLOCK_SIZE";
-    if (storage_option_get(plain, STORAGE_OPTION_MAX_ROWS).size > 0 ||
-        storage_option_get(plain, STORAGE_OPTION_MIN_ROWS).size > 0)
-        return "exchange a partition unless it has the table's MAX_ROWS and MIN_ROWS";
-    return NULL;
-}
-
 enum status alter_prepare_exchange(struct session *session,
                                    const struct table_definition *partitioned,
                                    const struct table_definition *plain) {
@@ -186,7 +174,6 @@ enum status alter_prepare_exchange(struct session *session,
     for (size_t i = 0; i < ARRAY_COUNT(tables); i++)
         if (storage_option_get(tables[i], STORAGE_OPTION_INSTANT_COLUMNS).size > 0)
             return force_rebuild(session, tables[i]);
-    ddl_note_obstacle(session, exchange_obstacle(partitioned, plain));
     return STATUS_OK;
 }
 

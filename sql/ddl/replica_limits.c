@@ -6,7 +6,9 @@
 #include "base/text.h"
 #include "cluster/binlog/client.h"
 #include "cluster/transaction.h"
+#include "row/text/unicode.h"
 #include "sql/catalog/storage_option.h"
+#include "sql/common/engine.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/replica.h"
 #include "sql/expr/full_text.h"
@@ -174,12 +176,26 @@ static const char *option_obstacle(const struct table_definition *table) {
     return NULL;
 }
 
+bool ddl_reserves_names(const struct ddl_table *table) {
+    return !table->definition.is_ndb && !engine_is_replaced(&table->definition) &&
+           !ddl_was_accepted(table);
+}
+
+/* Release 0.9.0 accepts names that differ only in the case of letters outside ASCII. */
+bool ddl_names_clash(const struct ddl_table *table, struct slice a, struct slice b) {
+    return ddl_was_accepted(table) ? slice_equal_nocase(a, b) : unicode_equal_nocase(a, b);
+}
+
+bool ddl_is_system_column(struct slice name) {
+    return slice_is_word(name, "DB_ROW_ID") || slice_is_word(name, "DB_TRX_ID") ||
+           slice_is_word(name, "DB_ROLL_PTR");
+}
+
 static const char *column_obstacle(const struct column_definition *column) {
     const struct column_type *type = &column->type;
     const bool is_document_id = slice_equal(column->name, SLICE_LITERAL("FTS_DOC_ID")) &&
                                 type->kind == COLUMN_BIGINT && !column_type_is_nullable(type);
-    if (slice_is_word(column->name, "DB_ROW_ID") || slice_is_word(column->name, "DB_TRX_ID") ||
-        slice_is_word(column->name, "DB_ROLL_PTR") ||
+    if (ddl_is_system_column(column->name) ||
         (slice_is_word(column->name, "FTS_DOC_ID") && !is_document_id))
         return "use a column name that InnoDB reserves";
     for (uint32_t i = 0; i < type->member_count; i++)

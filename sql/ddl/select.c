@@ -134,6 +134,9 @@ enum status ddl_select_columns(struct ddl_table *table, const struct ast_create_
     const struct ast_columns *given = &create->elements.columns;
     if (count > COLUMNS_MAX || given->count > COLUMNS_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_FIELDS);
+    /* Only a generated invisible primary key can precede these columns. */
+    if (table->column_count > 0 && is_selected(columns, count, table->columns[0].name))
+        return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_EXISTS);
     for (uint32_t i = 0; i < given->count && status == STATUS_OK; i++) {
         struct slice name = given->items[i]->name;
         if (given_column(create, name) != given->items[i])

@@ -10,6 +10,7 @@
 #include "cluster/table.h"
 #include "cluster/dictionary.h"
 #include "cluster/fault.h"
+#include "row/text/unicode.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/unfinished.h"
@@ -94,6 +95,9 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
 int32_t ddl_table_find(const struct ddl_table *table, struct slice column) {
     for (uint32_t i = 0; i < table->column_count; i++)
         if (slice_equal_nocase(table->columns[i].name, column)) return (int32_t)i;
+    if (charset_check(CHARSET_ASCII, column) == column.size) return -1;
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (unicode_equal_nocase(table->columns[i].name, column)) return (int32_t)i;
     return -1;
 }
 

@@ -310,7 +310,8 @@ static enum status create_trigger(struct session *session, const struct ast_rout
     if (status != STATUS_OK) return status;
     if (trigger_find(session, database, ast->name.object, &triggers, &place)) {
         const char *name = session_text(session, ast->name.object);
-        if (!ast->if_exists)
+        if (!ast->if_exists || (!slice_equal(triggers.items[place].table, ast->table.object) &&
+                                !session_follows_binlog(session)))
             return diagnostics_error(session->frame->diagnostics, ER_TRG_ALREADY_EXISTS, name);
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_TRG_ALREADY_EXISTS, name);
         return STATUS_OK;

@@ -10,7 +10,7 @@
  *     KEY `b` (`b`(4))
  *   ) ENGINE=InnoDB AUTO_INCREMENT=4 DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci
  *
- * As in MySQL, the output omits a character set or collation that equals the table's, and DEFAULT
+ * As in MySQL, the output omits the table's character set and its default collation, and DEFAULT
  * NULL on TEXT, BLOB and JSON columns.
  */
 #include "base/codec/hex.h"
@@ -66,11 +66,9 @@ static void put_collation(struct buffer *out, const struct table_definition *def
     const struct charset *charset = collation_charset(type->collation);
     bool is_same_charset = charset == collation_charset(definition->collation);
     if (!is_same_charset) buffer_printf(out, " CHARACTER SET %s", charset->name);
-    /* The collation is printed unless the table or the character set implies it. */
-    bool is_implied = is_same_charset ? type->collation == definition->collation
-                                      : type->collation == charset->collation_default;
-    bool is_utf8mb4_default = !is_same_charset && charset->id == CHARSET_UTF8MB4;
-    if (!is_implied || is_utf8mb4_default)
+    const bool is_implied =
+        is_same_charset ? type->collation == definition->collation : charset->id != CHARSET_UTF8MB4;
+    if (!is_implied || type->collation != charset->collation_default)
         buffer_printf(out, " COLLATE %s", collation_find(type->collation)->name);
 }
 

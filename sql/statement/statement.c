@@ -530,9 +530,6 @@ static enum status dispatch(struct session *session, const struct ast_statement 
         enum status status = transaction_commit_implicitly(session);
         return status == STATUS_OK ? info_schema_truncate(session, counters) : status;
     }
-    if ((rule->flags & RULE_CHANGES) != 0 && transaction_reads_only(session))
-        return diagnostics_error(session->frame->diagnostics,
-                                 ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
     bool changes = (rule->flags & RULE_CHANGES) != 0 || statement->kind == AST_LOAD;
     if (changes && session->run == NULL) {
         enum status status = limit_count(session, LIMITED_UPDATES);
@@ -540,6 +537,9 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     }
     enum status status = STATUS_OK;
     if (flags_of(rule, statement) & RULE_COMMITS) status = transaction_commit_implicitly(session);
+    if (status == STATUS_OK && (rule->flags & RULE_CHANGES) && transaction_reads_only(session))
+        status = diagnostics_error(session->frame->diagnostics,
+                                   ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
     if (status == STATUS_OK) status = statement_authorize(session, statement);
     if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
         status = needs_backup_lock(session, statement) ? backup_lock_pass_ddl(session, statement)

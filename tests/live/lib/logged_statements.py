@@ -116,7 +116,7 @@ UNFOLLOWED = (
     ("CREATE TABLE mysql.func (a INT)", "system tables"),
     ("GRANT ALL ON performance_schema.* TO root@localhost", "performance_schema"),
     ("CREATE PROCEDURE viewer(x INT) CREATE VIEW viewed AS SELECT x", "variables"),
-    ("CREATE TABLE reserved (db_row_id INT)", "reserves"),
+    ("CREATE TABLE reserved (fts_doc_id INT)", "reserves"),
     (f"CREATE TABLE {'表' * 60} (a INT)", "file name"),
     ("CREATE TABLE late (a INT NOT NULL AS (1))", "generated column"),
     ("ALTER TABLE r ADD x TEXT, ADD y TEXT, ADD FULLTEXT (x), ADD FULLTEXT (y)", "two FULLTEXT"),

@@ -85,6 +85,10 @@ Test(partition, hash_partitioning_uses_the_numeric_value) {
     cr_assert_eq(place_of(rule, value_null(), arena), 0);
     cr_assert_eq(place_of(rule, value_of_int(7), arena), 3);
     cr_assert_eq(place_of(rule, value_of_int(-7), arena), 3);
+    partitioning.count = 5;
+    cr_assert_eq(place_of(rule_of(&partitioning, arena), value_null(), arena), 0);
+    partitioning.flags = PARTITIONING_NULL_IS_LEAST;
+    cr_assert_eq(place_of(rule_of(&partitioning, arena), value_null(), arena), 3);
     partitioning =
         (struct partitioning){.kind = PARTITION_BY_HASH, .flags = PARTITIONING_LINEAR, .count = 6};
     rule = rule_of(&partitioning, arena);
