@@ -181,7 +181,9 @@ static enum status insert_rows(struct ddl_table *table, const struct ast_create_
     frame_push(session)->filled = create->is_temporary ? made : NULL;
     struct dml_fill fill = {.measure = resources_transaction_bytes, .session = session};
     if (may_commit_pieces(session, made)) session->frame->fill = &fill;
+    struct variable_before *before = set_var_begin(session, create->query->source);
     enum status status = query_run_tree(session, insert_of(table, create, &name));
+    set_var_end(session, before);
     /* Creating a temporary table does not end the open transaction. */
     bool ends = !create->is_temporary;
     if (ends && status == STATUS_OK)

@@ -145,16 +145,7 @@ enum status hint_next(struct slice *text, struct arena *arena, struct waiter *wa
     return STATUS_INVALID;
 }
 
-struct slice hints_of_statement(struct slice statement) {
-    if (statement.size == 0 || memchr(statement.data, '+', statement.size) == NULL)
-        return SLICE_EMPTY;
-    size_t at = 0;
-    while (at < statement.size && ascii_is_space(statement.data[at])) at++;
-    while (at < statement.size && is_word(statement.data[at])) at++;
-    while (at < statement.size && ascii_is_space(statement.data[at])) at++;
-    struct slice rest = slice_part(statement, at, statement.size);
-    if (rest.size < 3 || memcmp(rest.data, "/*+", 3) != 0) return SLICE_EMPTY;
-    for (size_t i = 3; i + 1 < rest.size; i++)
-        if (rest.data[i] == '*' && rest.data[i + 1] == '/') return slice_part(rest, 3, i - 3);
-    return SLICE_EMPTY;
+bool hint_may_occur(struct slice statement) {
+    return statement.size > 0 && memchr(statement.data, '+', statement.size) != NULL &&
+           memmem(statement.data, statement.size, "/*+", 3) != NULL;
 }

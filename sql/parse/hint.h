@@ -58,8 +58,8 @@ struct hint {
  */
 MUST_USE enum status hint_next(struct slice *text, struct arena *arena, struct waiter *waiter,
                                struct hint *out);
-/* Returns the content of the hint comment that follows the statement's first word, or an empty
- * slice if there is none. */
-struct slice hints_of_statement(struct slice statement);
+/* Returns false if the statement has no hint comment. It does not look whether a match is inside a
+ * string. */
+bool hint_may_occur(struct slice statement);
 
 #endif

@@ -30,7 +30,6 @@
 #include "sql/dml/stored_rows.h"
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
-#include "sql/parse/hint.h"
 #include "sql/query/purge.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
@@ -530,13 +529,12 @@ static enum status query_attempts(struct session *session, const struct query *q
 }
 
 enum status query_run(struct session *session, const struct query *query) {
-    struct slice hints = hints_of_statement(query->text);
     struct frame *frame = session->frame;
     const enum stored_code allowed = frame->stored_code;
     if (query->is_own && !query->is_translated) frame->stored_code = STORED_CODE_NONE;
-    struct variable_before *before = hints.size > 0 ? set_var_begin(session, hints) : NULL;
+    struct variable_before *before = set_var_begin(session, query->text);
     enum status status = query_attempts(session, query);
-    if (hints.size > 0) set_var_end(session, before);
+    if (before != NULL) set_var_end(session, before);
     frame->stored_code = allowed;
     return status;
 }

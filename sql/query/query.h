@@ -156,9 +156,9 @@ MUST_USE enum status time_limit_end(struct session *session, enum status status)
 /* ---- set_var.c ---- */
 
 struct variable_before;
-/* Applies the SET_VAR hints. Returns the old values, for set_var_end to restore after the
+/* Applies the SET_VAR hints in `text`. Returns the old values, for set_var_end to restore after the
  * statement. */
-struct variable_before *set_var_begin(struct session *session, struct slice hints);
+struct variable_before *set_var_begin(struct session *session, struct slice text);
 void set_var_end(struct session *session, struct variable_before *before);
 
 /* ---- statements about transactions and table locks ---- */

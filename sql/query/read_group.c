@@ -29,7 +29,7 @@ static bool is_plain_read(const struct query *query, const struct plan_entry *en
     if (bound->kind != BOUND_QUERY || !entry->is_cached || entry->plan->locks_rows ||
         bound->locks_for_update || bound->query->into != NULL || bound->has_routine ||
         bound->has_volatile_call || bound->assigns_variables || bound->temporary_count > 0 ||
-        bound->access_count == 0 || hints_of_statement(query->text).size > 0)
+        bound->access_count == 0 || hint_may_occur(query->text))
         return false;
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *access = &bound->accesses[i];

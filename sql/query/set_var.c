@@ -1,5 +1,5 @@
 /* set_var.c: the optimizer hint SET_VAR(x = value), which changes a system variable for one
- * statement.
+ * statement. It may stand in any query block.
  *
  * The variable is set before the statement is planned and restored after it ends. Only the
  * variables in `settable` may be set this way. Any other variable, or an illegal value, raises a
@@ -9,20 +9,26 @@
 #include "base/text.h"
 #include "row/text/collation.h"
 #include "sql/catalog/variable_privilege.h"
+#include "sql/parse/grammar.h"
 #include "sql/parse/hint.h"
+#include "sql/parse/lexer.h"
 #include "sql/query/query.h"
+
+#define LEXING_WORK 32 /* the work charged for reading one token (base/work_budget.h) */
 
 static const uint16_t settable[] = {
     VARIABLE_auto_increment_increment,
     VARIABLE_auto_increment_offset,
     VARIABLE_big_tables,
     VARIABLE_bulk_insert_buffer_size,
+    VARIABLE_cte_max_recursion_depth,
     VARIABLE_default_tmp_storage_engine,
     VARIABLE_div_precision_increment,
     VARIABLE_end_markers_in_json,
     VARIABLE_eq_range_index_dive_limit,
     VARIABLE_foreign_key_checks,
     VARIABLE_group_concat_max_len,
+    VARIABLE_insert_id,
     VARIABLE_internal_tmp_mem_storage_engine,
     VARIABLE_join_buffer_size,
     VARIABLE_lock_wait_timeout,
@@ -51,6 +57,7 @@ static const uint16_t settable[] = {
     VARIABLE_tessera_read,
     VARIABLE_tessera_switch,
     VARIABLE_time_zone,
+    VARIABLE_timestamp,
     VARIABLE_tmp_table_size,
     VARIABLE_unique_checks,
     VARIABLE_updatable_views_with_limit,
@@ -77,10 +84,19 @@ static bool may_set(struct session *session, enum variable variable, struct slic
     return false;
 }
 
+/* An integer may end in K, M or G, which stand for powers of 1024. */
 static struct value value_of_item(const struct hint_item *item) {
+    const struct slice text = item->text;
+    if (item->is_quoted) return value_of_string(text, COLLATION_DEFAULT);
+    const uint8_t last = text.data[text.size - 1] | 0x20;
+    const uint32_t shift = last == 'k' ? 10 : last == 'm' ? 20 : last == 'g' ? 30 : 0;
     uint64_t number;
-    bool is_number = !item->is_quoted && text_parse_u64(item->text, &number) == STATUS_OK;
-    return is_number ? value_of_uint(number) : value_of_string(item->text, COLLATION_DEFAULT);
+    double real;
+    if (text_parse_u64(slice_part(text, 0, text.size - (shift > 0)), &number) == STATUS_OK &&
+        number <= UINT64_MAX >> shift)
+        return value_of_uint(number << shift);
+    return text_parse_double(text, &real) == STATUS_OK ? value_of_double(real)
+                                                       : value_of_string(text, COLLATION_DEFAULT);
 }
 
 /* Sets the variable, and turns any error into a warning. Unless `needed` is 0, the current account
@@ -113,6 +129,7 @@ static void set_one(struct session *session, const struct hint *hint,
         return;
     }
     struct value old = settings_read(session, AST_SCOPE_SESSION, variable);
+    if (variable == VARIABLE_timestamp) old.d = (double)session->settings->fixed_now_us / 1e6;
     struct value value = value_of_item(&hint->items[1]);
     struct variable_before *kept = arena_new(session->frame->arena, struct variable_before);
     *kept = (struct variable_before){variable, value_copy(&old, session->frame->arena), *before};
@@ -120,12 +137,23 @@ static void set_one(struct session *session, const struct hint *hint,
         *before = kept;
 }
 
-struct variable_before *set_var_begin(struct session *session, struct slice hints) {
+struct variable_before *set_var_begin(struct session *session, struct slice text) {
+    if (!hint_may_occur(text)) return NULL;
     struct variable_before *before = NULL;
-    struct hint hint;
-    while (hint_next(&hints, session->frame->arena, session->waiter, &hint) == STATUS_OK)
-        set_one(session, &hint, &before);
-    return before;
+    struct lexer lexer = lexer_of(text, 0, session->settings->parse_mode);
+    lexer.waiter = session->waiter;
+    for (;;) {
+        const struct token token = lexer_next(&lexer);
+        waiter_count(session->waiter, LEXING_WORK);
+        if (token.kind == TOKEN_END_OF_INPUT || token.kind == TOKEN_ILLEGAL ||
+            token.kind == TOKEN_SEMICOLON || waiter_must_stop(session->waiter))
+            return before;
+        if (token.kind != TOKEN_HINT) continue;
+        struct slice hints = slice_of(token.data + 3, token.size - 5);
+        struct hint hint;
+        while (hint_next(&hints, session->frame->arena, session->waiter, &hint) == STATUS_OK)
+            set_one(session, &hint, &before);
+    }
 }
 
 void set_var_end(struct session *session, struct variable_before *before) {

@@ -83,7 +83,9 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .temporal_flags = settings->temporal_flags,
         .connection_collation = settings->connection_collation,
         .division_scale_increment = settings->division_scale,
-        .now_epoch_us = session->command->now_us,
+        /* A SET_VAR hint may have set the time since the command began. */
+        .now_epoch_us =
+            settings->fixed_now_us != 0 ? settings->fixed_now_us : session->command->now_us,
         .sysdate_epoch_us = session->command->now_us,
         .clock_us = &session->server->wall_us,
         .week_format = settings->week_format,
@@ -141,7 +143,9 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
         query_of_tree(session, ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
     query.is_expression = 1;
     query.is_strict = strictness == FOLLOW_SQL_MODE;
+    struct variable_before *before = set_var_begin(session, ast->source);
     enum status status = query_run(session, &query);
+    set_var_end(session, before);
     frame_pop(session);
     if (status != STATUS_OK) return status;
     *value_out = value_null();
