@@ -396,14 +396,11 @@ static enum status run_subqueries(struct insertion *insertion, const struct expr
 static enum status insert_listed_row(struct insertion *insertion, struct expr **row) {
     struct execution *execution = insertion->execution;
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
-    for (uint32_t i = 0; insertion->plan->subquery_count > 0 && i < insertion->plan->column_count;
-         i++) {
-        enum status status = run_subqueries(insertion, row[i]);
-        if (status != STATUS_OK) return status;
-    }
     begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
-        enum status status;
+        enum status status =
+            insertion->plan->subquery_count > 0 ? run_subqueries(insertion, row[i]) : STATUS_OK;
+        if (status != STATUS_OK) return status;
         uint32_t column = insertion->plan->columns[i];
         if (row[i]->kind == EXPR_DEFAULT) {
             status = fill_named_default(insertion, column);

@@ -720,11 +720,11 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
     plan->subquery_plans = arena_array(planner->arena, struct plan_query *, pending.count + 1);
     for (uint32_t i = 0; i < pending.count && status == STATUS_OK; i++) {
         if (pending.is_placed[i]) continue;
-        if (pending.items[i]->is_correlated)
-            return diagnostics_unsupported(
-                planner->input->diagnostics,
-                "a subquery that refers to columns of the row being inserted");
-        status = plan_query_make(planner, pending.items[i]->query, NULL, &plan->subquery_plans[i]);
+        const struct bound_subquery *subquery = pending.items[i];
+        uint64_t *new_row = subquery->is_correlated ? slots_new(planner) : NULL;
+        for (uint32_t k = 0; k < subquery->outer_slot_count; k++)
+            slots_set(new_row, subquery->outer_slots[k]);
+        status = plan_query_make(planner, subquery->query, new_row, &plan->subquery_plans[i]);
     }
     return status;
 }
