@@ -18,8 +18,9 @@ struct bind_view {
     struct slice database;          /* the default database for unqualified names in the text */
     struct slice user, host;        /* the definer, or empty for SQL SECURITY INVOKER */
     enum bind_view_check check;
-    uint16_t collation;   /* the collation of its literals, or 0 for the connection's */
-    uint8_t is_temptable; /* ALGORITHM = TEMPTABLE */
+    uint16_t collation;      /* the collation of its literals, or 0 for the connection's */
+    uint8_t is_temptable;    /* ALGORITHM = TEMPTABLE */
+    uint8_t is_merge_forced; /* ALGORITHM = MERGE */
 };
 
 /* A stored function. */

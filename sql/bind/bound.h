@@ -97,7 +97,7 @@ struct scope;
 struct bound_cte {
     struct slice name;
     struct bound_query *query;
-    uint8_t is_recursive;
+    uint8_t is_recursive, has_set_operation;
     uint8_t is_open; /* The CTE's query is being bound, so a reference to it now is recursive. */
     uint32_t reference_count;
     uint32_t depth;             /* nesting depth of its query, counting the CTEs that it reads */

@@ -250,6 +250,10 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
         node->args[0] = coerce_number_quiet(binder->arena, node->args[0]);
     if (status == STATUS_OK) status = aggregate->function->resolve(&call);
     if (status != STATUS_OK) return status;
+    /* DISTINCT compares floating-point numbers and not their texts, in which 0 differs from -0. */
+    for (uint32_t i = 0; kind == AGGREGATE_KIND_GROUP_CONCAT && i < aggregate->arg_count; i++)
+        if (aggregate->is_distinct && column_kind_is_real(aggregate->args[i]->type.kind))
+            node->args[i] = aggregate->args[i];
     aggregate->args = node->args;
     aggregate->type = node->type;
     struct bound_aggregate *added = bind_add_aggregate(binder, owner, aggregate);

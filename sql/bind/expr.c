@@ -181,7 +181,10 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
         return STATUS_OK;
     }
     int32_t column = bind_find_new_column(scope, name->column.column);
-    if (column < 0) return bind_report_unknown_column(binder, name);
+    const struct bound_table *table =
+        scope_find_table(scope, name->column.schema, name->column.table);
+    if (column < 0 || (table != NULL && table != scope->insert->named))
+        return bind_report_unknown_column(binder, name);
     *out = bind_read_new_row(binder, scope, (uint32_t)column);
     return STATUS_OK;
 }

@@ -55,6 +55,7 @@ const struct table *bind_temporary(const struct binder *binder, const struct ast
  * ER_CANT_REOPEN_TABLE (1137) (FROM-3). */
 static enum status note_temporary(struct binder *binder, const struct table *table) {
     struct bound_statement *statement = binder->statement;
+    if (binder->rebind_depth > 0) return STATUS_OK;
     for (uint32_t i = 0; i < statement->temporary_count; i++)
         if (statement->temporaries[i] == table)
             return diagnostics_error(binder->diagnostics, ER_CANT_REOPEN_TABLE,
@@ -168,9 +169,11 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
     binder->query_depth = MAX(binder->query_depth, cte->depth);
     if (cte->is_open) { /* The CTE refers to itself. */
         if (cte->column_names == NULL) {
-            return diagnostics_error(binder->diagnostics,
-                                     ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST,
-                                     bind_text(binder, cte->name));
+            const enum mysql_error error = !cte->has_set_operation ? ER_CTE_RECURSIVE_REQUIRES_UNION
+                                           : cte->query->arm_count == 1
+                                               ? ER_CTE_RECURSIVE_REQUIRES_SINGLE_REFERENCE
+                                               : ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST;
+            return diagnostics_error(binder->diagnostics, error, bind_text(binder, cte->name));
         }
         cte->is_recursive = 1;
     }
@@ -483,15 +486,16 @@ static bool reads_table(const struct expr *expr, const struct bound_table *table
     return false;
 }
 
-static bool depends_on(const struct bound_table *table, const struct bound_table *other) {
-    if (table->kind == BOUND_JSON) return reads_table(table->document, other);
+/* Returns a column of `other` that a LATERAL table reads, or NULL. */
+static const struct bound_column *lateral_input(const struct bound_table *table,
+                                                const struct bound_table *other) {
     for (uint32_t i = 0; table->is_lateral && i < table->query->outer_slot_count; i++) {
         for (uint32_t c = 0; c < other->column_count; c++) {
             const struct bound_column *column = other->columns[c];
-            if (column != NULL && column->slot == table->query->outer_slots[i]) return true;
+            if (column != NULL && column->slot == table->query->outer_slots[i]) return column;
         }
     }
-    return false;
+    return NULL;
 }
 
 /* Refuses a LATERAL table or JSON_TABLE on the right of a RIGHT JOIN that reads the left side. The
@@ -500,7 +504,12 @@ static enum status check_right_join(struct binder *binder, const struct join_spa
     struct bound_table *const *tables = binder->scope->tables;
     for (uint32_t i = span->middle; i < span->end; i++) {
         for (uint32_t k = span->start; k < span->middle; k++) {
-            if (!depends_on(tables[i], tables[k])) continue;
+            if (tables[i]->kind != BOUND_JSON) {
+                const struct bound_column *input = lateral_input(tables[i], tables[k]);
+                if (input == NULL) continue;
+                return report_using(binder, input->name.column, ER_BAD_FIELD_ERROR);
+            }
+            if (!reads_table(tables[i]->document, tables[k])) continue;
             return diagnostics_error(binder->diagnostics, ER_TF_FORBIDDEN_JOIN_TYPE,
                                      bind_text(binder, tables[i]->alias));
         }

@@ -10,7 +10,7 @@
  * expression is replaced by its slot. The code calls this rewriting "lifting".
  *
  * The dependent columns are the closure of the following rules (MySQL 8.4 manual, "Detection of
- * Functional Dependence"):
+ * Functional Dependence"). ROLLUP uses only the first, because its rows span several groups.
  *   (BIND-GROUP-1) A column that is a group key is dependent.
  *   (BIND-GROUP-2) A column is dependent if WHERE or ON equates it with an expression of dependent
  *       columns, constants and outer references. The ON of an outer join does so only for columns
@@ -223,37 +223,46 @@ static bool is_key_known(const struct dependence *dependence, const struct bound
 }
 
 static bool are_columns_known(const struct dependence *dependence, const struct bound_table *table,
-                              const struct ast_expr *ast) {
+                              const uint64_t *known, const struct ast_expr *ast) {
     if (ast->kind == AST_EXPR_COLUMN) {
         const int32_t column = bound_find_column(table, ast->column.column);
         bind_count(dependence->binder, table->column_count / 2);
-        return column >= 0 && table->columns[column] != NULL &&
-               has_bit(dependence->slots, table->columns[column]->slot);
+        if (column < 0 || column >= COLUMNS_MAX) return false;
+        const struct bound_column *read = table->columns[column];
+        return read != NULL ? has_bit(dependence->slots, read->slot)
+                            : has_bit(known, (uint32_t)column);
     }
     for (uint32_t i = 0; i < ast->arg_count; i++)
-        if (!are_columns_known(dependence, table, ast->args[i])) return false;
+        if (!are_columns_known(dependence, table, known, ast->args[i])) return false;
     return true;
 }
 
 /* BIND-GROUP-5. It does not hold for a row that an outer join has filled with NULLs. */
 static bool is_generated_from_known(const struct dependence *dependence,
-                                    const struct bound_table *table, uint32_t column) {
+                                    const struct bound_table *table, const uint64_t *known,
+                                    uint32_t column) {
     if (table->is_nullable ||
         (table->base->definition->columns[column].options & COLUMN_GENERATED) == 0)
         return false;
     const struct ast_expr *ast = bind_generated_ast(dependence->binder, table, column);
-    return ast != NULL && are_columns_known(dependence, table, ast);
+    return ast != NULL && are_columns_known(dependence, table, known, ast);
 }
 
 /* Marks the slots of a base table's columns that follow from its key or from other columns. */
 static void apply_columns(struct dependence *dependence, uint32_t place) {
     const struct bound_table *table = dependence->select->tables[place];
-    bind_count(dependence->binder, table->column_count / 4);
-    for (uint32_t i = 0; i < table->column_count; i++) {
+    uint64_t known[COLUMNS_MAX / 64 + 1] = {0}; /* the dependent columns that have no slot */
+    uint32_t count = MIN(table->column_count, (uint32_t)COLUMNS_MAX);
+    bind_count(dependence->binder, count / 4);
+    while (count > 0 && table->columns[count - 1] == NULL) count--;
+    for (uint32_t i = 0; i < count; i++) {
         const struct bound_column *column = table->columns[i];
-        if (column == NULL || has_bit(dependence->slots, column->slot)) continue;
-        if (has_bit(dependence->tables, place) || is_generated_from_known(dependence, table, i))
-            set_bit(dependence, dependence->slots, column->slot);
+        if (column != NULL && has_bit(dependence->slots, column->slot)) continue;
+        if (!has_bit(dependence->tables, place) &&
+            !is_generated_from_known(dependence, table, known, i))
+            continue;
+        known[i / 64] |= BIT(i % 64);
+        if (column != NULL) set_bit(dependence, dependence->slots, column->slot);
     }
 }
 
@@ -423,12 +432,16 @@ static enum status report_not_grouped(const struct lift_context *context,
         (unsigned)context->number, context->list, text);
 }
 
+static bool is_key_slot(const struct bound_select *select, uint32_t slot) {
+    for (uint32_t i = 0; i < select->group_count; i++)
+        if (select->group_slots[i] == slot) return true;
+    return false;
+}
+
 static bool is_slot_grouped(const struct lift_context *context, uint32_t slot) {
     const struct bound_select *select = context->select;
     bind_count(context->binder, (select->group_count + select->aggregate_count) / 4);
-    for (uint32_t i = 0; i < select->group_count; i++) {
-        if (select->group_slots[i] == slot) return true;
-    }
+    if (is_key_slot(select, slot)) return true;
     for (uint32_t i = 0; i < select->aggregate_count; i++) {
         if (select->aggregates[i].slot == slot) return true;
     }
@@ -438,17 +451,20 @@ static bool is_slot_grouped(const struct lift_context *context, uint32_t slot) {
 static enum status lift_column(const struct lift_context *context, const struct expr *column) {
     struct binder *binder = context->binder;
     struct bound_select *select = context->select;
-    if (place_of(select, column->table) < 0 || is_slot_grouped(context, column->slot)) {
-        return STATUS_OK;
-    }
+    if (place_of(select, column->table) < 0) return STATUS_OK;
+    const bool is_lifted = is_slot_grouped(context, column->slot);
+    const bool is_strict = !bind_is_in_view(binder);
+    if (is_lifted && (!is_strict || is_key_slot(select, column->slot))) return STATUS_OK;
     bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
-    if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
+    if (is_checked && !context->is_any &&
+        ((is_strict && select->has_rollup) || !is_dependent(binder, select, column))) {
         /* A KILL cuts the search for dependencies short, so report the KILL and not a grouping
          * error. */
         enum status status = bind_yield(binder);
         return status != STATUS_OK ? status : report_not_grouped(context, column);
     }
+    if (is_lifted) return STATUS_OK;
     struct bound_aggregate *any =
         BIND_PUSH(binder->arena, &select->aggregates, &select->aggregate_count);
     any->function = aggregate_any_value();
@@ -464,13 +480,25 @@ static enum status lift_column(const struct lift_context *context, const struct 
 
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out);
 
+/* Returns whether the subquery runs for each row before grouping, as it does in a group key. */
+static bool is_row_subquery(const struct bound_select *select,
+                            const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
+        if (select->row_subqueries[i] == subquery) return true;
+    }
+    return false;
+}
+
 /* Rewrites the left operands of IN, ANY or ALL for evaluation after grouping. */
 static enum status lift_operands(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++) {
-        enum status status = lift(context, &subquery->operands[i]);
+        struct expr *operand = subquery->operands[i];
+        enum status status = lift(context, &operand);
         if (status != STATUS_OK) return status;
-        subquery->comparisons[i]->args[0] = subquery->operands[i];
+        bind_count(context->binder, context->select->row_subquery_count / 8);
+        if (!is_row_subquery(context->select, subquery))
+            subquery->comparisons[i]->args[0] = subquery->operands[i] = operand;
     }
     return STATUS_OK;
 }
@@ -499,15 +527,6 @@ static enum status lift_subquery(const struct lift_context *context,
         }
     }
     return lift_operands(context, subquery);
-}
-
-/* Returns whether the subquery runs for each row before grouping, as it does in a group key. */
-static bool is_row_subquery(const struct bound_select *select,
-                            const struct bound_subquery *subquery) {
-    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
-        if (select->row_subqueries[i] == subquery) return true;
-    }
-    return false;
 }
 
 /* Makes the result of a subquery that runs before grouping available after grouping, as an
@@ -594,12 +613,17 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
     if (expr_is_call_of(expr, "GROUPING")) return lift_grouping(context, expr);
     if (expr_is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        const uint8_t flags = expr->args[i]->flags;
+        struct expr *arg = expr->args[i];
         if (expr_is_call_of(expr, "MATCH") && i == expr->key_arg) inner.is_any = true;
-        enum status status = lift(&inner, &expr->args[i]);
+        enum status status = lift(&inner, &arg);
         if (status != STATUS_OK) return status;
-        expr->flags |= expr->args[i]->flags & ~flags & EXPR_NULLABLE; /* by ROLLUP */
+        if (arg == expr->args[i]) continue;
+        /* A group key may share the node through an alias, and must keep its arguments. */
+        if (*expr_in_out == expr) *expr_in_out = expr_copy(context->binder->arena, expr);
+        (*expr_in_out)->args[i] = arg;
+        (*expr_in_out)->flags |= arg->flags & ~expr->args[i]->flags & EXPR_NULLABLE; /* by ROLLUP */
     }
+    if (*expr_in_out != expr) expr_measure(*expr_in_out);
     return STATUS_OK;
 }
 

@@ -186,6 +186,26 @@ static void hint_merge(const struct hint_context *hinted, uint8_t no_merge) {
         select->tables[i]->no_merge = no_merge;
 }
 
+/* Refuses NO_MERGE for a view through which rows are changed, because that needs merging. */
+static enum status check_no_merge(const struct hint_context *hinted) {
+    const struct bound_statement *statement = hinted->binder->statement;
+    const struct hint *hint = hinted->hint;
+    if (statement->kind != BOUND_MODIFY || hinted->block->select != statement->modify->source)
+        return STATUS_OK;
+    for (uint32_t t = 0; t < statement->modify->target_count; t++) {
+        const struct bound_table *named = statement->modify->targets[t].named;
+        bool is_meant = hint->item_count == 0;
+        bind_count(hinted->binder, hint->item_count);
+        for (uint32_t i = 0; i < hint->item_count; i++)
+            is_meant |=
+                hint->items[i].block.size == 0 && slice_equal(hint->items[i].text, named->alias);
+        if (is_meant && named->kind == BOUND_VIEW && !named->view->is_merge_forced)
+            return bind_report_not_updatable(hinted->binder, named,
+                                             statement->modify->is_delete ? "DELETE" : "UPDATE");
+    }
+    return STATUS_OK;
+}
+
 /* Enables or disables a planner rule for the named tables, or for all tables of the block. A hint
  * such as NO_SKIP_SCAN(t k) applies to the whole table, whatever indexes it names. */
 static void hint_rule(const struct hint_context *hinted) {
@@ -246,18 +266,22 @@ static void block_name(struct binder *binder, struct bind_block *block) {
     }
 }
 
-static void block_hints(struct binder *binder, const struct bind_block *block) {
+static enum status block_hints(struct binder *binder, const struct bind_block *block) {
     struct slice text = block->hints;
     struct hint hint;
     enum status status;
     while ((status = hint_next(&text, binder->arena, binder->input->waiter, &hint)) == STATUS_OK) {
         struct hint_context hinted = {.binder = binder, .block = block, .hint = &hint};
         hinted.block = block_of(&hinted, hint.block);
-        if (hinted.block != NULL) hint_apply(&hinted);
+        if (hinted.block == NULL) continue;
+        if (hint.kind == HINT_NO_MERGE && (status = check_no_merge(&hinted)) != STATUS_OK)
+            return status;
+        hint_apply(&hinted);
     }
     if (status == STATUS_INVALID)
         diagnostics_warn(binder->diagnostics, CONDITION_WARNING, ER_PARSE_ERROR,
                          "Optimizer hint syntax error", bind_text(binder, text), 1);
+    return bind_yield(binder);
 }
 
 void bind_note_block(struct binder *binder, struct bound_select *select, struct slice hints,
@@ -276,8 +300,7 @@ enum status bind_hint_comments(struct binder *binder) {
         status = bind_yield(binder);
     }
     for (uint32_t i = 0; i < binder->block_count && status == STATUS_OK; i++) {
-        block_hints(binder, &binder->blocks[i]);
-        status = bind_yield(binder);
+        status = block_hints(binder, &binder->blocks[i]);
     }
     return status;
 }

@@ -401,6 +401,16 @@ static bool is_known_escape(const struct expr *like, const struct expr *escape,
     return true;
 }
 
+static bool is_same_for_all_rows(const struct expr *expr) {
+    if (expr->kind == EXPR_CONSTANT || (expr->flags & EXPR_STATEMENT_CONSTANT) != 0) return true;
+    if (expr->kind == EXPR_VARIABLE) return expr->arg_count == 0;
+    const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
+    if (subquery == NULL || subquery->is_correlated) return false;
+    for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
+        if (!is_same_for_all_rows(subquery->operands[i])) return false;
+    return true;
+}
+
 /* Binds the ESCAPE clause of LIKE. A character that is known at bind time is stored in
  * like->operation. Any other value that is constant during one execution, such as ?, becomes the
  * node's third argument. */
@@ -416,7 +426,7 @@ static enum status escape_of(struct binder *binder, const struct ast_expr *ast, 
     if (is_known_escape(like, escape, &code)) {
         like->operation = (uint16_t)code;
         if (code <= UINT16_MAX) return STATUS_OK;
-    } else if (escape->kind == EXPR_CONSTANT || (escape->flags & EXPR_STATEMENT_CONSTANT) != 0) {
+    } else if (is_same_for_all_rows(escape)) {
         like->args[like->arg_count++] = coerce_text(binder->arena, escape, like->collation);
         return STATUS_OK;
     }

@@ -66,6 +66,9 @@ struct scope {
     uint8_t are_aliases_visible; /* The select list is bound, so names may refer to its aliases. */
     /* the syntax tree of `select`, set when binding reaches the select list */
     const struct ast_select *ast;
+    struct cte_scope *ctes; /* the CTEs that the select list sees */
+    /* While a select item is bound again, it and the items after it have no names. */
+    uint32_t unnamed_item_count;
     /* results of select-list subqueries that other subqueries read by alias */
     const struct expr **chained;
     uint32_t chained_count;
@@ -99,7 +102,7 @@ struct merged_view {
     /* the base table that the statement changes through the view */
     const struct bound_table *target;
     enum bind_view_check check;
-    uint8_t is_temptable;
+    uint8_t is_temptable, is_merge_forced;
 };
 
 /* The common table expressions (CTEs) of one WITH clause. `outer` is the enclosing WITH clause. */
@@ -160,6 +163,8 @@ struct binder {
     /* the security context of the view that is being bound, or NULL */
     const struct bound_security *security;
     uint32_t select_depth; /* number of nested query blocks that are being bound */
+    uint32_t rebind_depth; /* nonzero while a select item is bound again for an aggregate */
+    uint32_t nested_rebind_count;
     struct block_uses uses;
     const struct ast_body *first_body; /* the first operand of the statement's own query */
     /* Counts the assignments to user variables, and the reads of assigned ones. */
@@ -478,6 +483,7 @@ struct query_context {
     struct bound_cte *cte;        /* the CTE that the query defines, or NULL */
     struct merged_view *view;     /* the view that the query defines, if that view may be merged */
     const struct ast_identifiers *cte_columns;
+    bool is_operand; /* The query is an operand of a set operation. */
 };
 MUST_USE enum status bind_query(struct binder *binder, const struct ast_query *ast,
                                 const struct query_context *context, struct bound_query **out);
@@ -493,7 +499,7 @@ struct select_context {
     const struct ast_select *ast;
     /* the ORDER BY if this block is the query's only one, or NULL */
     const struct ast_orders *order;
-    bool is_order_unused; /* The query is the operand of IN, ANY, ALL or EXISTS, without LIMIT. */
+    bool is_order_unused; /* It is a subquery or a set operation's operand, without LIMIT. */
     const struct ast_locks *locks;
     struct bound_query *query; /* receives the bound ORDER BY */
     const struct query_context *at;
@@ -704,7 +710,8 @@ const struct expr *bind_stored_column(const struct expr *expr);
  * column. */
 const struct expr *bind_view_item(const struct bound_table *named, uint32_t column);
 /* Sets the base table that is changed through a view. Raises ER_VIEW_MULTIUPDATE (1393) if the
- * statement already changes another table through that view. */
+ * statement already changes another table through that view. Fails too if one of the view's
+ * subqueries reads the table. */
 MUST_USE enum status bind_view_target(struct binder *binder, const struct bound_table *named,
                                       const struct bound_table *target);
 /* Raises ER_VIEW_MULTIUPDATE (1393) if `value` reads a table of the view other than the one that is

@@ -58,6 +58,7 @@ enum status bind_with(struct binder *binder, const struct ast_with *with, struct
         }
         cte->name = bind_copy(binder, with->items[i].name);
         cte->is_open = 1;
+        cte->has_set_operation = with->items[i].query->body->kind == AST_BODY_SET;
         cte->around = binder->scope;
         scope->ctes[i] = cte;
         if (with->is_recursive) scope->count = i + 1; /* The CTE may refer to itself. */
@@ -225,8 +226,9 @@ static enum status bind_arm_select(struct binder *binder, const struct arms *arm
                                      .query = arms->query,
                                      .at = arms->context};
     const struct bound_subquery *owner = arms->context->owner;
-    context.is_order_unused = owner != NULL && owner->query == arms->query &&
-                              owner->kind != SUBQUERY_SCALAR && arms->ast->limit.count == NULL;
+    context.is_order_unused =
+        arms->ast->limit.count == NULL &&
+        (arms->context->is_operand || (owner != NULL && owner->query == arms->query));
     if (ast->into != NULL) arms->query->into = ast->into;
     return bind_select(binder, &context, &arm->select);
 }
@@ -249,6 +251,8 @@ static const struct ast_query *with_locks(struct binder *binder, const struct as
 static enum status bind_arm(struct binder *binder, const struct arms *arms,
                             const struct ast_body *body, struct bound_arm *arm) {
     struct query_context inner = {.owner = arms->context->owner, .outer = arms->context->outer};
+    /* An operand of a CTE keeps its ORDER BY, which a recursion must refuse. */
+    inner.is_operand = arms->query->arm_count > 1 && arms->context->cte == NULL;
     uint32_t width = 0;
     enum status status = STATUS_OK;
     switch (body->kind) {
@@ -523,6 +527,8 @@ static enum status check_recursive_arm(struct binder *binder, const struct bound
         error = ER_CTE_RECURSIVE_REQUIRES_UNION;
     else if (reference_count == 0)
         error = ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST;
+    else if (is_strict && inner->query != NULL && inner->query->arms[1].op != ARM_UNION)
+        error = ER_CTE_RECURSIVE_NOT_UNION;
     else if (select != NULL && (reference_count > 1 || table == NULL))
         error = ER_CTE_RECURSIVE_REQUIRES_SINGLE_REFERENCE;
     else if (select != NULL && (select->is_grouped || select->window_call_count > 0))
@@ -565,6 +571,9 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
             status = check_recursive_arm(binder, cte, &query->arms[i],
                                          cte->reference_count - count_before);
         if (status != STATUS_OK) return status;
+        if (i > seed_count && arm->is_all && !arm[-1].is_all && !bind_is_in_view(binder))
+            return diagnostics_unsupported(binder->diagnostics,
+                                           "UNION ALL after a recursive UNION DISTINCT");
         if (cte == NULL || !cte->is_recursive) seed_count++;
     }
     if (seed_count == query->arm_count) return unite(binder, query, query->arm_count);
@@ -625,6 +634,7 @@ static enum status bind_qualified_key(struct binder *binder, const struct ast_ex
         *out = union_column(binder, query, i);
         return STATUS_OK;
     }
+    if (inner != NULL && inner->arm_count == 1) return bind_report_unknown_column(binder, key);
     return diagnostics_error(binder->diagnostics, ER_TABLENAME_NOT_ALLOWED_HERE,
                              bind_text(binder, key->column.table), "SELECT", "global ORDER clause");
 }

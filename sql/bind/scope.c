@@ -300,6 +300,7 @@ int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice
     *count_out = 0;
     for (uint32_t i; *count_out < 2 && hash_search_next(&search, &i);) {
         const struct bound_item *item = &select->items[i];
+        if (i + scope->unnamed_item_count >= select->item_count) continue;
         if (!unicode_equal_nocase(item->name, name)) continue;
         if (item->expr->kind != EXPR_COLUMN) {
             *count_out = 1;
@@ -359,6 +360,52 @@ static struct expr *bind_evaluated_once(struct binder *binder, struct bound_sele
     return slot;
 }
 
+/* Returns the text of the computed select item that a name inside an aggregate refers to, or NULL.
+ * The text of a new view is rewritten while it is bound, and that binding never runs. */
+static const struct ast_expr *aggregated_item(struct binder *binder, const struct scope *scope,
+                                              struct slice name) {
+    if (scope->aggregate_depth == 0 || scope->ast == NULL || bind_is_in_new_view(binder))
+        return NULL;
+    bind_count(binder, scope->ast->items.count);
+    for (uint32_t i = 0; i < scope->ast->items.count; i++) {
+        const struct ast_select_item *item = &scope->ast->items.items[i];
+        if (item->expr != NULL && slice_equal_nocase(ast_select_item_name(item), name))
+            return item->expr->kind == AST_EXPR_COLUMN ? NULL : item->expr;
+    }
+    return NULL;
+}
+
+/* Items that each name the previous one twice would take exponential time. */
+#define NESTED_REBINDS_MAX 1024
+
+/* Binds a select item again as a part of an aggregate's argument. The two cannot share their
+ * subqueries, because the argument is computed for each row, and the item for each group. */
+static enum status bind_item_again(struct binder *binder, struct scope *scope, struct slice name,
+                                   const struct ast_expr *ast, struct expr **out) {
+    if (binder->rebind_depth > 0 && ++binder->nested_rebind_count > NESTED_REBINDS_MAX)
+        return diagnostics_unsupported_count(binder->diagnostics, NESTED_REBINDS_MAX,
+                                             "nested aliases in aggregates");
+    struct scope *current = binder->scope;
+    struct cte_scope *ctes = binder->ctes;
+    const struct scope before = *scope;
+    uint32_t count;
+    scope->unnamed_item_count =
+        scope->select->item_count - (uint32_t)bind_named_item(binder, scope, name, &count);
+    scope->are_aliases_visible = 0;
+    scope->clause = CLAUSE_FIELDS;
+    binder->scope = scope;
+    binder->ctes = scope->ctes;
+    binder->rebind_depth++;
+    const enum status status = bind_expr(binder, ast, out);
+    binder->rebind_depth--;
+    binder->ctes = ctes;
+    binder->scope = current;
+    scope->clause = before.clause;
+    scope->are_aliases_visible = before.are_aliases_visible;
+    scope->unnamed_item_count = before.unnamed_item_count;
+    return status;
+}
+
 static enum status bind_alias(struct binder *binder, const struct ast_expr *ast, bool *is_found,
                               struct expr **out) {
     uint32_t count;
@@ -381,6 +428,9 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
                                  bind_column_text(binder, ast));
     }
     binder->uses.read |= BIT(scope->level);
+    const struct ast_expr *again = aggregated_item(binder, scope, ast->column.column);
+    if (again != NULL)
+        return bind_item_again(binder, binder->scope, ast->column.column, again, out);
     if (is_below) bind_move_below_grouping(binder, scope->select, alias);
     bool is_once =
         scope->clause == CLAUSE_HAVING && !is_below && (alias->flags & EXPR_NOT_DETERMINISTIC) != 0;
@@ -400,8 +450,7 @@ static struct expr *slot_of_key(struct binder *binder, struct scope *found,
     return key < 0 ? NULL : bind_key_slot(binder, select, (uint32_t)key);
 }
 
-/* Copies a select item for a subquery that names its alias. The item cannot be shared, because
- * grouping later rewrites it in place. */
+/* Copies a select item for a subquery that names its alias. The copy reads outer values. */
 static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
                                    const struct expr *item) {
     struct expr *key = slot_of_key(binder, found, item);
@@ -478,7 +527,7 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
                                     struct scope *scope, struct expr **out) {
     uint32_t count;
     if (scope->select == NULL) return STATUS_NOT_FOUND;
-    const struct expr *item = find_named_item(binder, scope, ast->column.column, &count);
+    struct expr *item = find_named_item(binder, scope, ast->column.column, &count);
     if (item == NULL) return STATUS_NOT_FOUND;
     if (count > 1) return report_ambiguous(binder, ast);
     if (bind_reads_window(scope->select, item)) return report_window_alias(binder, ast);
@@ -492,8 +541,12 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
     binder->uses.read |= UINT64_MAX << scope->level;
     if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0)
         return bind_varying_alias(binder, ast, scope, out);
-    *out = copy_for_inner(binder, scope, item);
-    return STATUS_OK;
+    const struct ast_expr *again = aggregated_item(binder, scope, ast->column.column);
+    const enum status status =
+        again == NULL ? STATUS_OK
+                      : bind_item_again(binder, scope, ast->column.column, again, &item);
+    if (status == STATUS_OK) *out = copy_for_inner(binder, scope, item);
+    return status;
 }
 
 /* Returns whether a column is a select item or a group key. Outside aggregates, HAVING may name
@@ -688,6 +741,9 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
     if (is_plain && is_forward_reference(own->outer, lookup.column))
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "forward reference in item list");
+    if (!is_plain && own->ast != NULL && own->table_count == 0 && own->outer == NULL)
+        return diagnostics_error(binder->diagnostics, ER_UNKNOWN_TABLE,
+                                 bind_text(binder, lookup.table), bind_clause_name(binder));
     if (!binder->names_a_target) bind_need_unknown(binder, ast);
     return bind_report_unknown_column(binder, ast);
 }

@@ -316,6 +316,7 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
                               struct bound_select *select) {
     binder->scope->clause = CLAUSE_FIELDS;
     binder->scope->ast = ast;
+    binder->scope->ctes = binder->ctes;
     binder->scope->allows_aggregates = 1;
     for (uint32_t i = 0; i < ast->items.count; i++) {
         const struct ast_select_item *item = &ast->items.items[i];
@@ -490,23 +491,53 @@ static bool is_item_slot(const struct bound_select *select, uint32_t slot) {
     return false;
 }
 
-/* Returns whether the select items determine the value of `expr`. With DISTINCT, ONLY_FULL_GROUP_BY
- * requires that of an ORDER BY key. */
-static bool follows_from_items(struct binder *binder, const struct expr *expr) {
+/* Returns whether a part of an ORDER BY key is a selected column, or names an item by its alias. */
+static bool is_selected(struct binder *binder, const struct expr *expr) {
     const struct bound_select *select = binder->scope->select;
-    if (find_item(binder, expr) >= 0 || expr_is_call_of(expr, "ANY_VALUE")) return true;
+    if (expr->kind == EXPR_COLUMN || bind_is_in_view(binder)) return find_item(binder, expr) >= 0;
+    bind_count(binder, select->item_count / 4);
+    for (uint32_t i = 0; i < select->item_count; i++)
+        if (select->items[i].expr == expr) return true;
+    return false;
+}
+
+static const struct expr *find_unselected(struct binder *binder, const struct expr *expr);
+
+/* As in MySQL, the arguments of a window function are checked, but not the keys of its window. */
+static const struct expr *find_unselected_input(struct binder *binder, uint32_t slot) {
+    const struct bound_window_call *call = binder->scope->select->window_calls;
+    bind_count(binder, binder->scope->select->window_call_count / 4);
+    while (call->function.slot != slot) call++;
+    const struct expr *found = NULL;
+    for (uint32_t i = 0; i < call->function.arg_count && found == NULL; i++)
+        found = find_unselected(binder, call->function.args[i]);
+    return found;
+}
+
+/* Returns a part of `expr` that the select items do not determine, or NULL. With DISTINCT,
+ * ONLY_FULL_GROUP_BY allows none in an ORDER BY key. */
+static const struct expr *find_unselected(struct binder *binder, const struct expr *expr) {
+    const struct bound_select *select = binder->scope->select;
+    if (is_selected(binder, expr) || expr_is_call_of(expr, "ANY_VALUE")) return NULL;
+    if (expr->kind == EXPR_SLOT && expr->subquery == NULL && bind_reads_window(select, expr))
+        return find_unselected_input(binder, expr->slot);
     if (expr->kind == EXPR_COLUMN || (expr->kind == EXPR_SLOT && expr->subquery == NULL))
-        return is_of_outer_block(binder, expr->slot);
+        return is_of_outer_block(binder, expr->slot) ? NULL : expr;
     const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
     for (uint32_t i = 0; subquery != NULL && i < subquery->outer_slot_count; i++) {
         uint32_t slot = subquery->outer_slots[i];
         bind_count(binder, select->item_count / 4);
-        if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return false;
+        if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return expr;
     }
+    const bool has_operands =
+        subquery != NULL && subquery->operands != NULL && !bind_is_in_view(binder);
+    struct expr *const *parts = has_operands ? subquery->operands : expr->args;
+    const uint32_t count = has_operands ? subquery->column_count : expr->arg_count;
+    const struct expr *found = NULL;
     const bool is_match = expr_is_call_of(expr, "MATCH"); /* Only its texts count. */
-    for (uint32_t i = is_match; i < (is_match ? expr->key_arg : expr->arg_count); i++)
-        if (!follows_from_items(binder, expr->args[i])) return false;
-    return true;
+    for (uint32_t i = is_match; i < (is_match ? expr->key_arg : count) && found == NULL; i++)
+        found = find_unselected(binder, parts[i]);
+    return found;
 }
 
 /* Returns whether the select list has all group keys, so that DISTINCT removes no row. */
@@ -517,7 +548,10 @@ static bool selects_all_keys(struct binder *binder, const struct bound_select *s
 }
 
 static enum status report_not_distinct(struct binder *binder, uint32_t number,
-                                       const struct ast_expr *ast) {
+                                       const struct ast_expr *ast, const struct expr *part) {
+    if ((part->flags & EXPR_HAS_AGGREGATE) != 0)
+        return diagnostics_error(binder->diagnostics, ER_AGGREGATE_IN_ORDER_NOT_SELECT,
+                                 (unsigned)number);
     return diagnostics_error_text(
         binder->diagnostics, ER_FIELD_IN_ORDER_NOT_SELECT,
         "Expression #%u of ORDER BY clause is not in SELECT list, references column '%s' which is "
@@ -549,7 +583,7 @@ static int32_t utc_item_of(struct binder *binder, struct bound_select *select, i
 
 /* Finds or adds the select item for each ORDER BY key. items[i] is -1 for a key that cannot affect
  * the order: a constant, or any key of a query with a single group or an unused order. In such a
- * query a key is still computed if it has a subquery or the block has window functions. */
+ * query a key is still computed if it reads a window function. */
 static enum status bind_order_items(struct binder *binder, const struct ast_orders *ast,
                                     const struct select_context *context, int32_t *items) {
     struct bound_select *select = binder->scope->select;
@@ -566,22 +600,27 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         if (status != STATUS_OK) return status;
         if (items[i] >= 0) continue;
         struct expr *expr;
+        const uint32_t subquery_count = select->group_subquery_count;
         status = bind_expr(binder, by, &expr);
         if (status != STATUS_OK) return status;
-        if (select->group_count == 0 && !is_one_group && (expr->flags & EXPR_HAS_AGGREGATE) != 0)
+        const bool has_aggregate = bind_is_in_view(binder) ? (expr->flags & EXPR_HAS_AGGREGATE) != 0
+                                                           : bind_reads_aggregate(select, expr);
+        if (select->group_count == 0 && !is_one_group && has_aggregate)
             return diagnostics_error(binder->diagnostics, ER_AGGREGATE_ORDER_NON_AGG_QUERY,
                                      (unsigned)i + 1);
-        bool is_computed = (expr->flags & EXPR_HAS_SUBQUERY) != 0 || select->window_call_count > 0;
-        if (expr->kind == EXPR_CONSTANT ||
-            ((is_one_group || context->is_order_unused) && !is_computed))
+        if (expr->kind == EXPR_CONSTANT) continue;
+        if ((is_one_group || context->is_order_unused) && !bind_reads_window(select, expr)) {
+            /* The subqueries of the key need not run. */
+            select->group_subquery_count = MIN(select->group_subquery_count, subquery_count);
             continue;
+        }
         bool is_plain =
             !select->is_distinct && select->group_count == 0 && select->aggregate_count == 0;
         if (is_plain) expr = bind_indexed_for(binder, expr, expr);
         items[i] = find_item(binder, expr);
         if (items[i] >= 0) continue;
-        if (is_checked && !follows_from_items(binder, expr))
-            return report_not_distinct(binder, i + 1, by);
+        const struct expr *unselected = is_checked ? find_unselected(binder, expr) : NULL;
+        if (unselected != NULL) return report_not_distinct(binder, i + 1, by, unselected);
         items[i] = add_hidden_item(binder, select, expr);
     }
     for (uint32_t i = 0; i < ast->count; i++) items[i] = utc_item_of(binder, select, items[i]);

@@ -15,8 +15,8 @@
  *
  *   (BIND-VIEW-1) As in MySQL, an updatable view is a single SELECT that is not ALGORITHM =
  *       TEMPTABLE. It has no grouping, aggregates, windows, DISTINCT, LIMIT, outer joins or
- *       non-updatable views. No subquery reads its tables, and its select list has no correlated
- *       subquery. Any other view stays a derived table.
+ *       non-updatable views. No subquery reads the changed table, and its select list has no
+ *       correlated subquery. Any other view stays a derived table.
  *   (BIND-VIEW-2) The account that runs the statement needs privileges on the view. The view's
  *       definer or invoker needs them on the underlying tables. Select items of a merged view that
  *       the statement does not read need none.
@@ -118,14 +118,15 @@ static bool names_are_updatable(const struct merged_view *view) {
     return has_target;
 }
 
+/* Returns whether the view's subqueries read all tables that could be changed through it. */
 static bool reads_itself(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->table_count; i++) {
         const struct bound_table *table = select->tables[i];
-        bool is_read = table->kind == BOUND_BASE &&
-                       bind_find_reader(table, select->row_subqueries, select->row_subquery_count);
-        if (is_read) return true;
+        if (table->kind == BOUND_BASE &&
+            bind_find_reader(table, select->row_subqueries, select->row_subquery_count) == NULL)
+            return false;
     }
-    return false;
+    return true;
 }
 
 static const struct bound_subquery *subquery_in(const struct expr *expr) {
@@ -278,6 +279,7 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     view->input = input;
     view->security = security_of(binder, found, table);
     view->is_temptable = found->is_temptable;
+    view->is_merge_forced = found->is_merge_forced;
     view->check = found->check;
     if (binder->new_view != NULL && binder->view_depth == 0)
         binder->new_view->query = result.statement->query;
@@ -354,8 +356,8 @@ void bind_take_tables(struct binder *binder, struct bound_select *select) {
     }
 }
 
-/* Returns a deep copy. Each use of a view's column needs its own, because grouping rewrites
- * expressions in place. */
+/* Returns a deep copy. Each use of a view's column needs its own, because its reader may
+ * change the nodes. */
 static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
     struct expr *copy = expr_new(binder->arena, (enum expr_kind)expr->kind, expr->arg_count);
     struct expr **args = copy->args;
@@ -467,8 +469,15 @@ enum status bind_view_target(struct binder *binder, const struct bound_table *na
     struct merged_view *view = named->view;
     if (view->target != NULL && view->target != target)
         return report_multiple_targets(binder, named);
+    if (view->target == target) return STATUS_OK;
     view->target = target;
-    return STATUS_OK;
+    if (bind_find_reader(target, view->select->row_subqueries, view->select->row_subquery_count) ==
+        NULL)
+        return STATUS_OK;
+    if (binder->statement->kind != BOUND_INSERT)
+        return bind_report_not_updatable(binder, named, "UPDATE");
+    return diagnostics_error(binder->diagnostics, ER_NON_INSERTABLE_TABLE,
+                             bind_text(binder, named->alias), "INSERT");
 }
 
 enum status bind_view_reads(struct binder *binder, const struct bound_table *named,

@@ -435,7 +435,7 @@ static enum status resolve_call(struct binder *binder, struct bound_window_call 
     slot->flags = never_null ? 0 : EXPR_NULLABLE;
     expr_inherit_places(node);
     slot->places = node->places;
-    *out = slot;
+    *out = expr_rounded(binder->arena, slot); /* MySQL reads the result from a temporary table. */
     return STATUS_OK;
 }
 

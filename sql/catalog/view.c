@@ -95,6 +95,7 @@ struct bind_view view_as_found(struct session *session, const struct view *view)
                               .collation = view->collation,
                               .is_temptable =
                                   slice_equal_nocase(view->algorithm, SLICE_LITERAL("TEMPTABLE"))};
+    found.is_merge_forced = slice_equal_nocase(view->algorithm, SLICE_LITERAL("MERGE"));
     if (!view->is_invoker) view_definer(view, session->frame->arena, &found.user, &found.host);
     return found;
 }

@@ -110,6 +110,15 @@ static bool is_named_by_text(const struct ast_select_item *item) {
     return item->expr != NULL && !item->has_alias && item->expr->kind != AST_EXPR_COLUMN;
 }
 
+static struct slice numbered_name(struct arena *arena, struct slice name, uint32_t number) {
+    struct buffer alias = buffer_of(arena);
+    buffer_append(&alias, SLICE_LITERAL("Name_exp_"));
+    if (number > 0) buffer_printf(&alias, "%u_", (unsigned)number);
+    const size_t size = charset_offset(CHARSET_UTF8MB4, name, COLUMN_NAME_CHARS_MAX - alias.size);
+    buffer_append(&alias, slice_part(name, 0, size));
+    return buffer_slice(&alias);
+}
+
 /* Returns a copy of the items in which an expression without an alias is called Name_exp_TEXT or
  * Name_exp_N_TEXT if its text is already a column's name. MySQL does so for SELECT NULL, NULL. */
 static struct ast_select_item *with_distinct_names(struct session *session,
@@ -128,22 +137,17 @@ static struct ast_select_item *with_distinct_names(struct session *session,
     }
     for (uint32_t i = 0; i < items->count; i++) {
         if (!is_named_by_text(&copy[i])) continue;
-        const struct slice name = ast_select_item_name(&copy[i]);
-        if (!is_column_name(name)) continue; /* The printer names it after its position. */
+        struct slice name = ast_select_item_name(&copy[i]);
+        if (!is_column_name(name)) /* The printer names it after its position. */
+            name = slice_of_text(arena_printf(arena, "Name_exp_%u", (unsigned)i + 1));
         const uint32_t first = hash_index_find_name(&index, list, name);
-        if (first == HASH_INDEX_NONE) {
-            names[list.count++] = name;
-            continue;
+        struct slice unique = name;
+        while (hash_index_find_name(&index, list, unique) != HASH_INDEX_NONE) {
+            waiter_count(session->waiter, 4 * COLUMN_NAME_CHARS_MAX);
+            copy[i].alias = unique = numbered_name(arena, name, repeat_counts[first]++);
+            copy[i].has_alias = true;
         }
-        struct buffer alias = buffer_of(arena);
-        buffer_append(&alias, SLICE_LITERAL("Name_exp_"));
-        if (repeat_counts[first] > 0) buffer_printf(&alias, "%u_", (unsigned)repeat_counts[first]);
-        repeat_counts[first]++;
-        buffer_append(&alias, slice_part(name, 0,
-                                         charset_offset(CHARSET_UTF8MB4, name,
-                                                        COLUMN_NAME_CHARS_MAX - alias.size)));
-        copy[i].alias = buffer_slice(&alias);
-        copy[i].has_alias = true;
+        names[list.count++] = unique;
     }
     return copy;
 }

@@ -174,7 +174,7 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
         self->limit += MIN(self->offset, UINT64_MAX - self->limit);
         self->offset = 0;
     }
-    while (status == STATUS_OK && self->seen < self->offset && self->limit > 0) {
+    while (status == STATUS_OK && self->seen < self->offset) {
         status = limit_step(self, execution, self->offset - self->seen);
         if (status != STATUS_OK) return status;
         self->seen++;

@@ -87,7 +87,8 @@ static bool concat_is_full(const struct bound_aggregate *aggregate,
 static void concat_add(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                        const struct value *values) {
     uint64_t bytes = aggregate->separator.size;
-    for (uint32_t i = 0; i < aggregate->arg_count; i++) bytes += values[i].size;
+    for (uint32_t i = 0; i < aggregate->arg_count; i++)
+        bytes += column_kind_is_real(aggregate->args[i]->type.kind) ? 1 : values[i].size;
     state->text_bytes += bytes;
     if (aggregate->is_distinct || (bytes == 0 && state->entries != NULL)) return;
     if (state->entries == NULL) entries_open(aggregate, state);
@@ -549,6 +550,13 @@ static enum status concat_cut(const struct bound_aggregate *aggregate, struct bu
     return expr_warn_or_fail(context, ER_CUT_VALUE_GROUP_CONCAT, (unsigned)row, "GROUP_CONCAT(");
 }
 
+/* The arguments of GROUP_CONCAT are strings, but with DISTINCT also floating-point numbers. */
+static struct slice concat_part(const struct expr *arg, const struct value *value,
+                                struct arena *arena) {
+    return column_kind_is_real(arg->type.kind) ? value_text_typed(value, &arg->type, arena)
+                                               : value_slice(value);
+}
+
 static enum status concat_result(const struct bound_aggregate *aggregate,
                                  struct aggregate_state *state, struct eval_context *context,
                                  struct value *out) {
@@ -567,7 +575,8 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
         if (row++ > 0) yielding_append(context->waiter, &text, aggregate->separator);
         for (uint32_t i = 0; i < aggregate->arg_count; i++) {
             if (text.size > concat_bytes_max(context)) break;
-            yielding_append(context->waiter, &text, value_slice(&entry[i]));
+            yielding_append(context->waiter, &text,
+                            concat_part(aggregate->args[i], &entry[i], context->arena));
             if (meter_is_exhausted(state->arena->source))
                 return diagnostics_over_budget(context->diagnostics);
         }

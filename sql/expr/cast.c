@@ -454,6 +454,8 @@ static enum status report_unstored(const struct expr *expr, struct eval_context 
 
 static enum status cast_as_stored(const struct expr *expr, struct eval_context *context,
                                   const struct value *value, struct value *out) {
+    if (column_type_is_spatial(&expr->type) && value->kind != VALUE_STRING)
+        return diagnostics_error(context->diagnostics, ER_CANT_CREATE_GEOMETRY_OBJECT);
     const struct value given =
         value_for_column(value, &expr->args[0]->type, &expr->type, context->arena);
     enum status status = convert(expr, context, &given, out);

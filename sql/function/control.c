@@ -127,6 +127,7 @@ static enum status resolve_name_const(struct function_call *call) {
 static enum status resolve_any_value(struct function_call *call) {
     struct expr *expr = call->expr, *arg = expr->args[0];
     expr->type = arg->type;
+    if (expr->type.kind != COLUMN_YEAR) expr->type.flags &= (uint8_t)~COLUMN_ZEROFILL;
     expr->collation = arg->collation;
     expr->coercibility = arg->coercibility;
     return STATUS_OK;
