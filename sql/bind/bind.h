@@ -76,6 +76,9 @@ struct bind_catalog {
                                  struct column_type *type_out);
 };
 
+/* No declared column has this name, because it ends with a space. */
+#define BIND_ROW_ID_NAME SLICE_LITERAL("row id ")
+
 struct bind_input {
     struct arena *arena; /* receives the bound statement */
     const struct bind_catalog *catalog;
@@ -87,6 +90,7 @@ struct bind_input {
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
     uint8_t is_expression;       /* The query computes a value for SET or for a stored program. */
     bool defines_view;           /* The statement is the query of a view that is being created. */
+    bool shows_row_id;           /* BIND_ROW_ID_NAME names the hidden primary key of a table. */
     /* The values of the parameters in this execution: ? placeholders, and literals that the plan
      * cache replaced by parameters. Their types are part of the plan cache's key. */
     const struct value *parameters; /* NULL during PREPARE */

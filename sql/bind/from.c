@@ -97,7 +97,8 @@ enum status bind_named_table(struct binder *binder, const struct ast_name *name,
     table->name = bind_copy(binder, name->object);
     table->alias = alias.size > 0 ? bind_copy(binder, alias) : table->name;
     table->has_own_name = alias.size == 0;
-    bool omits_row_id = table_row_id_column(definition) >= 0; /* Only MATCH reads it. */
+    /* Only HANDLER and MATCH read the row id. */
+    bool omits_row_id = table_row_id_column(definition) >= 0 && !binder->input->shows_row_id;
     for (uint32_t i = 0; omits_row_id && i < definition->index_count; i++)
         omits_row_id = definition->indexes[i].kind != INDEX_INVERTED;
     table_columns(binder, table, definition->column_count - (omits_row_id ? 1u : 0u));

@@ -42,14 +42,17 @@ static int32_t find_row_id(const struct table_definition *definition) {
     return column_kind_is_integer(definition->columns[column].type.kind) ? (int32_t)column : -1;
 }
 
-static int32_t find_base_column(const struct table_definition *definition, struct slice name) {
-    int32_t column = table_find_column(definition, name);
+static int32_t find_base_column(const struct bound_table *table, struct slice name) {
+    const struct table_definition *definition = table->base->definition;
+    const int32_t column = table_find_column(definition, name);
+    if (table->column_count == definition->column_count && slice_equal(name, BIND_ROW_ID_NAME))
+        return table_row_id_column(definition);
     bool is_row_id = column < 0 && slice_equal_nocase(name, SLICE_LITERAL("_rowid"));
     return is_row_id ? find_row_id(definition) : column;
 }
 
 int32_t bound_find_column(const struct bound_table *table, struct slice name) {
-    if (table->kind == BOUND_BASE) return find_base_column(table->base->definition, name);
+    if (table->kind == BOUND_BASE) return find_base_column(table, name);
     if (table->kind == BOUND_VIRTUAL) {
         return table_find_column(table->virtual_table->definition, name);
     }

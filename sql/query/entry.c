@@ -191,6 +191,7 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
     input.parameter_count = query->parameter_count;
     input.parameter_types = query->parameter_types;
     input.defines_view = query->purpose == QUERY_TO_DEFINE_VIEW;
+    input.shows_row_id = query->purpose == QUERY_TO_READ_HANDLER;
     input.placeholders = query->placeholders;
     input.is_expression = query->is_expression || query->has_targets;
     return input;

@@ -21,6 +21,7 @@ enum query_purpose {
     QUERY_TO_DEFINE_TABLE, /* query_describe gives the column types of CREATE TABLE .. SELECT. */
     QUERY_TO_DEFINE_VIEW,  /* The definers of the stored functions are checked too. */
     QUERY_TO_LOCK_VIEW,    /* LOCK TABLES reads no row, and checks the view's tables itself. */
+    QUERY_TO_READ_HANDLER, /* The text may use BIND_ROW_ID_NAME. Its plan must not be cached. */
 };
 
 /* A statement to bind, plan and execute, with its parameters and options. */

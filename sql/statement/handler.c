@@ -13,13 +13,16 @@
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/catalog/catalog.h"
+#include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
+#include "sql/dml/dml.h"
 #include "sql/parse/ast_print.h"
 #include "sql/query/cursor.h"
 #include "sql/query/table_lock.h"
 #include "sql/statement/statement.h"
 
-#define HANDLERS_MAX 1024
+#define HANDLERS_MAX  1024
+#define NATURAL_ORDER UINT32_MAX /* the index id of a READ that names no index */
 
 enum position { POSITION_NONE, POSITION_BEFORE_FIRST, POSITION_AT_ROW, POSITION_AFTER_LAST };
 
@@ -31,10 +34,10 @@ struct open_table {
     uint64_t table_id, schema_version;
     uint32_t index_id; /* The index that `position` refers to. */
     enum position position;
-    /* With POSITION_AT_ROW, the index and primary key values of the last row that was read
-     * (HANDLER-1). */
+    /* With POSITION_AT_ROW, the values that identify the last row that was read (HANDLER-1), or a
+     * key that no row had. */
     struct value *values;
-    uint32_t missed_count; /* If it is not 0, `values` is a key of this length that no row had. */
+    uint32_t value_count;
 };
 struct open_tables {
     struct list list;
@@ -111,11 +114,12 @@ struct handler_read {
     struct session *session;
     struct open_table *open;
     const struct ast_table_handler *ast;
+    /* These two are valid until the SELECT runs, which may renew the session's dictionary. */
     const struct table_definition *table;
     const struct index_definition *index;
     /* The columns that identify a row in the index's order: those of the index, and then those of
      * the primary key (HANDLER-1). */
-    uint16_t *columns;
+    struct index_part *parts;
     uint32_t column_count;
     bool is_backward;
     struct buffer text;
@@ -124,98 +128,84 @@ struct handler_read {
     uint32_t parameter_count, parameter_capacity, type_capacity;
 };
 
+static const struct column_definition *column_at(const struct handler_read *read, uint32_t place) {
+    return &read->table->columns[read->parts[place].column];
+}
+
+/* Returns whether a column's values fall in the direction of reading. */
+static bool is_falling(const struct handler_read *read, uint32_t place) {
+    return read->is_backward != ((read->parts[place].flags & INDEX_PART_DESCENDING) != 0);
+}
+
+static bool reads_one_key(const struct handler_read *read) {
+    return read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
+}
+
 static void put_column(struct handler_read *read, uint32_t place) {
+    const bool is_row_id = read->parts[place].column == table_row_id_column(read->table);
     quote_name(&read->text, read->open->alias);
     buffer_append_byte(&read->text, '.');
-    quote_name(&read->text, read->table->columns[read->columns[place]].name);
+    quote_name(&read->text, is_row_id ? BIND_ROW_ID_NAME : column_at(read, place)->name);
 }
 
 static void put_operator(struct handler_read *read, uint32_t place, const char *operator) {
     struct arena *arena = read->session->frame->arena;
+    struct value value = read->open->values[place];
+    struct column_type type = column_at(read, place)->type;
     put_column(read, place);
-    buffer_printf(&read->text, " %s ?", operator);
+    buffer_printf(&read->text, " %s %s", operator, value_is_null(&value) ? "NULL" : "?");
+    if (value_is_null(&value)) return;
+    if (type.member_count > 0) { /* An index orders ENUM and SET values by number, not by name. */
+        value = value_of_uint(value.u);
+        type = column_type_bigint(COLUMN_UNSIGNED);
+    }
     read->parameters = array_grow(arena, read->parameters, read->parameter_count,
                                   &read->parameter_capacity, sizeof *read->parameters);
     read->types = array_grow(arena, read->types, read->parameter_count, &read->type_capacity,
                              sizeof *read->types);
-    read->parameters[read->parameter_count] = read->open->values[place];
-    read->types[read->parameter_count++] = read->open->missed_count > 0
-                                               ? (struct column_type){.kind = COLUMN_NULL}
-                                               : read->table->columns[read->columns[place]].type;
+    read->parameters[read->parameter_count] = value;
+    read->types[read->parameter_count++] = type;
 }
 
-/* Appends the SQL condition that one column's value comes after its value in the last row that was
- * read, in the direction of reading. NULL sorts before all values. */
+/* Appends the SQL condition that one column's value comes after its value in the position, in the
+ * direction of reading. NULL sorts before all values. */
 static void put_after(struct handler_read *read, uint32_t place) {
-    bool is_null = value_is_null(&read->open->values[place]);
-    if (is_null && read->is_backward) {
-        buffer_append(&read->text, SLICE_LITERAL("FALSE"));
-    } else if (is_null) {
-        put_column(read, place);
-        buffer_append(&read->text, SLICE_LITERAL(" IS NOT NULL"));
-    } else {
-        put_operator(read, place, read->is_backward ? "<" : ">");
-        if (!read->is_backward) return;
-        buffer_append(&read->text, SLICE_LITERAL(" OR "));
-        put_column(read, place);
-        buffer_append(&read->text, SLICE_LITERAL(" IS NULL"));
-    }
+    const bool is_null = value_is_null(&read->open->values[place]);
+    put_operator(read, place, is_falling(read, place) ? "<" : is_null ? "IS NOT" : ">");
+    if (is_null || !is_falling(read, place)) return;
+    buffer_append(&read->text, SLICE_LITERAL(" OR "));
+    put_column(read, place);
+    buffer_append(&read->text, SLICE_LITERAL(" IS NULL"));
 }
 
-/* Appends the SQL condition that a row comes after the last row that was read: (a > ? OR (a <=> ?
- * AND (b > ? ..))). */
+/* Appends the SQL condition that a row comes after the position or, if the READ asks for that, has
+ * its key: (a > ? OR a <=> ? AND (b > ? OR b <=> ?)). */
 static void put_position(struct handler_read *read) {
-    const uint32_t count =
-        read->open->missed_count > 0 ? read->open->missed_count : read->column_count;
-    bool has_bound = !read->is_backward && !value_is_null(&read->open->values[0]);
-    if (has_bound) { /* This bound is redundant, but it gives the planner a range of the index. */
+    const struct ast_table_handler *ast = read->ast;
+    const uint32_t count = read->open->value_count;
+    const bool takes_later = !reads_one_key(read);
+    const bool takes_equal = ast->way == AST_HANDLER_KEY && ast->compare != AST_EXPR_LESS &&
+                             ast->compare != AST_EXPR_GREATER;
+    if (takes_later && !is_falling(read, 0) && !value_is_null(&read->open->values[0])) {
+        /* This bound is redundant, but it gives the planner a range of the index. */
         put_operator(read, 0, ">=");
         buffer_append(&read->text, SLICE_LITERAL(" AND "));
     }
     for (uint32_t i = 0; i < count; i++) {
-        buffer_append(&read->text, SLICE_LITERAL("("));
-        put_after(read, i);
-        if (i + 1 == count) break;
-        buffer_append(&read->text, SLICE_LITERAL(" OR ("));
+        buffer_append_text(&read->text, i == 0 ? "(" : " AND (");
+        if (takes_later) put_after(read, i);
+        if (i + 1 == count && !takes_equal) break;
+        if (takes_later) buffer_append(&read->text, SLICE_LITERAL(" OR "));
         put_operator(read, i, "<=>");
-        buffer_append(&read->text, SLICE_LITERAL(" AND "));
     }
-    buffer_append_byte(&read->text, ')');
-    for (uint32_t i = 1; i < count; i++) buffer_append(&read->text, SLICE_LITERAL("))"));
-}
-
-/* Appends the condition of a READ by key, such as (a, b) >= (1, 2). All columns of the index must
- * be ascending. */
-static enum status put_key(struct handler_read *read) {
-    static const char *const operators[] = {[AST_EXPR_EQUAL] = "=",
-                                            [AST_EXPR_LESS] = "<",
-                                            [AST_EXPR_LESS_EQUAL] = "<=",
-                                            [AST_EXPR_GREATER] = ">",
-                                            [AST_EXPR_GREATER_EQUAL] = ">="};
-    const struct ast_exprs *values = &read->ast->values;
-    struct session *session = read->session;
-    if (values->count > read->index->part_count)
-        return diagnostics_error(session->frame->diagnostics, ER_TOO_MANY_KEY_PARTS,
-                                 read->index->part_count);
-    buffer_append_byte(&read->text, '(');
-    for (uint32_t i = 0; i < values->count; i++) {
-        if (i > 0) buffer_append(&read->text, SLICE_LITERAL(", "));
-        put_column(read, i);
-    }
-    buffer_printf(&read->text, ") %s (", operators[read->ast->compare]);
-    for (uint32_t i = 0; i < values->count; i++) {
-        if (i > 0) buffer_append(&read->text, SLICE_LITERAL(", "));
-        ast_print_expr(&read->text, values->items[i]);
-    }
-    buffer_append_byte(&read->text, ')');
-    return STATUS_OK;
+    for (uint32_t i = 0; i < count; i++) buffer_append_byte(&read->text, ')');
 }
 
 static void put_order(struct handler_read *read) {
     for (uint32_t i = 0; i < read->column_count; i++) {
         buffer_append(&read->text, i == 0 ? SLICE_LITERAL(" ORDER BY ") : SLICE_LITERAL(", "));
         put_column(read, i);
-        if (read->is_backward) buffer_append(&read->text, SLICE_LITERAL(" DESC"));
+        if (is_falling(read, i)) buffer_append(&read->text, SLICE_LITERAL(" DESC"));
     }
     buffer_append(&read->text, SLICE_LITERAL(" LIMIT "));
     const struct ast_limit *limit = &read->ast->limit;
@@ -233,12 +223,8 @@ static enum position end_ahead(const struct handler_read *read) {
     return read->is_backward ? POSITION_BEFORE_FIRST : POSITION_AFTER_LAST;
 }
 
-static enum status put_text(struct handler_read *read) {
+static void put_text(struct handler_read *read) {
     struct buffer *text = &read->text;
-    enum status status = STATUS_OK;
-    bool is_placed = read->open->index_id == read->index->id;
-    bool goes_on =
-        is_placed && (read->ast->way == AST_HANDLER_NEXT || read->ast->way == AST_HANDLER_PREVIOUS);
     buffer_append(text, SLICE_LITERAL("SELECT "));
     quote_name(text, read->open->alias);
     buffer_append(text, SLICE_LITERAL(".*"));
@@ -252,60 +238,68 @@ static enum status put_text(struct handler_read *read) {
     quote_name(text, read->open->name);
     buffer_append(text, SLICE_LITERAL(" AS "));
     quote_name(text, read->open->alias);
-    buffer_append(text, SLICE_LITERAL(" FORCE INDEX ("));
-    quote_name(text, read->index->name);
-    buffer_append(text, SLICE_LITERAL(") WHERE "));
-    if (read->ast->way == AST_HANDLER_KEY)
-        status = put_key(read);
-    else if (goes_on && read->open->position == POSITION_AT_ROW)
+    if (read->parts[0].column != table_row_id_column(read->table)) {
+        buffer_append(text, SLICE_LITERAL(" FORCE INDEX ("));
+        quote_name(text, read->index->name);
+        buffer_append_byte(text, ')');
+    }
+    buffer_append(text, SLICE_LITERAL(" WHERE "));
+    if (read->open->position == POSITION_AT_ROW)
         put_position(read);
-    else if (goes_on && read->open->position == end_ahead(read))
-        buffer_append(text, SLICE_LITERAL("FALSE"));
     else
-        buffer_append(text, SLICE_LITERAL("TRUE"));
+        buffer_append_text(text, read->open->position == end_ahead(read) ? "FALSE" : "TRUE");
     if (read->ast->where != NULL) {
         buffer_append(text, SLICE_LITERAL(" AND ("));
         ast_print_expr(text, read->ast->where);
         buffer_append_byte(text, ')');
     }
-    if (status == STATUS_OK) put_order(read);
-    return status;
+    put_order(read);
 }
 
-/* Remembers where the next READ continues: at the last row that was read or, if the rows ran out,
- * beyond that end of the index (HANDLER-3). */
-static void keep_position(struct handler_read *read, const struct result_cursor *rows,
-                          const struct value *last_row, uint64_t wanted_count) {
-    struct open_table *open = read->open;
-    bool is_one_key = read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
-    if (wanted_count == 0) return;
-    open->index_id = read->index->id;
-    open->missed_count = 0;
-    open->position = rows->row_count > 0 ? POSITION_AT_ROW : POSITION_NONE;
-    if (rows->row_count < wanted_count && !is_one_key) open->position = end_ahead(read);
-    if (open->position != POSITION_AT_ROW) return;
-    const struct value *values = last_row + rows->recorder.column_count - read->column_count;
+static void move_to(struct open_table *open, const struct value *values, uint32_t count) {
     if (open->place.used_bytes > 0) arena_reset(&open->place);
-    open->values = arena_array(&open->place, struct value, read->column_count);
-    for (uint32_t i = 0; i < read->column_count; i++)
-        open->values[i] = value_copy(&values[i], &open->place);
-}
-
-/* After a READ by a key that no row has, NEXT and PREV return the neighbours of that key. */
-static enum status keep_missed_key(struct handler_read *read) {
-    struct open_table *open = read->open;
-    const struct ast_exprs *key = &read->ast->values;
-    if (open->place.used_bytes > 0) arena_reset(&open->place);
-    open->values = arena_array(&open->place, struct value, key->count);
-    for (uint32_t i = 0; i < key->count; i++) {
-        struct value value;
-        const enum status status = query_eval(read->session, key->items[i], &value);
-        if (status != STATUS_OK) return status;
-        open->values[i] = value_copy(&value, &open->place);
-    }
-    open->missed_count = key->count;
+    open->values = arena_array(&open->place, struct value, count);
+    for (uint32_t i = 0; i < count; i++) open->values[i] = value_copy(&values[i], &open->place);
+    open->value_count = count;
     open->position = POSITION_AT_ROW;
+}
+
+/* Moves to the key of the READ. As in MySQL, its values are converted as if they were stored in
+ * the index's columns without strict mode. */
+static enum status move_to_key(struct handler_read *read) {
+    struct session *session = read->session;
+    const struct ast_exprs *key = &read->ast->values;
+    if (key->count > read->index->part_count)
+        return diagnostics_error(session->frame->diagnostics, ER_TOO_MANY_KEY_PARTS,
+                                 read->index->part_count);
+    struct value *values = arena_array(session->frame->arena, struct value, key->count);
+    struct eval_context context;
+    query_context(session, session->frame->arena, &context);
+    context.mode &= ~(uint32_t)EVAL_STRICT;
+    for (uint32_t i = 0; i < key->count; i++) {
+        if (query_is_needed(key->items[i]))
+            return diagnostics_unsupported(context.diagnostics,
+                                           "a subquery or stored function in the key of HANDLER");
+        struct column_definition column = *column_at(read, i);
+        /* Like the rows of a query, the position holds local times. */
+        if (column.type.kind == COLUMN_TIMESTAMP) column.type.kind = COLUMN_DATETIME;
+        enum status status = query_eval(session, key->items[i], &values[i]);
+        if (status == STATUS_OK) status = dml_assign(&context, &column, &values[i], &values[i]);
+        if (status != STATUS_OK) return status;
+    }
+    move_to(read->open, values, key->count);
     return STATUS_OK;
+}
+
+/* Sets the position from which the READ starts. NEXT and PREV continue only in the same order. */
+static enum status move_to_start(struct handler_read *read) {
+    const struct ast_table_handler *ast = read->ast;
+    const uint32_t index_id = ast->index.size > 0 ? read->index->id : NATURAL_ORDER;
+    if (read->open->index_id != index_id || ast->way == AST_HANDLER_FIRST ||
+        ast->way == AST_HANDLER_LAST)
+        read->open->position = POSITION_NONE;
+    read->open->index_id = index_id;
+    return ast->way == AST_HANDLER_KEY ? move_to_key(read) : STATUS_OK;
 }
 
 static enum status select_and_send(struct handler_read *read, struct result_cursor *rows) {
@@ -315,6 +309,7 @@ static enum status select_and_send(struct handler_read *read, struct result_curs
                                 .parameters = read->parameters,
                                 .parameter_types = read->types,
                                 .parameter_count = read->parameter_count,
+                                .purpose = QUERY_TO_READ_HANDLER,
                                 .is_own = 1,
                                 .is_translated = 1};
     struct frame *frame = frame_push(session);
@@ -333,13 +328,17 @@ static enum status select_and_send(struct handler_read *read, struct result_curs
         status = result_cursor_fetch(rows, &row);
         if (status == STATUS_OK) status = answer_row(session, row, shown);
     }
-    if (status == STATUS_OK) keep_position(read, rows, row, wanted.u);
-    const bool has_missed = wanted.u > 0 && read->open->position == POSITION_NONE;
-    return status == STATUS_OK && has_missed ? keep_missed_key(read) : status;
+    if (status != STATUS_OK) return status;
+    if (rows->row_count < wanted.u && !reads_one_key(read))
+        read->open->position = end_ahead(read); /* HANDLER-3 */
+    else if (row != NULL)
+        move_to(read->open, row + shown, read->column_count);
+    return STATUS_OK;
 }
 
 static enum status run_select(struct handler_read *read) {
     struct result_cursor rows = {0};
+    put_text(read);
     result_cursor_open(&rows, read->session);
     const enum status status = select_and_send(read, &rows);
     result_cursor_close(&rows);
@@ -349,20 +348,22 @@ static enum status run_select(struct handler_read *read) {
 /* ---- choosing the index ---- */
 
 static const struct index_definition *index_of(const struct handler_read *read) {
-    if (read->ast->index.size == 0) return &read->table->indexes[0];
-    for (uint32_t i = 0; i < read->table->index_count; i++)
+    const struct index_definition *natural = primary_key_presented(read->table);
+    if (read->ast->index.size == 0) return natural != NULL ? natural : table_primary(read->table);
+    for (uint32_t i = table_row_id_column(read->table) >= 0; i < read->table->index_count; i++)
         if (slice_equal_nocase(read->table->indexes[i].name, read->ast->index))
             return &read->table->indexes[i];
     return NULL;
 }
 
-/* Returns whether the index is complete and sorts by whole, visible columns in ascending order. */
+/* Returns whether the index is complete and sorts by whole columns that a query can name. */
 static bool is_plain(const struct table_definition *table, const struct index_definition *index) {
     if (index->kind == INDEX_INVERTED || index->state != INDEX_PUBLIC) return false;
     for (uint32_t i = 0; i < index->part_count; i++) {
         const struct index_part *part = &index->parts[i];
-        bool is_hidden = (table->columns[part->column].options & COLUMN_HIDDEN) != 0;
-        if (part->prefix_chars != 0 || part->flags != 0 || is_hidden) return false;
+        bool is_hidden = (table->columns[part->column].options & COLUMN_HIDDEN) != 0 &&
+                         part->column != table_row_id_column(table);
+        if (part->prefix_chars != 0 || is_hidden) return false;
     }
     return true;
 }
@@ -371,8 +372,8 @@ static void add_columns(struct handler_read *read, const struct index_definition
     for (uint32_t i = 0; i < index->part_count; i++) {
         bool is_there = false;
         for (uint32_t c = 0; c < read->column_count; c++)
-            is_there |= read->columns[c] == index->parts[i].column;
-        if (!is_there) read->columns[read->column_count++] = index->parts[i].column;
+            is_there |= read->parts[c].column == index->parts[i].column;
+        if (!is_there) read->parts[read->column_count++] = index->parts[i];
     }
 }
 
@@ -387,9 +388,9 @@ static enum status choose_index(struct handler_read *read) {
                                  arena_text(arena, read->open->alias));
     if (!is_plain(read->table, read->index) || !is_plain(read->table, primary))
         return diagnostics_unsupported(session->frame->diagnostics,
-                                       "HANDLER .. READ without a primary key, or by an index of "
-                                       "expressions, prefixes or DESC");
-    read->columns = arena_array(arena, uint16_t, read->index->part_count + primary->part_count);
+                                       "HANDLER .. READ by an index of expressions or prefixes");
+    read->parts =
+        arena_array(arena, struct index_part, read->index->part_count + primary->part_count);
     add_columns(read, read->index);
     add_columns(read, primary);
     return STATUS_OK;
@@ -407,7 +408,7 @@ static enum status read_run(struct session *session, const struct ast_table_hand
                        (ast->way == AST_HANDLER_KEY &&
                         (ast->compare == AST_EXPR_LESS || ast->compare == AST_EXPR_LESS_EQUAL));
     enum status status = choose_index(&read);
-    if (status == STATUS_OK) status = put_text(&read);
+    if (status == STATUS_OK) status = move_to_start(&read);
     return status == STATUS_OK ? run_select(&read) : status;
 }
 
