@@ -1,4 +1,4 @@
-/* branch_name.c: prints the name of an XA branch. */
+/* branch_name.c: prints and normalises the name of an XA branch. */
 #include "row/format/branch_name.h"
 
 #include "base/bytes.h"
@@ -18,4 +18,12 @@ struct slice branch_name_text(struct slice name, struct arena *arena) {
     }
     buffer_printf(&text, "%llu", (unsigned long long)format);
     return buffer_slice(&text);
+}
+
+struct slice branch_name_identity(struct slice name, struct arena *arena) {
+    if (name.size <= sizeof(uint64_t)) return name;
+    struct buffer identity = buffer_of(arena);
+    buffer_append_le64(&identity, 1);
+    buffer_append(&identity, slice_part(name, sizeof(uint64_t), name.size));
+    return buffer_slice(&identity);
 }

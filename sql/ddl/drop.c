@@ -15,6 +15,7 @@
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/query.h"
+#include "sql/query/transaction.h"
 
 #define ATTEMPTS_MAX 100
 /* The cost of resolving a name, for waiter_count. */
@@ -137,6 +138,8 @@ static enum status resolve_target(struct session *session, const struct ast_drop
     if (out->temporary != NULL && query_uses_temporary(session, out->temporary))
         return diagnostics_error(session->frame->diagnostics, ER_CANT_REOPEN_TABLE,
                                  arena_text(session->frame->arena, name->object));
+    if (out->temporary != NULL && session->transaction->branch_phase != BRANCH_IS_NONE)
+        return diagnostics_error(session->frame->diagnostics, ER_XA_TEMP_TABLE);
     if (out->temporary != NULL || drop->is_temporary) return STATUS_OK;
     status = ddl_name(session, name, PRIVILEGE(DROP), &out->database);
     out->is_stored =

@@ -18,6 +18,7 @@
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/replica.h"
+#include "sql/query/transaction.h"
 
 const char *ddl_text(const struct ddl_table *table, struct slice text) {
     return arena_text(table->arena, text);
@@ -449,6 +450,8 @@ static enum status create_table(struct session *session, const struct ast_statem
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, database));
     }
+    if (create->is_temporary && session->transaction->branch_phase != BRANCH_IS_NONE)
+        return diagnostics_error(session->frame->diagnostics, ER_XA_TEMP_TABLE);
     if (create->is_temporary) return create_temporary(session, create, database);
     const struct table *old = schema_table(session->schema, database, create->table.object);
     if (old != NULL && unfinished_is_marked(old->definition))

@@ -52,6 +52,9 @@ static enum status start_run(struct session *session, const struct ast_xa *xa, s
         transaction_set_branch_phase(session, BRANCH_IS_ACTIVE);
         return STATUS_OK;
     }
+    if (xa->format > INT64_MAX)
+        return diagnostics_error_text(session->frame->diagnostics, ER_PARSE_ERROR,
+                                      "The format id of an XID must be below 2^63");
     if (xa->is_join || xa->is_resume) return refuse(session, ER_XAER_INVAL);
     if (transaction->branch_phase != BRANCH_IS_NONE) return transaction_refuse_phase(session);
     if (table_lock_is_held(session)) return refuse(session, ER_XAER_OUTSIDE);
