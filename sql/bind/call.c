@@ -32,8 +32,19 @@ static bool takes_count(const struct function *function, uint32_t count) {
     return function->args_max == FUNCTION_ARGS_ANY || count <= function->args_max;
 }
 
-static void set_flags(struct expr *expr, const struct function *function) {
-    if ((function->flags & FUNCTION_NOT_DETERMINISTIC) != 0) expr->flags |= EXPR_NOT_DETERMINISTIC;
+/* As in MySQL, a named lock function with constant arguments is a constant in WHERE. If GET_LOCK
+ * ran for each row, the client could not know how often to release the lock. */
+static bool is_constant_lock(const struct binder *binder, const struct expr *call) {
+    for (uint32_t i = 0; i < call->arg_count; i++)
+        if ((call->args[i]->flags & EXPR_STATEMENT_CONSTANT) == 0) return false;
+    return binder->scope != NULL && binder->scope->clause == CLAUSE_WHERE &&
+           strstr(call->function->name, "_LOCK") != NULL;
+}
+
+static void set_flags(const struct binder *binder, struct expr *expr) {
+    const struct function *function = expr->function;
+    if ((function->flags & FUNCTION_NOT_DETERMINISTIC) != 0 && !is_constant_lock(binder, expr))
+        expr->flags |= EXPR_NOT_DETERMINISTIC;
     if ((function->flags & FUNCTION_WAITS) != 0) expr->flags |= EXPR_WAITS;
     expr_inherit(expr);
     bool is_constant = expr->arg_count == 0 && (expr->flags & EXPR_NOT_DETERMINISTIC) == 0;
@@ -68,7 +79,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     if (arg_count > 0) memcpy(expr->args, args, arg_count * sizeof *args);
     expr->function = function;
     expr->eval = function->eval;
-    set_flags(expr, function);
+    set_flags(binder, expr);
     const uint32_t is_volatile =
         FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_READS_SESSION;
     if ((function->flags & is_volatile) != 0) binder->statement->has_volatile_call = 1;
