@@ -204,6 +204,7 @@ struct ast_setting *build_set_system(struct parser *p, const struct token *name,
     struct ast_expr *variable = build_system_variable(p, name);
     struct ast_setting *setting = build_new(p, struct ast_setting);
     setting->kind = AST_SET_SYSTEM;
+    setting->has_at_signs = true;
     setting->scope = variable->variable.scope;
     setting->base = variable->variable.base;
     setting->name = variable->variable.name;

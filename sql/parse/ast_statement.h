@@ -119,6 +119,7 @@ enum ast_set_kind { AST_SET_SYSTEM, AST_SET_USER, AST_SET_NAMES, AST_SET_CHARSET
 struct ast_setting {
     enum ast_set_kind kind;
     enum ast_scope scope;    /* The scope of a system variable. */
+    bool has_at_signs;       /* The system variable is written as @@name. */
     struct slice base, name; /* The variable's name. `base` is set only for the form @@base.name. */
     /* The new value, or NULL for DEFAULT. A bare word such as ON becomes a string literal. */
     struct ast_expr *value;

@@ -383,7 +383,8 @@ static enum status check_behind_view(struct session *session, const struct bound
                              arena_text(session->frame->arena, access->security->view));
 }
 
-/* Adds a view and all tables that it reads to the list of locks. */
+/* Adds a view and all tables that it reads to the list of locks. A write lock applies only to
+ * the tables that a change of the view can reach, and not to those of its subqueries. */
 static enum status access_view(struct session *session, const struct ast_table_lock *ast,
                                struct slice database, struct wanted_locks *list) {
     struct buffer text = buffer_of(session->frame->arena);
@@ -396,14 +397,19 @@ static enum status access_view(struct session *session, const struct ast_table_l
     const struct query query = {.text = buffer_slice(&text), .purpose = QUERY_TO_LOCK_VIEW};
     enum status status = privilege_check_database(session, PRIVILEGE(LOCK_TABLES), database);
     if (status == STATUS_OK) status = query_accesses(session, &query, &accesses, &count);
+    struct table_access view = {database, ast->table.object, TABLE_LOCK_WRITE};
+    struct implied_locks found = {0};
+    if (status == STATUS_OK && ast->is_write)
+        status = table_lock_find_implied(session, &(struct wanted_locks){&view, 1, 1}, &found);
+    if (found.usable.count > 0)
+        found.usable.count = table_accesses_sort(found.usable.items, found.usable.count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         if (catalog_is_virtual(accesses[i].schema)) continue;
         status = check_behind_view(session, &accesses[i]);
-        wanted_locks_add(
-            session, list,
-            &(struct table_access){.database = accesses[i].schema,
-                                   .table = accesses[i].table,
-                                   .mode = ast->is_write ? TABLE_LOCK_WRITE : TABLE_LOCK_READ});
+        const struct table_access read = {accesses[i].schema, accesses[i].table, TABLE_LOCK_READ};
+        const struct table_access *reached =
+            table_accesses_find(found.usable.items, found.usable.count, &read);
+        wanted_locks_add(session, list, reached != NULL ? reached : &read);
     }
     return status;
 }
@@ -415,6 +421,9 @@ static enum status access_of(struct session *session, const struct ast_table_loc
     struct slice database;
     enum status status = catalog_database(session, ast->table.schema, &database);
     if (status != STATUS_OK) return status;
+    if (ast->is_write && transaction_reads_only(session))
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
     if (built_in_table(session, database, ast->table.object) != NULL)
         return access_virtual(session, ast, database);
     if (built_in_or_stored_view(session, database, ast->table.object, &view))

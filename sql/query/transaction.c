@@ -843,6 +843,12 @@ enum status set_transaction_run(struct session *session, const struct ast_statem
         if (set->access != AST_ACCESS_UNSET) transaction->next_access = (uint8_t)set->access;
         return STATUS_OK;
     }
+    /* The session's new setting overrides an earlier SET TRANSACTION. */
+    if (set->scope != AST_SCOPE_GLOBAL && transaction->txn == NULL) {
+        if (set->isolation != AST_ISOLATION_UNSET)
+            transaction->next_isolation = AST_ISOLATION_UNSET;
+        if (set->access != AST_ACCESS_UNSET) transaction->next_access = AST_ACCESS_UNSET;
+    }
     enum status status = STATUS_OK;
     if (set->isolation != AST_ISOLATION_UNSET) {
         struct value value = value_of_string(slice_of_text(levels[set->isolation]), 255);

@@ -189,6 +189,26 @@ static enum status commit_for_autocommit(struct session *session) {
     return undone == STATUS_OK ? status : undone;
 }
 
+/* Assigns transaction_isolation or transaction_read_only as SET TRANSACTION does. The form @@name
+ * without a scope applies only to the next transaction. */
+static enum status set_characteristic(struct session *session, const struct ast_setting *setting,
+                                      const struct setting_value *computed) {
+    struct ast_set_transaction set = {.scope = setting->scope};
+    struct value value;
+    const enum status status =
+        variable_accept(computed->variable, &computed->value, session->frame->arena,
+                        session->frame->diagnostics, &value);
+    if (status != STATUS_OK) return status;
+    if (set.scope == AST_SCOPE_NONE && !setting->has_at_signs) set.scope = AST_SCOPE_SESSION;
+    if (computed->variable == VARIABLE_transaction_read_only)
+        set.access = value.i != 0 ? AST_READ_ONLY : AST_READ_WRITE;
+    else
+        set.isolation =
+            AST_READ_UNCOMMITTED +
+            variable_word_find(variable_info(computed->variable)->words, value_slice(&value));
+    return set_transaction_run(session, &(struct ast_statement){.set_transaction = &set});
+}
+
 static enum status take_effect(struct session *session, const struct ast_setting *setting,
                                const struct setting_value *computed) {
     switch (setting->kind) {
@@ -200,6 +220,9 @@ static enum status take_effect(struct session *session, const struct ast_setting
         if (read_only_is_variable(computed->variable))
             return read_only_set(session, computed->variable, &computed->value);
         if (scope_is_kept(setting->scope)) return STATUS_OK; /* See persist_all. */
+        if (computed->variable == VARIABLE_transaction_isolation ||
+            computed->variable == VARIABLE_transaction_read_only)
+            return set_characteristic(session, setting, computed);
         bool was_autocommit = session->settings->is_autocommit != 0;
         enum status status = scope_is_global(setting->scope)
                                  ? set_global(session, computed)
