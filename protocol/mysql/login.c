@@ -1,5 +1,5 @@
-/* login.c: the state machine of authentication, for caching_sha2_password and
- * mysql_native_password.
+/* login.c: the state machine of authentication, for caching_sha2_password, mysql_native_password
+ * and sha256_password. The last has no response, so its client begins with the packet of FULL.
  *
  *                          credential                wrong or no cached digest
  * (login) --> ASKING --------------------> (response) -----------------------> FULL
@@ -39,8 +39,8 @@ static const struct machine_state states[] = {
 };
 
 /* In caching_sha2_password, the server sends the first two codes after a byte 01. The client sends
- * the third to request the server's public key. */
-enum { FAST_PATH_DONE = 3, FULL_PATH_WANTED = 4, KEY_WANTED = 2 };
+ * the third to request the server's public key, or the fourth in sha256_password. */
+enum { FAST_PATH_DONE = 3, FULL_PATH_WANTED = 4, KEY_WANTED = 2, SHA256_KEY_WANTED = 1 };
 
 void login_open(struct protocol *protocol, enum login_cause cause) {
     CHECK(protocol->exchange == NULL);
@@ -170,12 +170,17 @@ static void on_sha2_response(struct protocol *protocol, struct slice response) {
     }
 }
 
+static void on_full(struct protocol *protocol, struct slice payload);
+
 static void on_response(struct protocol *protocol, struct slice response) {
     /* Clients send an empty password either as no bytes or as one NUL. */
     if (response.size == 1 && response.data[0] == 0) response = SLICE_EMPTY;
     protocol->exchange->password_used = response.size > 0;
     if (protocol->exchange->account_plugin == SCRAMBLE_NATIVE) {
         on_native_response(protocol, response);
+    } else if (protocol->exchange->account_plugin == SCRAMBLE_SHA256 && response.size > 0) {
+        login_move(protocol, FULL);
+        on_full(protocol, response);
     } else {
         on_sha2_response(protocol, response);
     }
@@ -237,8 +242,10 @@ void protocol_give_credential(struct protocol *protocol, const struct credential
     bool has_plugins = protocol_has(protocol, CAPABILITY_PLUGIN_AUTH);
     enum scramble_plugin client_plugin =
         has_plugins ? scramble_plugin_of(exchange->plugin) : SCRAMBLE_NATIVE;
-    bool is_change = exchange->login.cause == LOGIN_CHANGE_USER;
-    if (has_plugins && (is_change || client_plugin != exchange->account_plugin)) {
+    /* A client that begins with sha256_password sends no password until the server asks. */
+    bool must_switch =
+        exchange->login.cause == LOGIN_CHANGE_USER || client_plugin == SCRAMBLE_SHA256;
+    if (has_plugins && (must_switch || client_plugin != exchange->account_plugin)) {
         login_switch(protocol, credential);
     } else if (client_plugin != exchange->account_plugin) {
         connection_fail(protocol, ER_NOT_SUPPORTED_AUTH_MODE, SLICE_EMPTY);
@@ -293,7 +300,8 @@ static bool is_clear(const struct protocol *protocol, struct slice payload) {
 }
 
 static void on_full(struct protocol *protocol, struct slice payload) {
-    if (payload.size == 1 && payload.data[0] == KEY_WANTED) {
+    const bool is_sha256 = protocol->exchange->account_plugin == SCRAMBLE_SHA256;
+    if (payload.size == 1 && payload.data[0] == (is_sha256 ? SHA256_KEY_WANTED : KEY_WANTED)) {
         login_move(protocol, KEY);
         protocol->due = PROTOCOL_NEED_PUBLIC_KEY;
     } else if (!secret_keep(protocol->exchange, payload)) {

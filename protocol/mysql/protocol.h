@@ -298,7 +298,7 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
  * whole exchange and is refused at its end, so that it cannot tell whether the account exists. */
 struct credential {
     uint8_t found;
-    /* mysql_native_password or caching_sha2_password. Any other plugin is refused. */
+    /* mysql_native_password, caching_sha2_password or sha256_password. Any other is refused. */
     struct slice plugin;
     struct slice stored; /* The password's hash, or empty if the account has no password. */
     struct slice second; /* The hash of a second valid password, or empty. */
@@ -512,14 +512,15 @@ void protocol_sent(struct protocol *protocol, size_t size);
 #define SCRAMBLE_CACHE_BYTES      ((size_t)32)
 #define SCRAMBLE_SALT_BYTES       ((size_t)20)
 
-/* Checks a password against a caching_sha2_password hash, which takes about 1 ms of CPU. `stored`
- * consists of $A$005$, 20 bytes of salt and 43 characters. Returns STATUS_OK, STATUS_DENIED, or
- * STATUS_CORRUPT if `stored` has another form. */
+/* Checks a password against a hash of caching_sha2_password or sha256_password, which takes about
+ * 1 ms of CPU. Returns STATUS_OK, STATUS_DENIED, or STATUS_CORRUPT if `stored` has another form. */
 MUST_USE enum status scramble_verify_stored(struct slice password, struct slice stored);
 /* Returns the caching_sha2_password hash of a new password, or an empty slice for an empty
  * password. `salt_random` has SCRAMBLE_SALT_BYTES random bytes. The result lies in `memory`, which
  * needs SCRAMBLE_STORED_BYTES_MAX bytes. */
 struct slice scramble_make_stored(struct slice password, const uint8_t *salt_random, void *memory);
+/* Works like scramble_make_stored, for sha256_password. */
+struct slice scramble_make_sha256(struct slice password, const uint8_t *salt_random, void *memory);
 /* Returns the mysql_native_password hash, which is "*" and 40 hexadecimal digits, in `memory`. */
 struct slice scramble_make_native(struct slice password, void *memory);
 /* Computes the quick hash that the fast-path cache holds. It has SCRAMBLE_CACHE_BYTES. */

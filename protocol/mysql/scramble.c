@@ -1,5 +1,4 @@
-/* scramble.c: the password hashes and challenge-response checks of MySQL's two authentication
- * plugins.
+/* scramble.c: the password hashes and challenge-response checks of MySQL's authentication plugins.
  *
  * mysql_native_password  stored: "*" hex(SHA1(SHA1(password)))
  *                        proof:  SHA1(password) ^ SHA1(nonce, SHA1(SHA1(password)))
@@ -7,6 +6,7 @@
  *                                SHA-crypt of 5 x 1000 rounds
  *                        cached: SHA256(SHA256(password)), never on disk
  *                        proof:  SHA256(password) ^ SHA256(SHA256(SHA256(password)), nonce)
+ * sha256_password        stored: "$5$" salt "$" and the same 43 characters; it has no proof
  *
  * Both responses are checked in the same way. The server removes the XOR mask, which it can
  * compute, hashes the result once more, and compares it with the hash that it has. The stored hash
@@ -22,6 +22,7 @@
 
 #define STORED_PREFIX       "$A$005$"
 #define STORED_PREFIX_BYTES (sizeof STORED_PREFIX - 1)
+#define SHA256_PREFIX       SLICE_LITERAL("$5$")
 #define CRYPT_ROUNDS        5000
 #define CRYPT_TEXT_BYTES    ((size_t)43)
 #define CRYPT_BYTES         ((size_t)DIGEST_SHA256_BYTES)
@@ -36,16 +37,15 @@ struct slice scramble_plugin_name(enum scramble_plugin plugin) {
     switch (plugin) {
     case SCRAMBLE_NATIVE: return SLICE_LITERAL("mysql_native_password");
     case SCRAMBLE_CACHING_SHA2: return SLICE_LITERAL("caching_sha2_password");
+    case SCRAMBLE_SHA256: return SLICE_LITERAL("sha256_password");
     case SCRAMBLE_UNKNOWN: return SLICE_EMPTY;
     }
     UNREACHABLE();
 }
 
 enum scramble_plugin scramble_plugin_of(struct slice name) {
-    if (slice_equal(name, scramble_plugin_name(SCRAMBLE_NATIVE))) return SCRAMBLE_NATIVE;
-    if (slice_equal(name, scramble_plugin_name(SCRAMBLE_CACHING_SHA2))) {
-        return SCRAMBLE_CACHING_SHA2;
-    }
+    for (enum scramble_plugin plugin = 0; plugin < SCRAMBLE_UNKNOWN; plugin++)
+        if (slice_equal(name, scramble_plugin_name(plugin))) return plugin;
     return SCRAMBLE_UNKNOWN;
 }
 
@@ -210,14 +210,14 @@ static void crypt_make(struct slice password, struct slice salt, uint8_t *text_o
 
 enum status scramble_verify_stored(struct slice password, struct slice stored) {
     uint8_t text[CRYPT_TEXT_BYTES];
-    if (stored.size != STORED_PREFIX_BYTES + SCRAMBLE_SALT_BYTES + CRYPT_TEXT_BYTES ||
-        memcmp(stored.data, STORED_PREFIX, STORED_PREFIX_BYTES) != 0) {
+    const bool is_sha256 = slice_has_prefix(stored, SHA256_PREFIX);
+    const struct slice prefix = is_sha256 ? SHA256_PREFIX : SLICE_LITERAL(STORED_PREFIX);
+    const size_t text_at = prefix.size + SCRAMBLE_SALT_BYTES + is_sha256;
+    if (stored.size != text_at + CRYPT_TEXT_BYTES || !slice_has_prefix(stored, prefix))
         return STATUS_CORRUPT;
-    }
     if (password.size == 0 || password.size > PROTOCOL_PASSWORD_BYTES_MAX) return STATUS_DENIED;
-    crypt_make(password, slice_part(stored, STORED_PREFIX_BYTES, SCRAMBLE_SALT_BYTES), text);
-    struct slice known =
-        slice_part(stored, STORED_PREFIX_BYTES + SCRAMBLE_SALT_BYTES, CRYPT_TEXT_BYTES);
+    crypt_make(password, slice_part(stored, prefix.size, SCRAMBLE_SALT_BYTES), text);
+    struct slice known = slice_part(stored, text_at, CRYPT_TEXT_BYTES);
     /* Compare in constant time (SCRAMBLE-1). */
     bool is_right = digest_equal(slice_of(text, sizeof text), known);
     return is_right ? STATUS_OK : STATUS_DENIED;
@@ -230,6 +230,16 @@ struct slice scramble_make_stored(struct slice password, const uint8_t *salt_ran
     scramble_nonce(salt_random, salt);
     crypt_make(password, slice_of(salt, SCRAMBLE_SALT_BYTES), salt + SCRAMBLE_SALT_BYTES);
     return slice_of(memory, STORED_PREFIX_BYTES + SCRAMBLE_SALT_BYTES + CRYPT_TEXT_BYTES);
+}
+
+struct slice scramble_make_sha256(struct slice password, const uint8_t *salt_random, void *memory) {
+    if (password.size == 0) return SLICE_EMPTY;
+    uint8_t *to = memory, *salt = to + SHA256_PREFIX.size, *text = salt + SCRAMBLE_SALT_BYTES + 1;
+    memcpy(to, SHA256_PREFIX.data, SHA256_PREFIX.size);
+    scramble_nonce(salt_random, salt);
+    salt[SCRAMBLE_SALT_BYTES] = '$';
+    crypt_make(password, slice_of(salt, SCRAMBLE_SALT_BYTES), text);
+    return slice_of(memory, (size_t)(text - to) + CRYPT_TEXT_BYTES);
 }
 
 struct slice scramble_decoy(void) {

@@ -11,7 +11,7 @@
 /* The size of a caching_sha2_password response. */
 #define SCRAMBLE_RESPONSE_BYTES ((size_t)DIGEST_SHA256_BYTES)
 
-enum scramble_plugin { SCRAMBLE_NATIVE, SCRAMBLE_CACHING_SHA2, SCRAMBLE_UNKNOWN };
+enum scramble_plugin { SCRAMBLE_NATIVE, SCRAMBLE_CACHING_SHA2, SCRAMBLE_SHA256, SCRAMBLE_UNKNOWN };
 
 struct slice scramble_plugin_name(enum scramble_plugin plugin);
 enum scramble_plugin scramble_plugin_of(struct slice name);

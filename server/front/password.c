@@ -237,14 +237,19 @@ static bool is_native(struct slice plugin) {
     return slice_equal(plugin, SLICE_LITERAL("mysql_native_password"));
 }
 
+static bool is_sha256(struct slice plugin) {
+    return slice_equal(plugin, SLICE_LITERAL("sha256_password"));
+}
+
 enum status password_make(void *context, struct slice plugin, struct slice password,
                           struct arena *arena, struct slice *stored_out) {
     (void)context;
     if (password.size > PROTOCOL_PASSWORD_BYTES_MAX) return STATUS_TOO_LARGE;
     uint8_t salt[SCRAMBLE_SALT_BYTES], *memory = arena_alloc(arena, SCRAMBLE_STORED_BYTES_MAX);
     entropy_fill(salt, sizeof salt);
-    *stored_out = is_native(plugin) ? scramble_make_native(password, memory)
-                                    : scramble_make_stored(password, salt, memory);
+    *stored_out = is_native(plugin)   ? scramble_make_native(password, memory)
+                  : is_sha256(plugin) ? scramble_make_sha256(password, salt, memory)
+                                      : scramble_make_stored(password, salt, memory);
     return STATUS_OK;
 }
 
@@ -278,7 +283,8 @@ static enum status prove_salted(struct connection *connection, const struct sql_
 enum status password_prove(struct connection *connection, const struct sql_account *account,
                            struct slice password) {
     const bool is_salted =
-        account != NULL && slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password"));
+        account != NULL && (slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password")) ||
+                            is_sha256(account->plugin));
     if (account != NULL && !is_salted && !is_native(account->plugin)) account = NULL;
     if (password.size == 0)
         return account != NULL && account->stored.size == 0 ? STATUS_OK : STATUS_DENIED;

@@ -229,6 +229,7 @@ void account_set_grantable(struct account *account, uint64_t privileges) {
 
 bool account_is_verifiable(const struct account *account) {
     return slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password")) ||
+           slice_equal(account->plugin, SLICE_LITERAL("sha256_password")) ||
            slice_equal(account->plugin, SLICE_LITERAL("mysql_native_password"));
 }
 

@@ -395,6 +395,7 @@ enum status info_plugins(struct info_row *row) {
     static const struct {
         const char *name, *type;
     } list[] = {{"mysql_native_password", "AUTHENTICATION"},
+                {"sha256_password", "AUTHENTICATION"},
                 {"caching_sha2_password", "AUTHENTICATION"},
                 {"InnoDB", "STORAGE ENGINE"},
                 {"ndbcluster", "STORAGE ENGINE"}};

@@ -376,6 +376,13 @@ static void apply(const struct grant *grant, struct account *account) {
     }
 }
 
+/* Before MySQL 8.3, a REVOKE could also name privileges that the account lacked. A replica would
+ * refuse such a statement, because Tessera's binlog does not pass the version on. */
+static bool may_revoke_unheld(struct session *session) {
+    return settings_read(session, AST_SCOPE_SESSION, VARIABLE_original_server_version).u < 80300 &&
+           !ddl_is_logged(session);
+}
+
 /* Returns whether each privilege that is named on a column is held on that column. */
 static bool holds_columns(const struct grant *grant, struct account_table *table) {
     struct arena *arena = grant->session->frame->arena;
@@ -384,6 +391,7 @@ static bool holds_columns(const struct grant *grant, struct account_table *table
         for (uint32_t c = 0; c < privilege->columns.count; c++) {
             uint64_t held =
                 account_column_of(table, privilege->columns.items[c], arena)->privileges;
+            if (held != 0 && may_revoke_unheld(grant->session)) continue;
             if ((held >> privilege_find(privilege->name) & 1) == 0) return false;
         }
     }
@@ -411,7 +419,8 @@ static bool holds_revoked(const struct grant *grant, struct account *account) {
         held = table->privileges;
         for (uint32_t c = 0; c < table->column_count; c++) held |= table->columns[c].privileges;
     }
-    return held != 0 && (grant->ast->is_all || (grant->privileges & ~held) == 0);
+    return held != 0 && (grant->ast->is_all || (grant->privileges & ~held) == 0 ||
+                         may_revoke_unheld(grant->session));
 }
 
 /* Checks that the account exists and, for REVOKE, that it has the grant. With IGNORE UNKNOWN USER a

@@ -8,13 +8,16 @@
  *       after each one, and an account keeps at most PASSWORD_PAST_MAX old passwords.
  */
 #include "base/codec/hex.h"
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/wait.h"
+#include "cluster/cluster.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/user.h"
 
 #define PLUGIN_SHA2       SLICE_LITERAL("caching_sha2_password")
 #define PLUGIN_NATIVE     SLICE_LITERAL("mysql_native_password")
+#define PLUGIN_SHA256     SLICE_LITERAL("sha256_password")
 #define PASSWORD_PAST_MAX 256
 #define DAY_US            ((uint64_t)86400 * 1000000)
 
@@ -184,7 +187,8 @@ enum status password_send_generated(const struct user_changes *changes) {
 /* ---- setting a password ---- */
 
 static bool is_known(struct slice plugin) {
-    return slice_equal(plugin, PLUGIN_SHA2) || slice_equal(plugin, PLUGIN_NATIVE);
+    return slice_equal(plugin, PLUGIN_SHA2) || slice_equal(plugin, PLUGIN_NATIVE) ||
+           slice_equal(plugin, PLUGIN_SHA256);
 }
 
 static enum status refuse_plugin(struct session *session, struct slice plugin) {
@@ -207,12 +211,14 @@ static enum status make(struct session *session, struct account *account, struct
 }
 
 /* Returns whether `hash` has the plugin's format. caching_sha2_password stores "$A$", the rounds, a
- * salt and a digest in 70 bytes. mysql_native_password stores "*" and a SHA-1 digest in
- * hexadecimal. */
+ * salt and a digest in 70 bytes, and sha256_password stores no rounds. mysql_native_password stores
+ * "*" and a SHA-1 digest in hexadecimal. */
 bool password_is_hash_of(struct slice plugin, struct slice hash) {
     if (hash.size == 0 || !is_known(plugin)) return true;
     if (slice_equal(plugin, PLUGIN_SHA2))
         return hash.size == 70 && slice_equal(slice_part(hash, 0, 3), SLICE_LITERAL("$A$"));
+    if (slice_equal(plugin, PLUGIN_SHA256))
+        return hash.size == 67 && slice_has_prefix(hash, SLICE_LITERAL("$5$"));
     if (hash.size != 41 || hash.data[0] != '*') return false;
     for (size_t i = 1; i < hash.size; i++)
         if (hex_value(hash.data[i]) < 0) return false;
@@ -223,8 +229,11 @@ static enum status put_plugin(struct session *session, struct account *account,
                               struct slice plugin) {
     if (slice_equal_nocase(plugin, PLUGIN_SHA2)) plugin = PLUGIN_SHA2;
     if (slice_equal_nocase(plugin, PLUGIN_NATIVE)) plugin = PLUGIN_NATIVE;
+    if (slice_equal_nocase(plugin, PLUGIN_SHA256)) plugin = PLUGIN_SHA256;
+    const bool is_too_new = slice_equal(plugin, PLUGIN_SHA256) &&
+                            cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10;
     /* The account of a source keeps any plugin, although it may be unable to log in here. */
-    if (!is_known(plugin) && !session_follows_binlog(session))
+    if ((!is_known(plugin) || is_too_new) && !session_follows_binlog(session))
         return refuse_plugin(session, plugin);
     bool is_same = slice_equal(plugin, account->plugin);
     account->plugin = plugin;

@@ -21,7 +21,7 @@ static const char *role_text(struct session *session, const struct ast_account *
     return name_text(session, user, host);
 }
 
-static enum status refuse_unknown(struct session *session, const struct ast_account *ast) {
+enum status role_refuse_unknown(struct session *session, const struct ast_account *ast) {
     struct slice user, host;
     struct arena *arena = session->frame->arena;
     user_name(session, ast, &user, &host);
@@ -67,7 +67,7 @@ static enum status check_grant(struct session *session, const struct ast_account
     if (ast->user.size == 0 && !ast->is_current)
         return diagnostics_error(diagnostics, ER_FAILED_ROLE_GRANT, role_text(session, ast),
                                  role_text(session, to));
-    if (role == NULL) return refuse_unknown(session, ast);
+    if (role == NULL) return role_refuse_unknown(session, ast);
     if (!makes_loop(session, account, role)) return STATUS_OK;
     return diagnostics_error(diagnostics, ER_ROLE_GRANTED_TO_ITSELF, role_text(session, to),
                              role_text(session, ast));
@@ -76,7 +76,7 @@ static enum status check_grant(struct session *session, const struct ast_account
 static enum status check_revoke(struct session *session, const struct ast_grant *grant,
                                 const struct ast_account *ast) {
     const struct account *role = user_find(session, ast);
-    if (role == NULL && !grant->if_exists) return refuse_unknown(session, ast);
+    if (role == NULL && !grant->if_exists) return role_refuse_unknown(session, ast);
     if (role == NULL)
         warn_unknown(session, ast);
     else if (role_is_mandatory(session, role))
@@ -90,7 +90,7 @@ static enum status check_account(struct session *session, const struct ast_state
     const struct ast_grant *grant = statement->grant;
     const struct account *account = user_find(session, ast);
     enum status status = STATUS_OK;
-    if (account == NULL && !grant->ignore_unknown_user) return refuse_unknown(session, ast);
+    if (account == NULL && !grant->ignore_unknown_user) return role_refuse_unknown(session, ast);
     if (account == NULL) {
         warn_unknown(session, ast);
         return STATUS_OK;
@@ -216,7 +216,7 @@ enum status role_put_first(struct session *session, const struct ast_accounts *r
     struct arena *arena = session->frame->arena;
     for (uint32_t i = 0; i < roles->count; i++) {
         const struct account *role = user_find(session, &roles->items[i]);
-        if (role == NULL) return refuse_unknown(session, &roles->items[i]);
+        if (role == NULL) return role_refuse_unknown(session, &roles->items[i]);
         account_role_of(account, arena_copy(arena, role->user), arena_copy(arena, role->host),
                         arena)
             ->flags |= ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_DEFAULT;
@@ -232,7 +232,7 @@ static enum status collect_defaults(struct user_changes *changes,
     for (uint32_t i = 0; i < ast->accounts.count && status == STATUS_OK; i++) {
         if (i > 0 && (status = user_yield(session)) != STATUS_OK) return status;
         const struct account *found = user_find(session, &ast->accounts.items[i]);
-        if (found == NULL) return refuse_unknown(session, &ast->accounts.items[i]);
+        if (found == NULL) return role_refuse_unknown(session, &ast->accounts.items[i]);
         status = role_put_default(session, found, ast, user_changes_edit(changes, found));
     }
     return status;

@@ -216,7 +216,7 @@ static enum status apply(struct user_changes *changes, struct account *account,
     if (is_emptied || has_password_expire(ast)) account->is_expired = 1;
     if (status == STATUS_OK && !account_is_verifiable(account))
         diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
-                              "%s cannot log in, because Tessera has only two password plugins",
+                              "%s cannot log in, because Tessera lacks its password plugin",
                               user_text(session, &spec->account));
     return status;
 }
@@ -335,6 +335,8 @@ static enum status collect_user(struct user_changes *changes, const struct ast_s
         return drops ? drop_one(changes, user_find(session, &spec->account))
                      : alter_one(changes, statement->user, spec);
     }
+    if (!creates && statement->user->default_role_all)
+        return role_refuse_unknown(session, &spec->account);
     const char *name = user_text(session, &spec->account);
     if (statement->user->if_exists)
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE,

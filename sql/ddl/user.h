@@ -106,6 +106,8 @@ MUST_USE enum status role_put_default(struct session *session, const struct acco
 /* Grants the roles of CREATE USER .. DEFAULT ROLE to the new account, as default roles. */
 MUST_USE enum status role_put_first(struct session *session, const struct ast_accounts *roles,
                                     struct account *account);
+/* Fails with ER_UNKNOWN_AUTHID (3523). */
+MUST_USE enum status role_refuse_unknown(struct session *session, const struct ast_account *ast);
 /* The data for SHOW GRANTS: a copy of the account that includes the privileges of the roles in use,
  * and the roles that are granted to it. */
 struct role_shown {

@@ -73,6 +73,7 @@ static void on_effect(struct fuzz *fuzz, const struct protocol_effect *effect) {
     case PROTOCOL_START_TLS: protocol_tls_started(fuzz->protocol); return;
     case PROTOCOL_NEED_CREDENTIAL:
         if (effect->login.user.size % 2 != 0) account.stored = SLICE_LITERAL("$A$005$");
+        if (effect->login.user.size % 8 == 7) account.plugin = SLICE_LITERAL("sha256_password");
         check_attributes(effect->login.attributes);
         protocol_give_credential(fuzz->protocol, &account);
         return;

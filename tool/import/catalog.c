@@ -268,6 +268,7 @@ static bool read_database(struct importer *import, const char *database) {
 
 static bool has_known_plugin(const struct import_object *account) {
     return *shown_find(account->statement, " WITH 'caching_sha2_password'") != '\0' ||
+           *shown_find(account->statement, " WITH 'sha256_password'") != '\0' ||
            *shown_find(account->statement, " WITH 'mysql_native_password'") != '\0';
 }
 

@@ -1,4 +1,4 @@
-"""Tests logins with both authentication plugins over TCP, TLS and the Unix socket, and the limits of accounts.
+"""Tests logins with all authentication plugins over TCP, TLS and the Unix socket, and the limits of accounts.
 
 The client is the command-line program, so a real client library performs each exchange.
 """
@@ -54,6 +54,20 @@ def test_caching_sha2_password(port, option, check):
     for exchange in ("full", "cached"):
         said = output(port, option, "-psecret", f"--{option}")
         check(f"the {exchange} exchange succeeds", said == f"{option}@%", said)
+
+
+@pytest.mark.parametrize("options", [["--skip-ssl"], ["--ssl"], ["--skip-ssl", "--default-auth=sha256_password"]])
+def test_sha256_password(port, options):
+    made_by_mysql = ("0x2435244C4A5B53010A4456252B46365C3B333A58656725246E6F51536A586361526E5071704E2E62444D346A5A332F"
+                     "7A6C5536583031446C534A7953526A344A4B7532")
+    sql(port, f"CREATE USER IF NOT EXISTS moved IDENTIFIED WITH sha256_password AS {made_by_mysql},"
+              "made IDENTIFIED WITH sha256_password BY 'plum', blank IDENTIFIED WITH sha256_password")
+    for user in "moved", "made":
+        assert output(port, user, "-pplum", *options) == f"{user}@%"
+        assert DENIED in output(port, user, "-ppear", *options)
+        assert DENIED in output(port, user, *options)
+    assert output(port, "blank", *options) == "blank@%"
+    assert DENIED in output(port, "blank", "-pplum", *options)
 
 
 def test_mysql_native_password(port):
