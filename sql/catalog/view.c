@@ -110,7 +110,10 @@ static void append_columns(struct buffer *out, const struct ast_identifiers *col
 
 void view_put_head(const struct view *view, struct buffer *out) {
     buffer_append(out, SLICE_LITERAL("CREATE ALGORITHM="));
-    buffer_append(out, view->algorithm.size > 0 ? view->algorithm : SLICE_LITERAL("UNDEFINED"));
+    /* Release 0.9.0 stored any quoted word, which must not become a part of a dump's SQL. */
+    const bool is_chosen =
+        slice_is_word(view->algorithm, "MERGE") || slice_is_word(view->algorithm, "TEMPTABLE");
+    buffer_append(out, is_chosen ? view->algorithm : SLICE_LITERAL("UNDEFINED"));
     buffer_append(out, SLICE_LITERAL(" DEFINER="));
     buffer_append(out, view->definer);
     buffer_append(out, view->is_invoker ? SLICE_LITERAL(" SQL SECURITY INVOKER VIEW ")

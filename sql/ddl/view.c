@@ -282,6 +282,15 @@ static void keep_unnamed(struct session *session, const struct ast_create_view *
     if (ast->algorithm.size == 0) view->algorithm = arena_copy(arena, old.algorithm);
 }
 
+/* The binlog of release 0.9.0 may have any word, which counts as UNDEFINED. */
+static enum status check_algorithm_name(struct session *session, struct slice name) {
+    if (name.size == 0 || variable_word_find("UNDEFINED,MERGE,TEMPTABLE", name) >= 0 ||
+        session_follows_binlog(session))
+        return STATUS_OK;
+    return diagnostics_error_text(session->frame->diagnostics, ER_PARSE_ERROR,
+                                  "The ALGORITHM of a view must be UNDEFINED, MERGE or TEMPTABLE");
+}
+
 bool ddl_keeps_stale(struct session *session) {
     return session->binlog_input != NULL &&
            settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_replica_mode).i != 0;
@@ -307,6 +316,7 @@ static enum status create_view(struct session *session, const struct ast_stateme
     bool replaces = ast->or_replace || statement->kind == AST_ALTER_VIEW;
     struct slice database;
     enum status status = catalog_database(session, ast->name.schema, &database);
+    if (status == STATUS_OK) status = check_algorithm_name(session, ast->algorithm);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status != STATUS_OK) return status;
     static const enum bind_view_check checks[] = {[AST_VIEW_CHECK_NONE] = VIEW_CHECK_NONE,

@@ -292,6 +292,30 @@ static enum status check_table(struct session *session, const struct maintenance
     return STATUS_OK;
 }
 
+/* Runs CHECK TABLE for a view, by binding its query. `row` is the result for a valid view. */
+static enum status check_view(struct session *session, const struct ast_name *name,
+                              struct value row[4]) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct buffer text = buffer_of(session->frame->arena);
+    const struct result_column *columns;
+    uint32_t count;
+    buffer_append_text(&text, "TABLE ");
+    quote_name(&text, name->schema.size > 0 ? name->schema : session->frame->database);
+    buffer_append_byte(&text, '.');
+    quote_name(&text, name->object);
+    const enum status status =
+        query_describe(session, &(struct query){.text = buffer_slice(&text)}, &columns, &count);
+    const uint16_t number = diagnostics->error.number;
+    if (status == STATUS_OK || (number != ER_VIEW_INVALID && number != ER_NO_SUCH_USER))
+        return status;
+    const struct value error[] = {row[0], row[1], text_value("Error"),
+                                  text_value(session_text(session, diagnostics->error.message))};
+    diagnostics_clear(diagnostics);
+    row[2] = text_value("error");
+    row[3] = text_value("Corrupt");
+    return answer_row(session, error, ARRAY_COUNT(error));
+}
+
 static enum status maintain_row(struct session *session, const struct maintenance *what,
                                 const struct ast_name *name) {
     struct slice database;
@@ -303,13 +327,19 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     const struct table *found = catalog_find(session, database, name->object);
     struct value row[] = {text_value(table), text_value(what->op), text_value("status"),
                           text_value("OK")};
-    if (found == NULL && built_in_table(session, database, name->object) != NULL) {
+    struct view view;
+    const bool is_view = found == NULL && view_find(session, database, name->object, &view);
+    if (is_view && strcmp(what->op, "check") == 0) {
+        status = check_view(session, name, row);
+        if (status != STATUS_OK) return status;
+    } else if (found == NULL && built_in_table(session, database, name->object) != NULL) {
         row[2] = text_value("note");
         row[3] = text_value(
             arena_printf(arena, "The storage engine for the table doesn't support %s", what->op));
     } else if (found == NULL || what->failure != NULL) {
-        const char *text =
-            found == NULL ? arena_printf(arena, "Table '%s' doesn't exist", table) : what->failure;
+        const char *text = is_view         ? arena_printf(arena, "'%s' is not BASE TABLE", table)
+                           : found == NULL ? arena_printf(arena, "Table '%s' doesn't exist", table)
+                                           : what->failure;
         const struct value error[] = {row[0], row[1], text_value("Error"), text_value(text)};
         status = answer_row(session, error, ARRAY_COUNT(error));
         if (status != STATUS_OK) return status;

@@ -488,7 +488,8 @@ view(A) ::= table_name(N) ident_list_opt(C) AS query(Q) view_check(K). {
     A = build_new(p, struct ast_create_view);
     A->name = *N;
     A->columns = *C;
-    A->query = build_query_nested(p, Q);
+    if (Q->into != NULL) build_mysql_error(p, ER_VIEW_SELECT_CLAUSE, "INTO");
+    A->query = Q;
     A->check = K; }
 view_check(A) ::= . { A = AST_VIEW_CHECK_NONE; }
 view_check(A) ::= WITH CHECK OPTION. { A = AST_VIEW_CHECK_CASCADED; }
