@@ -107,6 +107,7 @@ static enum status bind_user_variable(struct binder *binder, const struct ast_ex
     expr->name = bind_copy(binder, ast->variable.name);
     struct column_type type = type_of_variable(binder, expr->name);
     set_variable(expr, &type);
+    expr->coercibility = COERCE_IMPLICIT;
     expr->operation = is_assigned(ast);
     binder->changing_variable_count += expr->operation;
     if (is_constant_variable(binder, ast)) expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
@@ -172,9 +173,11 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
                                   struct expr **out) {
     const struct ast_expr *name = ast->args[0];
     struct scope *scope = binder->scope;
-    while (scope != NULL && scope->insert == NULL)
-        scope = has_column(scope, name) ? NULL : scope->outer;
-    if (scope == NULL) { /* VALUES(c) is NULL unless c is a column of an INSERT's target. */
+    while (scope != NULL && scope->insert == NULL && !has_column(scope, name)) scope = scope->outer;
+    if (scope == NULL && binder->statement->kind == BOUND_MODIFY)
+        return bind_report_unknown_column(binder, name);
+    if (scope == NULL || scope->insert == NULL) {
+        /* VALUES(c) is NULL unless c is a column of an INSERT's target. */
         static const struct column_type null_type = {.kind = COLUMN_NULL,
                                                      .collation = COLLATION_BINARY};
         *out = expr_constant(binder->arena, value_null(), &null_type);

@@ -146,6 +146,8 @@ static struct conversion_error conversion_error_of(struct execution *execution,
     bool is_member = column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET;
     bool is_float = column_kind_is_real(column->type.kind);
     bool is_date = column_kind_is_temporal(column->type.kind) && column->type.kind != COLUMN_YEAR;
+    if (status == STATUS_TOO_LARGE && column->type.kind == COLUMN_BIT && !is_strict(execution))
+        status = STATUS_OUT_OF_RANGE;
     if (status == STATUS_OUT_OF_RANGE && !is_date) {
         return (struct conversion_error){ER_WARN_DATA_OUT_OF_RANGE,
                                          column_text(execution, "Out of range value", column)};

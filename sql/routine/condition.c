@@ -41,13 +41,16 @@ static int fit_of(const struct ast_condition *wanted, const struct condition *co
     UNREACHABLE();
 }
 
-static uint32_t best_of_scope(const struct ast_routine *ast, uint32_t scope,
+/* A handler applies only after its declaration, so not to the defaults of its block's variables. */
+static uint32_t best_of_scope(const struct routine_run *run, uint32_t scope,
                               const struct condition *condition) {
+    const struct ast_routine *ast = run->ast;
     uint32_t best = AST_NO_HANDLER;
     int best_fit = 0;
     for (uint32_t i = 0; i < ast->handlers.count; i++) {
         const struct ast_handler *handler = &ast->handlers.items[i];
-        for (uint32_t c = 0; c < handler->conditions.count && handler->scope == scope; c++) {
+        if (handler->scope != scope || handler->start > run->at) continue;
+        for (uint32_t c = 0; c < handler->conditions.count; c++) {
             int fit = fit_of(&handler->conditions.items[c], condition);
             if (fit <= best_fit) continue;
             best_fit = fit;
@@ -61,7 +64,7 @@ static uint32_t handler_of(const struct routine_run *run, const struct condition
     const struct ast_routine *ast = run->ast;
     uint32_t scope = routine_step_now(run)->scope;
     for (;; scope = ast->scopes.items[scope].outer) {
-        uint32_t handler = best_of_scope(ast, scope, condition);
+        uint32_t handler = best_of_scope(run, scope, condition);
         waiter_count(run->session->waiter, ast->handlers.count);
         if (handler != AST_NO_HANDLER || ast->scopes.items[scope].outer == scope) return handler;
     }

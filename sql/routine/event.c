@@ -26,6 +26,8 @@ static enum status bad_value(struct session *session, const char *clause,
     struct slice text = SLICE_LITERAL("NULL");
     if (!value_is_null(value))
         text = value->kind == VALUE_STRING ? value_slice(value) : value_text(value, memory);
+    if (strcmp(clause, "ENDS") == 0)
+        return diagnostics_error(session->frame->diagnostics, ER_EVENT_ENDS_BEFORE_STARTS);
     return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE, clause,
                              session_text(session, text));
 }

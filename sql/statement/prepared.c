@@ -656,6 +656,8 @@ enum status execute_run(struct session *session, const struct ast_statement *sta
     struct prepared_statement *prepared =
         slice_map_find(&session->prepared->by_name, name_key(arena, execute->name));
     if (prepared == NULL) return unknown_name(session, execute->name, "EXECUTE");
+    if (prepared->is_executing)
+        return diagnostics_error(session->frame->diagnostics, ER_PS_NO_RECURSION);
     if (execute->variables.count != prepared->ast->parameter_count)
         return diagnostics_error(session->frame->diagnostics, ER_WRONG_ARGUMENTS, "EXECUTE");
     struct value *values = arena_array(arena, struct value, execute->variables.count);

@@ -320,16 +320,9 @@ void show_put_options(struct buffer *out, const struct table_definition *definit
     quote_string(out, definition->comment);
 }
 
-struct slice show_create_table(struct session *session, const struct table_definition *definition,
-                               const struct table *base) {
-    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0 &&
-                       engine_counter_group_index(definition) < 0;
-    return show_create_table_at(session, definition,
-                                has_counter ? catalog_counter(session, base) : 0);
-}
-
-struct slice show_create_table_at(struct session *session,
-                                  const struct table_definition *definition, uint64_t next) {
+/* Prints CREATE TABLE up to the parenthesis that closes its columns and keys. */
+static struct buffer table_elements(struct session *session,
+                                    const struct table_definition *definition) {
     struct buffer out = buffer_of(session->frame->arena);
     buffer_append_text(&out, definition->options & TABLE_TEMPORARY ? "CREATE TEMPORARY TABLE "
                                                                    : "CREATE TABLE ");
@@ -345,16 +338,35 @@ struct slice show_create_table_at(struct session *session,
         buffer_append_text(&out, ",\n  ");
         buffer_append(&out, keys.items[i].text);
     }
+    buffer_append_text(&out, "\n)");
+    return out;
+}
+
+struct slice show_create_table_at(struct session *session,
+                                  const struct table_definition *definition, uint64_t next) {
+    struct buffer out = table_elements(session, definition);
     struct table_definition shown = *definition;
     storage_option_set(&shown, STORAGE_OPTION_TABLESPACE, tablespace_of_table(session, definition),
                        session->frame->arena);
-    buffer_append_text(&out, "\n)");
     storage_option_print_tablespace(&shown, &out);
     buffer_printf(&out, " ENGINE=%s", engine_name_of(definition));
     if (next > 1) buffer_printf(&out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
     show_put_options(&out, &shown);
     partition_print_clause(&out, definition);
     return buffer_slice(&out);
+}
+
+struct slice show_create_table(struct session *session, const struct table_definition *definition,
+                               const struct table *base) {
+    if ((session->settings->sql_mode & SQL_MODE_ANSI) != 0) { /* Standard SQL has no options. */
+        struct buffer out = table_elements(session, definition);
+        partition_print_clause(&out, definition);
+        return buffer_slice(&out);
+    }
+    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0 &&
+                       engine_counter_group_index(definition) < 0;
+    return show_create_table_at(session, definition,
+                                has_counter ? catalog_counter(session, base) : 0);
 }
 
 struct slice show_create_database(struct session *session, struct slice name, enum show_form form) {

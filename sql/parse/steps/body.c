@@ -15,6 +15,7 @@
  * catches, execution continues after the whole statement. The step's `resume` field holds that
  * position.
  */
+#include "base/format_level.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
 
@@ -480,7 +481,7 @@ static void check_allowed(struct steps_parser *r, const struct ast_statement *st
 /* Takes a statement that the generated parser does not know. */
 static bool take_hand_parsed(struct steps_parser *r) {
     struct ast_statement *statement = steps_tablespace(r);
-    if (statement == NULL) statement = steps_event_statement(r);
+    if (statement == NULL) statement = steps_change_statement(r);
     if (statement != NULL) steps_step(r, AST_STEP_STATEMENT)->fragment.statement = statement;
     return statement != NULL;
 }
@@ -507,8 +508,8 @@ static void take_plain(struct steps_parser *r) {
     if (is_prepared) step->fragment.text = steps_edited(&part, from, "");
 }
 
-/* Rejects CREATE EVENT, and CREATE, ALTER or DROP of any other stored program, inside a stored
- * program. Returns whether it did. */
+/* Rejects CREATE of any stored program, and ALTER or DROP of a procedure or function, inside a
+ * stored program. Returns whether it did. */
 static bool refuses_definition(struct steps_parser *r) {
     bool creates = steps_is(r, "CREATE");
     if (!creates && !steps_is(r, "DROP") && !steps_is(r, "ALTER")) return false;
@@ -520,6 +521,8 @@ static bool refuses_definition(struct steps_parser *r) {
         build_mysql_error(r->p, ER_EVENT_RECURSION_FORBIDDEN);
         return true;
     }
+    const bool has_older_daemons = p.format_level != 0 && p.format_level < FORMAT_LEVEL_0_10;
+    if (!creates && steps_is(&ahead, "TRIGGER") && !has_older_daemons) return false;
     static const char *const kinds[] = {"PROCEDURE", "FUNCTION", "TRIGGER"};
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         if (!steps_is(&ahead, kinds[i])) continue;

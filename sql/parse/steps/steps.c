@@ -323,17 +323,19 @@ static bool take_definition(struct steps_parser *r, enum ast_kind *kind_out) {
     return true;
 }
 
-struct ast_statement *steps_event_statement(struct steps_parser *r) {
+struct ast_statement *steps_change_statement(struct steps_parser *r) {
     const bool drops_it = steps_is(r, "DROP");
     if (!drops_it && !steps_is(r, "ALTER")) return NULL;
     struct lexer ahead = r->p->lexer;
     const struct token second = lexer_next(&ahead);
-    if (!slice_is_word(slice_of(second.data, second.size), "EVENT")) return NULL;
+    const struct slice object = slice_of(second.data, second.size);
+    const bool is_trigger = drops_it && slice_is_word(object, "TRIGGER");
+    if (!is_trigger && !slice_is_word(object, "EVENT")) return NULL;
     struct steps_parser inner = {.p = r->p,
                                  .routine = build_new(r->p, struct ast_routine),
                                  .before = r->before,
                                  .token = r->token};
-    inner.routine->kind = AST_EVENT;
+    inner.routine->kind = is_trigger ? AST_TRIGGER : AST_EVENT;
     steps_next(&inner);
     steps_next(&inner);
     if (drops_it) {
@@ -343,7 +345,7 @@ struct ast_statement *steps_event_statement(struct steps_parser *r) {
         if (steps_event_alter(&inner)) build_mysql_error(r->p, ER_EVENT_RECURSION_FORBIDDEN);
     }
     struct ast_statement *statement =
-        build_inner(r->p, drops_it ? AST_DROP_EVENT : AST_ALTER_EVENT, inner.routine);
+        build_inner(r->p, drops_it ? drops[inner.routine->kind] : AST_ALTER_EVENT, inner.routine);
     statement->parse_mode = r->p->lexer.mode;
     if (!steps_is_failed(r))
         statement->source = slice_of(r->token.data, (size_t)(r->p->content_end - r->token.data));

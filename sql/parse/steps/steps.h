@@ -158,9 +158,9 @@ struct ast_statement *steps_tablespace(struct steps_parser *r);
 void steps_event_create(struct steps_parser *r);
 /* Parses the clauses of ALTER EVENT. Returns whether a new body follows. */
 bool steps_event_alter(struct steps_parser *r);
-/* Parses ALTER EVENT or DROP EVENT inside a stored program, whose variables it does not see.
+/* Parses ALTER EVENT, DROP EVENT or DROP TRIGGER in a program, whose variables it does not see.
  * Returns NULL and consumes nothing if another statement follows (steps.c). */
-struct ast_statement *steps_event_statement(struct steps_parser *r);
+struct ast_statement *steps_change_statement(struct steps_parser *r);
 
 /* ---- declarations (steps/declare.c), conditions (steps/signal.c) ---- */
 
