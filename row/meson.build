@@ -64,8 +64,8 @@ row_sources = files(
 collation_tables = custom_target('collation_tables',
     output: 'collation_tables.c',
     command: [find_program('python3'), files('text/pinned.py', 'text/collation_tables.py'),
-        '3518a315ff7c4f26670cd254b3903ae25bd19f15e8a3086dc1a88774079dee7e'],
-    depend_files: files('text/collation_tables.py', 'text/pinyin.def', 'text/unicode_old.def'),
+        'cf24a4591f063990509a02c7cb13f228ec51aef645c3bb24a1cb0999aea2d34a'],
+    depend_files: files('text/collation_tables.py', 'text/unicode_9.def', 'text/unicode_old.def'),
     capture: true)
 
 # Generates the conversion tables of the East Asian character sets from Python's codecs.

@@ -40,7 +40,7 @@ static struct binlog_column column_of_type(const struct column_type *type) {
     if (type->kind == COLUMN_BIT) column.precision = (uint8_t)type->length;
     if (type->kind == COLUMN_DECIMAL || column_has_fraction(&column)) column.scale = type->scale;
     if (column_is_string(&column) || column_has_members(&column))
-        column.collation = type->collation;
+        column.collation = collation_mysql_id(type->collation);
     if (column_has_sign(&column)) {
         const bool is_unsigned = column_type_is_unsigned(type) || type->kind == COLUMN_YEAR;
         column.is_unsigned = is_unsigned ? BINLOG_ON : BINLOG_OFF;

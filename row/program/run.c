@@ -193,6 +193,13 @@ static enum status cast(struct program_run *run, const struct program_code *code
     return STATUS_OK;
 }
 
+/* A parameter may fit a column, and yet be ill-formed or have a code that Unicode lacks. */
+static bool may_be_refused(const struct value *text) {
+    if (text->kind != VALUE_STRING) return false;
+    const uint8_t charset = collation_charset(text->collation)->id;
+    return charset == CHARSET_GB18030 || charset_check(charset, value_slice(text)) != text->size;
+}
+
 static enum status store(struct program_run *run, const struct program_code *code,
                          const struct value *a) {
     const struct column_type *type = &run->program->input->columns[code->d].type;
@@ -206,9 +213,7 @@ static enum status store(struct program_run *run, const struct program_code *cod
     }
     struct value made;
     enum status status = program_value_as(run, type, a, &made);
-    /* A parameter may be ill-formed text, and yet fit the column. */
-    if (status == STATUS_OK && made.kind == VALUE_STRING &&
-        charset_check(collation_charset(type->collation)->id, value_slice(&made)) != made.size)
+    if (status == STATUS_OK && column_kind_is_text(type->kind) && may_be_refused(&made))
         status = value_convert(a, type, &run->options, run->scratch, &made);
     if (status == STATUS_UNSUPPORTED || (status != STATUS_OK && run->strict)) return status;
     program_warn(run, status);

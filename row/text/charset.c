@@ -109,7 +109,7 @@ size_t charset_length(uint8_t charset, struct slice text) {
     const uint8_t *at = text.data, *end = text.data + text.size;
     while (at < end) {
         uint32_t size;
-        code_point_at(at, end, &size);
+        char_at(charset, at, end, &size);
         at += size;
         length++;
     }
@@ -122,7 +122,7 @@ size_t charset_offset(uint8_t charset, struct slice text, size_t chars) {
     const uint8_t *at = text.data, *end = text.data + text.size;
     while (chars > 0 && at < end) {
         uint32_t size;
-        code_point_at(at, end, &size);
+        char_at(charset, at, end, &size);
         at += size;
         chars--;
     }
@@ -174,7 +174,7 @@ size_t charset_check(uint8_t charset, struct slice text) {
     if (charset == CHARSET_ASCII) return at;
     while (at < text.size) {
         uint32_t size;
-        code_point_at(text.data + at, text.data + text.size, &size);
+        char_at(charset, text.data + at, text.data + text.size, &size);
         bool stray = size == 1 && text.data[at] >= 0x80;
         if (stray || (size == 4 && charset == CHARSET_UTF8MB3)) return at;
         at += size;
@@ -222,6 +222,7 @@ static bool char_encode(const struct encoder *encoder, uint32_t code_point, stru
     const uint16_t *high = charset_high[charset];
     uint8_t byte = high == NULL ? 0 : encoder->first[code_point & 63];
     while (byte != 0 && high[byte - 0x80] != code_point) byte = encoder->next[byte - 0x80];
+    if (charset == CHARSET_TIS620 && code_point == CODE_POINT_STRAY) byte = 0xff;
     if (byte != 0) buffer_append_byte(out, byte);
     return byte != 0;
 }
@@ -286,11 +287,15 @@ static struct slice native_bytes_of_text(uint8_t charset, struct slice text, str
 static enum status char_convert(const struct encoder *encoder, const uint8_t *at,
                                 const uint8_t *end, uint32_t *size_out, struct buffer *out) {
     uint8_t from = encoder->from;
+    if (from == CHARSET_UTF8MB3 && encoder->charset == from && *at >= 0xf0) end = at + 1;
     uint32_t code_point = char_at(from, at, end, size_out);
     bool is_stray = *size_out == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
+    if (from == CHARSET_TIS620) is_stray = false; /* Its unassigned bytes stand for U+FFFD. */
     if (is_stray && charset_is_utf8(from) && charset_is_recoded(encoder->charset)) {
         /* Preserve an ill-formed byte from a literal, so that charset_check can report it. */
-        internal_point_append(out, internal_point_at(at, end, size_out));
+        if (*at < 0xf4 || encoder->charset == CHARSET_GB18030)
+            code_point = internal_point_at(at, end, size_out);
+        internal_point_append(out, code_point);
         return STATUS_INVALID;
     }
     if (charset_is_recoded(from)) code_point = point_of_internal(from, code_point);
@@ -440,11 +445,26 @@ static struct slice ascii_change_case(struct slice text, enum letter_case to, st
     return slice_of(changed, text.size);
 }
 
-struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
-                                   struct arena *arena) {
-    uint8_t charset = collation_charset(id)->id;
-    if (charset == CHARSET_BINARY) return text;
-    if (ascii_size(text) == text.size) return ascii_change_case(text, to, arena);
+struct case_rules {
+    uint8_t charset;
+    bool is_turkish; /* i pairs with İ, and ı with I. */
+    int version;     /* of Unicode */
+};
+
+static uint32_t char_change_case(struct case_rules rules, uint32_t c, enum letter_case to) {
+    if (rules.is_turkish && c == (to == LETTER_UPPER ? 'i' : 'I')) return c == 'i' ? 0x130 : 0x131;
+    /* The lunate sigma had no capital of its own before Unicode 4. */
+    if (c == 0x3f2 && to == LETTER_UPPER && rules.version < 400) return 0x3a3;
+    const uint32_t other = (to == LETTER_UPPER ? unicode_upper : unicode_lower)(c, rules.version);
+    /* MySQL's latin1 has only the pairs of ISO 8859-1. */
+    return rules.charset == CHARSET_LATIN1 && (c | other) > 0xff ? c : other;
+}
+
+static struct slice change_case(struct case_rules rules, struct slice text, enum letter_case to,
+                                struct arena *arena) {
+    const uint8_t charset = rules.charset;
+    if (!rules.is_turkish && ascii_size(text) == text.size)
+        return ascii_change_case(text, to, arena);
     struct buffer buffer = buffer_of(arena);
     struct encoder encoder;
     encoder_open(&encoder, charset);
@@ -453,8 +473,7 @@ struct slice collation_change_case(uint16_t id, struct slice text, enum letter_c
     while (at < end) {
         uint32_t size;
         uint32_t code_point = char_at(charset, at, end, &size);
-        uint32_t changed =
-            to == LETTER_UPPER ? unicode_upper(code_point) : unicode_lower(code_point);
+        uint32_t changed = char_change_case(rules, code_point, to);
         bool stray = size == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
         if (stray || changed == code_point || !char_encode(&encoder, changed, &buffer)) {
             buffer_append(&buffer, slice_of(at, size));
@@ -462,4 +481,23 @@ struct slice collation_change_case(uint16_t id, struct slice text, enum letter_c
         at += size;
     }
     return buffer_slice(&buffer);
+}
+
+struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
+                                   struct arena *arena) {
+    if (id == COLLATION_BINARY) return text;
+    const struct collation *collation = collation_find(id);
+    const uint8_t charset = collation->charset;
+    const struct case_rules rules = {
+        charset, charset == CHARSET_LATIN5 || collation->tailoring == &old_turkish,
+        collation->ducet == &ducet_5 ? 502
+        : charset == CHARSET_GB18030 ? 603
+        : collation->pad_space       ? 300
+                                     : 900};
+    return change_case(rules, text, to, arena);
+}
+
+struct slice charset_lower_name(struct slice name, struct arena *arena) {
+    const struct case_rules rules = {.charset = CHARSET_UTF8MB4, .version = UNICODE_VERSION};
+    return change_case(rules, name, LETTER_LOWER, arena);
 }

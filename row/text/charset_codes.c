@@ -9,6 +9,7 @@
  *   a character that Unicode has                     its Unicode code point
  *   a duplicate of one, or a code Unicode lacks      U+F0000 + the native code
  *   an ill-formed byte                               U+DC00 + the byte
+ *   an unassigned four-byte code of gb18030          a number above U+10FFFF, in four bytes
  *
  * The second form is used only in character sets that are limited to the Basic Multilingual Plane,
  * where U+F0000 and above are free. The third form never occurs in a string that passed
@@ -49,14 +50,24 @@ void internal_point_append(struct buffer *out, uint32_t internal) {
         bytes[0] = 0xed;
         bytes[1] = (uint8_t)(0x80 | (internal >> 6 & 0x3f));
         bytes[2] = (uint8_t)(0x80 | (internal & 0x3f));
+    } else if (internal > UTF8_CODE_MAX) {
+        size = (uint32_t)utf8_encode(0x40000 | (internal & 0x3ffff), bytes);
+        bytes[0] = (uint8_t)(0xf0 | internal >> 18);
     } else {
         size = (uint32_t)utf8_encode(internal, bytes);
     }
     buffer_append(out, slice_of(bytes, size));
 }
 
+uint32_t extended_point_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
+    const uint32_t bytes = end - at >= 4 ? load_be32(at) : 0;
+    if ((bytes & 0xfcc0c0c0) != 0xf4808080) return code_point_at(at, end, size_out);
+    *size_out = 4;
+    return (at[0] & 7u) << 18 | (at[1] & 63u) << 12 | (at[2] & 63u) << 6 | (at[3] & 63u);
+}
+
 uint32_t internal_point_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
-    uint32_t internal = code_point_at(at, end, size_out);
+    uint32_t internal = extended_point_at(at, end, size_out);
     bool is_there = *size_out == 1 && end - at >= 3 && at[0] == 0xed && (at[1] & 0xfc) == 0xb0 &&
                     (at[2] & 0xc0) == 0x80;
     if (!is_there) return internal;
@@ -135,7 +146,8 @@ static uint32_t swedish_byte(uint32_t point) {
 
 /* --- the four-byte codes of gb18030 --- */
 
-#define FOUR_BYTES_ASTRAL 189000u /* the index of the four-byte code for U+10000 */
+#define FOUR_BYTES_ASTRAL 189000u   /* the index of the four-byte code for U+10000 */
+#define FOUR_BYTES_GAP    0x180000u /* plus the index of an unassigned code before that one */
 
 static bool is_between(uint8_t byte, uint8_t first, uint8_t last) {
     return byte >= first && byte <= last;
@@ -162,19 +174,17 @@ static uint32_t point_of_four(const uint8_t *at) {
     if (!are_four) return POINT_NONE;
     uint32_t place =
         (((at[0] - 0x81u) * 10 + at[1] - '0') * 126 + at[2] - 0x81u) * 10 + at[3] - '0';
-    if (place >= FOUR_BYTES_ASTRAL) {
-        uint32_t point = place - FOUR_BYTES_ASTRAL + 0x10000;
-        return point <= 0x10ffff ? point : POINT_NONE;
-    }
+    if (place >= FOUR_BYTES_ASTRAL) return place - FOUR_BYTES_ASTRAL + 0x10000;
     const uint16_t *range = range_of(place, 0);
     uint32_t point = range[1] + place - range[0];
-    return point < 0x10000 ? point : POINT_NONE;
+    return point < 0x10000 ? point : FOUR_BYTES_GAP + place;
 }
 
 static void put_four(uint32_t point, uint8_t *to) {
     const uint16_t *range = range_of(MIN(point, 0xffffu), 1);
     uint32_t place =
         point >= 0x10000 ? point - 0x10000 + FOUR_BYTES_ASTRAL : range[0] + point - range[1];
+    if (point >= FOUR_BYTES_GAP) place = point - FOUR_BYTES_GAP;
     to[3] = (uint8_t)('0' + place % 10);
     to[2] = (uint8_t)(0x81 + place / 10 % 126);
     to[1] = (uint8_t)('0' + place / 1260 % 10);
@@ -308,7 +318,7 @@ static bool is_code(uint8_t charset, uint32_t internal) {
 }
 
 uint32_t point_of_internal(uint8_t charset, uint32_t internal) {
-    if (is_stray(internal)) return POINT_NONE;
+    if (is_stray(internal) || internal > UTF8_CODE_MAX) return POINT_NONE;
     if (!is_code(charset, internal)) return internal;
     uint32_t point = charset == CHARSET_UCS2
                          ? 0

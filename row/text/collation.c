@@ -60,11 +60,17 @@ struct cursor {
     uint32_t level; /* the weight level, 1 to 4 */
     uint32_t pending_count;
     const uint32_t *pending; /* the unread collation elements of the previous character */
-    uint32_t made[4];
+    uint32_t made[ELEMENTS_MADE_MAX];
+    uint32_t tone_count; /* These are for cursor_next_thai. */
+    uint8_t tone, letter_count;
 };
 
 static void cursor_open(struct cursor *cursor, const struct collation *collation, struct slice text,
                         uint32_t level) {
+    if (collation->codes == CODES_THAI) {
+        text = slice_trim_end(text);
+        cursor->tone_count = cursor->letter_count = cursor->tone = 0;
+    }
     cursor->at = text.data;
     cursor->end = cursor->paid = text.data + text.size;
     cursor->collation = collation;
@@ -107,12 +113,13 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
         uint32_t code_point = char_at(collation->charset, cursor->at, cursor->end, &size);
         cursor->at += size;
         if (collation->tailoring != NULL) {
-            if (cursor->level > ELEMENT_LEVELS) {
-                if (kana_weight(code_point) != 0) return (int32_t)kana_weight(code_point);
-                continue;
-            }
             cursor->pending_count =
                 tailored_find(collation, code_point, &cursor->at, cursor->end, &cursor->pending);
+            if (cursor->level > ELEMENT_LEVELS) { /* A contracted mark weighs as its kana does. */
+                cursor->made[0] = cursor->made[1] = kana_weight(code_point);
+                cursor->pending = cursor->made;
+                cursor->pending_count = cursor->pending_count > 0 ? 2 : 1;
+            }
             if (cursor->pending_count > 0) continue;
         }
         uint32_t entry = ducet_entry(collation->ducet, code_point);
@@ -129,7 +136,9 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
 static int32_t cursor_next_code(struct cursor *cursor) {
     if (cursor->pending_count == 0) {
         if (cursor_is_done(cursor)) return WEIGHT_END;
-        uint32_t size, code_point = code_point_at(cursor->at, cursor->end, &size);
+        const uint8_t charset = cursor->collation->charset;
+        uint32_t size = 1, code_point = *cursor->at;
+        if (charset_is_utf8(charset)) code_point = char_at(charset, cursor->at, cursor->end, &size);
         uint8_t weights[CODE_WEIGHTS_MAX];
         cursor->at += size;
         cursor->pending_count = code_weights(cursor->collation, code_point, weights);
@@ -138,6 +147,34 @@ static int32_t cursor_next_code(struct cursor *cursor) {
     }
     cursor->pending_count--;
     return (int32_t)*cursor->pending++;
+}
+
+static bool is_thai_consonant(uint8_t byte) { return byte >= 0xa1 && byte <= 0xce; }
+static bool is_thai_leading_vowel(uint8_t byte) { return byte >= 0xe0 && byte <= 0xe4; }
+static bool is_thai_tone(uint8_t byte) { return byte >= 0xe7 && byte <= 0xec; }
+
+/* A leading vowel sorts after its consonant, and tone marks sort at the end of the string. As in
+ * MySQL, the last mark weighs more the earlier it stands, and each other one repeats the string's
+ * last byte. */
+static int32_t cursor_next_thai(struct cursor *cursor) {
+    if (cursor->pending_count > 0) return cursor_next_code(cursor);
+    for (; !cursor_is_done(cursor) && is_thai_tone(*cursor->at); cursor->tone_count++)
+        cursor->tone = (uint8_t)(0xf9 - 8 * cursor->letter_count + (*cursor->at++ - 0xe6) % 6);
+    if (cursor->at >= cursor->paid) {
+        if (cursor->tone_count == 0) return WEIGHT_END;
+        uint8_t last[CODE_WEIGHTS_MAX];
+        code_weights(cursor->collation, cursor->at[-1], last);
+        return --cursor->tone_count == 0 ? cursor->tone : last[0];
+    }
+    const uint8_t *at = cursor->at;
+    if (*at < 0x80 || is_thai_consonant(*at)) cursor->letter_count++;
+    if (!is_thai_leading_vowel(*at) || at + 1 == cursor->end || !is_thai_consonant(at[1]))
+        return cursor_next_code(cursor);
+    cursor->at += 2;
+    cursor->made[0] = at[0];
+    cursor->pending = cursor->made;
+    cursor->pending_count = 1;
+    return at[1];
 }
 
 static int32_t cursor_next(struct cursor *cursor) {
@@ -151,10 +188,12 @@ static int32_t cursor_next(struct cursor *cursor) {
         if (cursor_is_done(cursor)) return WEIGHT_END;
         uint32_t code_point = code_point_at(cursor->at, cursor->end, &size);
         cursor->at += size;
-        return (int32_t)general_weight(code_point);
+        return (int32_t)general_weight(cursor->collation, code_point);
     }
     case COLLATION_ORDER_DUCET: return cursor_next_ducet(cursor);
-    case COLLATION_ORDER_CODES: return cursor_next_code(cursor);
+    case COLLATION_ORDER_CODES:
+        return cursor->collation->codes == CODES_THAI ? cursor_next_thai(cursor)
+                                                      : cursor_next_code(cursor);
     }
     UNREACHABLE();
 }
@@ -277,7 +316,7 @@ static uint32_t first_weight(const struct collation *collation, struct slice tex
     if (text.size == 0) return 0;
     const uint8_t *end = text.data + text.size;
     if (collation->order == COLLATION_ORDER_GENERAL)
-        return general_weight(code_point_at(text.data, end, &size));
+        return general_weight(collation, code_point_at(text.data, end, &size));
     if (!is_plain_ducet(collation)) return 0;
     return ducet_first_weight(collation->ducet, char_at(collation->charset, text.data, end, &size));
 }
@@ -316,6 +355,7 @@ __attribute__((noinline)) static int compare_after_prefix(const struct collation
                                                           size_t same,
                                                           struct work_budget *work_budget) {
     if (collation->tailoring != NULL) same = back_to_contraction_boundary(collation, a, b, same);
+    if (collation->codes == CODES_THAI) same = 0;
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
@@ -582,7 +622,8 @@ static bool code_point_weights(struct weights_reader *reader, uint8_t charset, s
 }
 
 bool collation_weights(struct weights_reader *reader, struct buffer *out) {
-    const struct collation *collation = collation_known(reader->collation);
+    struct collation shown = *collation_known(reader->collation), *collation = &shown;
+    if (shown.id == COLLATION_DEFAULT) shown.ducet = &ducet_9; /* MySQL's numbers */
     if (collation->order == COLLATION_ORDER_BYTES && collation->pad_space &&
         collation->charset >= CHARSET_UTF8MB3 && collation->charset <= CHARSET_UTF32)
         return code_point_weights(reader, collation->charset, out);
@@ -590,16 +631,20 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     const uint8_t *enough = rest.data + MIN(rest.size, (size_t)WEIGHTS_BYTES);
     struct cursor cursor;
     cursor_open(&cursor, collation, rest, reader->level + 1);
+    cursor.end = cursor.paid = rest.data + rest.size; /* Trailing spaces are shown. */
     if (reader->level > 0 && reader->at == 0) weight_put(out, 0, 2);
     for (;;) {
         /* Stop reading input, but still drain the pending weights of the last character. */
         if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at;
         int32_t weight = cursor_next(&cursor);
         if (weight == WEIGHT_END) break;
+        if (cursor.level == 3) weight = collation->ducet->shown_tertiaries[weight];
         weight_put(out, weight, weight_bytes(collation));
     }
     reader->at += (size_t)(cursor.at - rest.data);
     if (reader->at < reader->text.size) return true;
+    /* A string without kana has no fourth level, so its separator goes too. */
+    if (cursor.level > ELEMENT_LEVELS && out->data[out->size - 1] == 0) out->size -= 2;
     reader->at = 0;
     return ++reader->level < collation->levels;
 }
@@ -620,9 +665,25 @@ static struct slice prefix_before_contraction(const struct collation *collation,
     return slice_part(prefix, 0, settled);
 }
 
+/* Ends a LIKE prefix before the first Thai or Japanese mark whose weight depends on its neighbours,
+ * and before a leading vowel that awaits its consonant. */
+static struct slice prefix_before_marks(const struct collation *collation, struct slice prefix) {
+    size_t settled = 0;
+    for (uint32_t at = 0, size; at < prefix.size; at += size) {
+        const uint32_t c =
+            char_at(collation->charset, prefix.data + at, prefix.data + prefix.size, &size);
+        if (c == 0x309d || c == 0x309e || (c >= 0x30fc && c <= 0x30fe) || c == 0xff70) break;
+        if (size == 1 && is_thai_tone(prefix.data[at])) break;
+        if (size > 1 || !is_thai_leading_vowel(prefix.data[at])) settled = at + size;
+    }
+    return slice_part(prefix, 0, settled);
+}
+
 void collation_prefix_key(uint16_t id, struct slice prefix, struct buffer *out) {
     const struct collation *collation = collation_known(id);
-    if (collation->tailoring != NULL && !collation->tailoring->keeps_prefixes)
+    if (collation->tailoring == &cldr_ja || collation->codes == CODES_THAI)
+        prefix = prefix_before_marks(collation, prefix);
+    else if (collation->tailoring != NULL)
         prefix = prefix_before_contraction(collation, prefix);
     key_of_text(id, prefix, KEY_GOES_ON, out);
 }

@@ -7,9 +7,8 @@
  * DUCET is the default weight table of the Unicode Collation Algorithm (Unicode Technical Standard
  * #10). The collations order strings as follows; see also docs/reference/mysql-compatibility.md.
  *
- *   utf8mb4_0900_*             DUCET 13 (MySQL uses 9) without contractions; NO PAD
- *   utf8mb4_sv_0900_* ..       the same with a language's tailoring and contractions
- *   utf8mb4_ja_*, utf8mb4_zh_* the same, with the scripts and Chinese characters reordered
+ *   utf8mb4_0900_ai_ci         DUCET 13 (MySQL uses 9) without contractions; NO PAD
+ *   the other _0900_ ones      DUCET 9, with a language's tailoring and contractions; NO PAD
  *   utf8mb4_unicode_ci         primary weights of DUCET 4 without contractions; PAD SPACE
  *   utf8mb4_unicode_520_ci     the same with DUCET 5.2
  *   utf8mb4_polish_ci ..       DUCET 4 with a language's tailoring
@@ -49,6 +48,11 @@ enum collation_id {
 /* The version of the collation weights, which each table definition records. Increase it whenever a
  * weight changes, because stored index keys contain the weights. */
 #define COLLATION_WEIGHTS_VERSION 15
+/* A collation that release 0.9 stored with other weights than MySQL's has a second version, with
+ * the same name and an id that is larger by this (README.md). */
+#define COLLATION_REVISED 10000
+/* Returns the id that clients and the binary log get for either version of a collation. */
+static inline uint16_t collation_mysql_id(uint16_t id) { return id % COLLATION_REVISED; }
 
 enum charset_id {
     CHARSET_BINARY,
@@ -130,7 +134,11 @@ enum collation_codes {
     CODES_NOCASE, /* ASCII letters are case-insensitive, and no other letters are */
     CODES_SWEDISH,
     CODES_PINYIN, /* Chinese characters sort by their pinyin reading, after all others */
+    CODES_GERMAN, /* an umlaut sorts as its vowel and E */
+    CODES_THAI,   /* leading vowels and tone marks move (cursor_next_thai) */
 };
+/* The weights of COLLATION_ORDER_GENERAL: base letters, the same but for ß, or lower case. */
+enum collation_general { GENERAL_UPPER, GENERAL_SHARP_S, GENERAL_LOWER };
 
 struct collation {
     uint16_t id;
@@ -145,7 +153,8 @@ struct collation {
     const struct ducet *ducet; /* for COLLATION_ORDER_DUCET: the weight table */
     /* a language's changes to the default Unicode weights in `ducet`, or NULL */
     const struct tailoring *tailoring;
-    uint8_t codes; /* for COLLATION_ORDER_CODES: enum collation_codes */
+    uint8_t codes;   /* for COLLATION_ORDER_CODES: enum collation_codes */
+    uint8_t general; /* enum collation_general */
 };
 struct charset {
     uint8_t id;
@@ -157,7 +166,7 @@ struct charset {
 
 /* The find functions return NULL for an unknown id or name, for which MySQL raises
  * ER_UNKNOWN_COLLATION (1273) or ER_UNKNOWN_CHARACTER_SET (1115). Names are case-insensitive, and
- * "utf8" means utf8mb3. */
+ * "utf8" means utf8mb3. A name finds the first version of its collation. */
 const struct collation *collation_find(uint32_t id);
 const struct collation *collation_find_name(struct slice name);
 /* Returns the collation at `index` in the list of all collations, or NULL past its end. SHOW
@@ -165,6 +174,10 @@ const struct collation *collation_find_name(struct slice name);
 const struct collation *collation_at(size_t index);
 /* Returns the format level from which on all daemons of a cluster know the collation. */
 uint8_t collation_format_level(const struct collation *collation);
+/* Returns the version of a collation that its name means at a format level. */
+uint16_t collation_newest(uint16_t id, uint8_t format_level);
+/* Returns NULL if a client may name the collation, or the text for ER_NOT_SUPPORTED_YET (1235). */
+const char *collation_refusal(const struct collation *collation, uint8_t format_level);
 const struct charset *charset_find(uint8_t id);
 const struct charset *charset_find_name(struct slice name);
 /* Returns the character set of a collation. The id must be known. */
@@ -261,11 +274,13 @@ MUST_USE enum status collation_search_step(struct collation_search *search, size
 /* --- characters --- */
 
 enum letter_case { LETTER_UPPER, LETTER_LOWER };
-/* Converts a string to upper or lower case with ICU's simple, locale-independent mapping of each
- * character. A binary string is not changed. The result is the input itself or is allocated in
+/* Converts a string to upper or lower case with the simple case pairs of the collation's version of
+ * Unicode. A binary string is not changed. The result is the input itself or is allocated in
  * `arena`. */
 struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
                                    struct arena *arena);
+/* Converts a UTF-8 name to lower case by Unicode 15.0. Keys of the dictionary hold such names. */
+struct slice charset_lower_name(struct slice name, struct arena *arena);
 /* Returns the number of characters in a string. Each ill-formed byte counts as one. */
 size_t charset_length(uint8_t charset, struct slice text);
 /* Returns the size in bytes of the first `chars` characters, or of the whole string if it has

@@ -1,4 +1,4 @@
-/* collation_codes.c: the collations of the East Asian character sets and of swe7.
+/* collation_codes.c: the collations of the East Asian character sets, of swe7, Thai and German.
  *
  * As in MySQL, these collations order characters by their native bytes, so each byte of a character
  * is one weight. In the _ci collations, ASCII letters have the weights of their capitals.
@@ -59,7 +59,7 @@ static uint32_t put_two(uint32_t number, uint8_t *weights) {
 }
 
 static uint32_t pinyin_weights(uint8_t charset, uint32_t internal, uint8_t *weights) {
-    if (charset == CHARSET_GB18030) internal = unicode_upper(internal);
+    if (charset == CHARSET_GB18030) internal = unicode_upper(internal, UNICODE_VERSION);
     uint32_t reading =
         internal < 0x10000 ? pinyin_pages[pinyin_index[internal >> 8]][internal & 0xff] : 0;
     if (reading != 0) return put_two(READINGS_FIRST + reading, weights);
@@ -74,7 +74,24 @@ static uint32_t pinyin_weights(uint8_t charset, uint32_t internal, uint8_t *weig
     return 2 + put_two(code, weights + 2);
 }
 
+/* Follows the German phone book (DIN 5007-2). */
+static uint32_t german_weights(uint8_t byte, uint8_t *weights) {
+    const uint8_t lower = byte | 0x20;
+    if (byte == 0xdf) return put_two('S' << 8 | 'S', weights);
+    if (lower == 0xe4) return put_two('A' << 8 | 'E', weights);
+    if (lower == 0xf6) return put_two('O' << 8 | 'E', weights);
+    if (lower == 0xfc) return put_two('U' << 8 | 'E', weights);
+    if (lower == 0xe5 || byte == 0xff) byte = byte == 0xff ? 'Y' : 'A';
+    weights[0] = collation_find(COLLATION_LATIN1_SWEDISH_CI)->table8[byte];
+    return 1;
+}
+
 uint32_t code_weights(const struct collation *collation, uint32_t internal, uint8_t *weights) {
+    if (collation->codes == CODES_GERMAN) return german_weights((uint8_t)internal, weights);
+    if (collation->codes == CODES_THAI) {
+        weights[0] = (uint8_t)(internal >= 'A' && internal <= 'Z' ? internal | 0x20 : internal);
+        return 1;
+    }
     if (collation->codes == CODES_PINYIN && internal >= 0x80)
         return pinyin_weights(collation->charset, internal, weights);
     uint32_t count = native_char_put(collation->charset, internal, weights);

@@ -14,8 +14,6 @@
 #define JAMO_LEADING  0x1100u
 #define JAMO_VOWEL    0x1161u
 #define JAMO_FINAL    0x11a7u
-/* The secondary and tertiary weights of an unaccented lower-case character. */
-#define ELEMENT_COMMON (0x20u << 5 | 0x2u)
 
 static bool is_core_han(uint32_t c) {
     if (c >= 0x4e00 && c <= 0x9ffc) return true;
@@ -27,15 +25,21 @@ static bool is_other_han(uint32_t c) {
            (c >= 0x2b820 && c <= 0x2cea1) || (c >= 0x2ceb0 && c <= 0x2ebe0) ||
            (c >= 0x30000 && c <= 0x3134a);
 }
+static bool is_after_version_9(uint32_t c) {
+    return (c > 0x4db5 && c < 0x4e00) || (c > 0x9fd5 && c < 0xa000) ||
+           (c > 0x18aff && c < 0x20000) || (c > 0x2a6d6 && c < 0x2a700) || c > 0x2cea1;
+}
 
 /* Computes the two implicit collation elements of a code point that the table lacks (UTS 10,
  * section 10.1). */
 static uint32_t implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
     uint32_t first = 0xfbc0 + (c >> 15), second = (c & 0x7fff) | 0x8000;
-    if (is_core_han(c)) {
-        first = 0xfb40 + (c >> 15) - ducet->han_shift;
+    if (ducet->version == 9 && is_after_version_9(c)) {
+        /* The code point is unassigned. */
+    } else if (is_core_han(c)) {
+        first = 0xfb40 + (c >> 15);
     } else if (is_other_han(c)) {
-        first = 0xfb80 + (c >> 15) - ducet->han_shift;
+        first = 0xfb80 + (c >> 15);
     } else if ((c >= 0x17000 && c <= 0x18aff) || (c >= 0x18d00 && c <= 0x18d8f)) {
         first = 0xfb00; /* Tangut */
         second = (c - 0x17000) | 0x8000;
@@ -46,8 +50,9 @@ static uint32_t implicit_elements(const struct ducet *ducet, uint32_t c, uint32_
         first = 0xfb02; /* Khitan */
         second = (c - 0x18b00) | 0x8000;
     }
-    made[0] = first << 14 | ELEMENT_COMMON;
-    made[1] = second << 14; /* the second element has only a primary weight */
+    const uint32_t plain = ducet_entry(ducet, 'a') & 0x7fff; /* no accent, and lower case */
+    made[0] = (uint32_t)ducet->implicit[first & 0xff] << 15 | plain;
+    made[1] = second << 15; /* the second element has only a primary weight */
     return 2;
 }
 
@@ -58,9 +63,16 @@ static uint32_t old_implicit_elements(const struct ducet *ducet, uint32_t c, uin
     bool is_core = c >= 0x4e00 && c <= 0x9fa5, is_other = c >= 0x3400 && c <= 0x4db5;
     uint32_t base = is_core ? 0xfb40 : is_other ? 0xfb80 : 0xfbc0;
     bool is_beyond = ducet->version == 4 && c > 0xffff;
-    made[0] = (is_beyond ? 0xfffd : base + (c >> 15)) << 14;
-    made[1] = ((c & 0x7fff) | 0x8000) << 14;
+    made[0] = (is_beyond ? 0xfffd : base + (c >> 15)) << 15;
+    made[1] = ((c & 0x7fff) | 0x8000) << 15;
     return is_beyond ? 1 : 2;
+}
+
+static uint32_t put_jamo(const struct ducet *ducet, uint32_t jamo, uint32_t *made) {
+    made[0] = ducet_entry(ducet, jamo);
+    if (made[0] < DUCET_EXPANSION) return 1;
+    memcpy(made, &ducet->expansions[(made[0] - DUCET_EXPANSION) >> 6], 2 * sizeof *made);
+    return 2;
 }
 
 uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t *made,
@@ -75,15 +87,15 @@ uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t
         *elements_out = &ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
         return entry & (DUCET_ELEMENT_COUNT_MAX - 1);
     }
-    if (ducet->version != 13) return old_implicit_elements(ducet, code_point, made);
+    if (ducet->version < 9) return old_implicit_elements(ducet, code_point, made);
     if (code_point < HANGUL_FIRST || code_point > HANGUL_LAST) {
         return implicit_elements(ducet, code_point, made);
     }
     uint32_t syllable = code_point - HANGUL_FIRST, final = syllable % HANGUL_FINALS;
-    made[0] = ducet_entry(ducet, JAMO_LEADING + syllable / (HANGUL_VOWELS * HANGUL_FINALS));
-    made[1] = ducet_entry(ducet, JAMO_VOWEL + syllable / HANGUL_FINALS % HANGUL_VOWELS);
-    made[2] = ducet_entry(ducet, JAMO_FINAL + final);
-    return final == 0 ? 2 : 3;
+    uint32_t count =
+        put_jamo(ducet, JAMO_LEADING + syllable / (HANGUL_VOWELS * HANGUL_FINALS), made);
+    count += put_jamo(ducet, JAMO_VOWEL + syllable / HANGUL_FINALS % HANGUL_VOWELS, made + count);
+    return final == 0 ? count : count + put_jamo(ducet, JAMO_FINAL + final, made + count);
 }
 
 /* --- language tailorings --- */

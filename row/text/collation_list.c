@@ -51,13 +51,17 @@ static const uint8_t latin1_swedish_ci_weights[256] = {
 #undef WEIGHTS
 
 #define OF_BYTES(extra)   .order = COLLATION_ORDER_BYTES
-#define OF_GENERAL(extra) .order = COLLATION_ORDER_GENERAL
+#define OF_GENERAL(extra) .order = COLLATION_ORDER_GENERAL, .general = GENERAL_##extra
 #define OF_TABLE8(extra)  .order = COLLATION_ORDER_TABLE8, .table8 = extra
 #define OF_DUCET(extra)   .order = COLLATION_ORDER_DUCET, .ducet = &ducet_13, .tailoring = extra
 #define OF_DUCET4(extra)  .order = COLLATION_ORDER_DUCET, .ducet = &ducet_4, .tailoring = extra
 #define OF_DUCET5(extra)  .order = COLLATION_ORDER_DUCET, .ducet = &ducet_5, .tailoring = extra
-#define OF_REORDERED(language)                                                                     \
-    .order = COLLATION_ORDER_DUCET, .ducet = &ducet_##language, .tailoring = &tailoring_##language
+#define OF_DUCET9(extra)  .order = COLLATION_ORDER_DUCET, TAILORED extra
+
+#define TAILORED(table, changes) .ducet = &ducet_##table, .tailoring = changes
+#define REVISED(number, level_count, text, old, table, changes)                                    \
+    C(number, UTF8MB4, DUCET, level_count, 0, 0, 0, text, old)                                     \
+    C(10##number, UTF8MB4, DUCET9, level_count, 0, 0, 0, text, (table, changes))
 #define OF_CODES(extra) .order = COLLATION_ORDER_CODES, .codes = CODES_##extra
 #define C(number, set, how, level_count, pad, standard, binary, text, extra)                       \
     {.id = number,                                                                                 \
@@ -113,8 +117,21 @@ const struct collation *collation_find_name(struct slice name) {
 }
 
 uint8_t collation_format_level(const struct collation *collation) {
-    const bool is_reordered = collation->ducet == &ducet_ja || collation->ducet == &ducet_zh;
-    return is_reordered ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL;
+    const bool is_new = collation->id > COLLATION_REVISED || collation->general != GENERAL_UPPER ||
+                        (collation->ducet != NULL && collation->ducet->version == 9);
+    return is_new ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL;
+}
+
+uint16_t collation_newest(uint16_t id, uint8_t format_level) {
+    const struct collation *revised = collation_find(COLLATION_REVISED + (uint32_t)id);
+    return revised != NULL && format_level >= FORMAT_LEVEL_0_10 ? revised->id : id;
+}
+
+const char *collation_refusal(const struct collation *collation, uint8_t format_level) {
+    if (collation->tailoring == &tailoring_cs && collation->charset != CHARSET_UTF8MB4)
+        return "the _czech_cs collations; use utf8mb4_cs_0900_as_cs";
+    if (collation_format_level(collation) <= format_level) return NULL;
+    return "this collation before the upgrade is finished";
 }
 
 const struct collation *collation_at(size_t index) {

@@ -23,26 +23,27 @@ struct weight_code {
 };
 /* The two codes for weights of one byte differ only in `ascii` and `characters`. The minor levels
  * are those of accents and case. */
-extern const struct weight_code general_code, byte_code, folded_byte_code, minor_level_code;
+extern const struct weight_code general_code, lower_code, byte_code, folded_byte_code,
+    minor_level_code;
 
 #define DUCET_NONE UINT32_MAX
 /* Flags a weight table entry for a character with several collation elements. The other bits are
  * (index in `expansions`) << 6 | count. */
-#define DUCET_EXPANSION 0x40000000u
+#define DUCET_EXPANSION 0x80000000u
 /* One version of the DUCET, the default weight table of the Unicode Collation Algorithm. */
 struct ducet {
-    const uint16_t *index; /* maps code point >> 8 to a page; 0x1100 entries */
+    const uint16_t *index; /* maps code point >> 8 to a page; 0x2000 entries */
     const uint32_t (*pages)[256];
     const uint32_t *expansions;
     const uint16_t *ascii; /* the primary weights of the 128 ASCII characters; 0 if ignorable */
     const struct weight_code *code; /* for the primary weights */
     uint8_t version;
-    /* This is subtracted from the first implicit weight of a Chinese character, in a table that
-     * moves these characters before other scripts. */
-    uint16_t han_shift;
+    uint16_t implicit[256]; /* the table's own numbers for the implicit weights from 0xfb00 on */
+    uint16_t shown_tertiaries[64]; /* for WEIGHT_STRING, because Danish ones exceed six bits */
 };
-extern const struct ducet ducet_4, ducet_5, ducet_13, ducet_ja, ducet_zh;
-extern const uint16_t general_index[0x100];
+extern const struct ducet ducet_4, ducet_5, ducet_9, ducet_13, ducet_da, ducet_hr, ducet_ja,
+    ducet_ru, ducet_zh;
+extern const uint16_t general_index[0x300]; /* 0x100 entries for each enum collation_general */
 extern const uint16_t general_pages[][256];
 /* With pinyin_pages, this maps a Chinese character to its 1-based position in pinyin order. */
 extern const uint16_t pinyin_index[0x100];
@@ -57,15 +58,17 @@ struct tailored {
 struct tailoring {
     const struct tailored *entries; /* sorted by first character, then longest first */
     uint32_t count;
-    uint64_t ascii[2];   /* a bitmap of the ASCII characters that begin an entry */
-    bool keeps_prefixes; /* Each contraction changes only the weights of its last character. */
+    uint64_t ascii[2]; /* a bitmap of the ASCII characters that begin an entry */
 };
 /* The languages' changes (tailorings) to the default Unicode weight table, DUCET 13. */
 extern const struct tailoring tailoring_cs, tailoring_da, tailoring_de_pb, tailoring_eo,
     tailoring_es, tailoring_es_trad, tailoring_et, tailoring_hr, tailoring_hu, tailoring_is,
     tailoring_la, tailoring_lt, tailoring_lv, tailoring_nb, tailoring_nn, tailoring_pl,
-    tailoring_ro, tailoring_sk, tailoring_sl, tailoring_sv, tailoring_tr, tailoring_vi,
-    tailoring_ja, tailoring_zh;
+    tailoring_ro, tailoring_sk, tailoring_sl, tailoring_sv, tailoring_tr, tailoring_vi;
+/* The tailorings of DUCET 9. */
+extern const struct tailoring cldr_cs, cldr_da, cldr_de_pb, cldr_eo, cldr_es, cldr_es_trad, cldr_et,
+    cldr_hr, cldr_hu, cldr_is, cldr_ja, cldr_la, cldr_lt, cldr_lv, cldr_nb, cldr_pl, cldr_ro,
+    cldr_sk, cldr_sl, cldr_sv, cldr_tr, cldr_vi, cldr_zh;
 /* The languages' changes (tailorings) to the old Unicode weight table, DUCET 4. */
 extern const struct tailoring old_croatian, old_czech, old_danish, old_esperanto, old_estonian,
     old_german2, old_hungarian, old_icelandic, old_latvian, old_lithuanian, old_persian, old_polish,
@@ -83,10 +86,10 @@ extern const uint32_t tailored_elements[];
 uint32_t kana_weight(uint32_t code_point);
 
 /* Returns the weight of a collation element at level 1, 2 or 3. An element is packed as primary <<
- * 14 | secondary << 5 | tertiary. */
+ * 15 | secondary << 6 | tertiary. */
 static inline uint32_t element_weight(uint32_t element, uint32_t level) {
-    if (level == 1) return element >> 14;
-    return level == 2 ? element >> 5 & 0x1ff : element & 0x1f;
+    if (level == 1) return element >> 15;
+    return level == 2 ? element >> 6 & 0x1ff : element & 0x3f;
 }
 /* Returns the table entry of a code point: a single collation element, DUCET_NONE, or a
  * DUCET_EXPANSION reference. */
@@ -104,8 +107,9 @@ static inline uint32_t ducet_first_weight(const struct ducet *ducet, uint32_t co
 
 /* --- collation elements (collation_elements.c) --- */
 
+#define ELEMENTS_MADE_MAX 6 /* a Hangul syllable in Japanese */
 /* Finds the collation elements of a single character, ignoring contractions, and returns their
- * count. *elements_out points into a table or to `made`, which must have space for 4 elements. */
+ * count. *elements_out points into a table or to `made`, which has ELEMENTS_MADE_MAX places. */
 uint32_t char_elements(const struct collation *collation, uint32_t code_point, uint32_t *made,
                        const uint32_t **elements_out);
 /* Works like char_elements, but ignores language tailorings. */
@@ -123,9 +127,10 @@ uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point);
 uint32_t tailored_find(const struct collation *collation, uint32_t code_point, const uint8_t **at,
                        const uint8_t *end, const uint32_t **elements_out);
 
-static inline uint32_t general_weight(uint32_t code_point) {
+static inline uint32_t general_weight(const struct collation *collation, uint32_t code_point) {
     if (code_point > 0xffff) return 0xfffd;
-    return (code_point + general_pages[general_index[code_point >> 8]][code_point & 0xff]) & 0xffff;
+    const uint16_t page = general_index[(uint32_t)collation->general << 8 | code_point >> 8];
+    return (code_point + general_pages[page][code_point & 0xff]) & 0xffff;
 }
 
 /* code_weights (collation_codes.c) writes the one-byte weights of a character under a
@@ -173,12 +178,16 @@ static inline bool charset_is_utf8(uint8_t charset) {
  * undefined byte. The pointer is NULL for all other sets. */
 extern const uint16_t *const charset_high[CHARSET_COUNT];
 
+/* Works like code_point_at, but also decodes the numbers above U+10FFFF (charset_codes.c). */
+uint32_t extended_point_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out);
+
 /* Works like code_point_at for any character set. In the binary set, each byte is its own code
  * point. */
 static inline uint32_t char_at(uint8_t charset, const uint8_t *at, const uint8_t *end,
                                uint32_t *size_out) {
     *size_out = 1;
     if (*at < 0x80) return *at;
+    if (charset == CHARSET_GB18030 && *at >= 0xf4) return extended_point_at(at, end, size_out);
     if (charset_is_utf8(charset)) return code_point_at(at, end, size_out);
     if (charset_high[charset] == NULL) return charset == CHARSET_ASCII ? CODE_POINT_STRAY : *at;
     uint32_t code_point = charset_high[charset][*at - 0x80];
@@ -198,7 +207,8 @@ static inline const struct weight_code *sort_key_code(const struct collation *co
                                                       uint32_t level) {
     if (level > 1) return &minor_level_code;
     if (collation->order == COLLATION_ORDER_DUCET) return collation->ducet->code;
-    if (collation->order == COLLATION_ORDER_GENERAL) return &general_code;
+    if (collation->order == COLLATION_ORDER_GENERAL)
+        return collation->general == GENERAL_LOWER ? &lower_code : &general_code;
     return collation->order == COLLATION_ORDER_BYTES ? &byte_code : &folded_byte_code;
 }
 

@@ -8,24 +8,25 @@ of the Unicode Collation Algorithm. Without an argument, the script uses the cop
 Perl. It generates six kinds of tables:
 
   ducet_N    DUCET version N, with one 32-bit entry for each code point. An entry is either one
-             collation element, packed as primary << 14 | secondary << 5 | tertiary, or
+             collation element, packed as primary << 15 | secondary << 6 | tertiary, or
              DUCET_EXPANSION with the index and count of several. Contractions are left out. The C
              code computes implicit weights for code points without an entry. Versions 4 and 5 come
              from unicode_old.def and have only primary weights.
-  ducet_ja,  DUCET 13 with the scripts in the order of Japanese or Chinese (script reordering, Unicode
-  ducet_zh   Technical Standard #35), and with one weight for each common Chinese character.
+  ducet_9,   The tables of unicode_9.def. A language has its own if it reorders scripts or puts upper
+  ducet_ru.. case first (Unicode Technical Standard #35).
   general    The weights of the *_general_ci collations for the Basic Multilingual Plane. A weight
              is the character's upper-case base letter, stored as its difference from the code
              point. The base letters come from Unicode 3.2, which Python keeps frozen so that they
              are the same in every build. unicode_old.def lists the exceptions.
   tailoring  For each language, the characters and contractions (such as Czech "ch") that it orders
              differently. The tailorings of version 13 come from Perl's locale files. Those of
-             version 4, such as old_polish, come from unicode_old.def.
+             version 4, such as old_polish, come from unicode_old.def, and cldr_* from unicode_9.def.
   pinyin     The position of each Chinese character in pinyin order, from Perl's list.
   code       The bytes that stand for each weight in a sort key (struct weight_code).
 
 The tables that are indexed by code point have pages of 256 entries, and equal pages are shared.
 """
+import bisect
 import itertools
 import os
 import re
@@ -36,18 +37,19 @@ import unicodedata
 HERE = os.path.dirname(os.path.abspath(__file__))
 VERSION = "@version 13.0.0"
 NONE = 0xFFFFFFFF
-EXPANSION = 0x40000000
+EXPANSION = 0x80000000
 UCD = unicodedata.ucd_3_2_0
 PRINTABLE = range(0x20, 0x7F)
 # A character without an entry, such as a Chinese one, has two implicit weights. These first ones get
 # one byte in a sort key, which makes up for the three bytes of the second.
 IMPLICIT_FIRST = [0xFB40, 0xFB41, 0xFB80, 0xFB84, 0xFB85, *range(0xFBC0, 0xFBC6), 0xFFFD]
-HAN_FIRST = range(0xFB40, 0xFB87)  # the first implicit weights of Chinese characters
+IMPLICIT = range(0xFB00, 0xFC00)  # all first implicit weights
 # The weights of *_general_ci that get at most two bytes: alphabets, symbols and kana, the common
 # Chinese characters, Hangul, and the full-width forms.
 GENERAL_COMMON = [range(0x1400), range(0x1700, 0x1800), range(0x1E00, 0x3400), range(0x4E00, 0xA000),
                   range(0xAC00, 0xD800), range(0xFF00, 0x10000)]
-
+LEVELS = ["primaries", "secondaries", "tertiaries"]
+DANISH_TERTIARIES = [0, *range(0x102, 0x113), 0x11D, 0x121, 0x124, 0x202, 0x223, *range(0x302, 0x325)]
 
 # Maps each tailoring's name to Perl's locale file. Latin is not taken from Perl: as in MySQL, its
 # tailoring makes J equal to I and V equal to U.
@@ -131,8 +133,8 @@ def add_old(section, points, count, weights, step):
 
 def pack(element):
     primary, secondary, tertiary = element
-    assert primary < 1 << 16 and secondary < 1 << 9 and tertiary < 1 << 5
-    return primary << 14 | secondary << 5 | tertiary
+    assert primary < 1 << 16 and secondary < 1 << 9 and tertiary < 1 << 6
+    return primary << 15 | secondary << 6 | tertiary
 
 
 def pages_of(count, page_of):
@@ -204,8 +206,7 @@ def print_small_codes():
     print_code("minor_level", 512, {}, range(250), [range(512)])
 
 
-def print_ducet(name, version, entries, common=None, han_shift=0):
-    """Prints a struct ducet. The weights in the ranges `common` get at most two bytes in a sort key."""
+def print_ducet(name, version, entries, implicit=IMPLICIT, tertiaries=range(64)):
     expansions = []
     packed = {}
     for point, elements in sorted(entries.items()):
@@ -215,14 +216,17 @@ def print_ducet(name, version, entries, common=None, han_shift=0):
             packed[point] = EXPANSION | len(expansions) << 6 | len(elements)
             expansions.extend(pack(element) for element in elements)
     assert len(expansions) < 1 << 24
-    index, pages = pages_of(0x1100, lambda n: [packed.get(n << 8 | i, NONE) for i in range(256)])
+    used = {point >> 8 for point in packed}
+    index, pages = pages_of(0x2000, lambda n: [packed.get(n << 8 | i, NONE) for i in range(256)] if n in used else [NONE] * 256)
     print_pages(name, "uint32_t", index, pages, "0x%x")
     print_array(f"uint32_t {name}_expansions[{len(expansions)}]", expansions, "0x%x")
-    print_array(f"uint16_t {name}_ascii[128]", [packed[i] >> 14 for i in range(128)], "0x%x")
+    print_array(f"uint16_t {name}_ascii[128]", [packed[i] >> 15 for i in range(128)], "0x%x")
     explicit_end = 1 + max(element[0] for elements in entries.values() for element in elements if element[0] < 0x8000)
-    singles = [weight - han_shift * (weight in HAN_FIRST) for weight in IMPLICIT_FIRST]
-    print_code(name, 0x10000, {point: packed[point] >> 14 for point in PRINTABLE}, singles, common or [range(explicit_end)])
-    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, &{name}_code, {version}, {han_shift}}};\n")
+    singles = [0xFB86] if name == "ducet_ja" else IMPLICIT_FIRST  # In Japanese, this precedes foreign letters.
+    common = range(explicit_end + 0x20 * (version == 9))  # Tailored letters add a weight from just above the others.
+    print_code(name, 0x10000, {point: packed[point] >> 15 for point in PRINTABLE}, singles, [] if name == "ducet_zh" else [common])
+    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, &{name}_code, {version},")
+    print(f"    {{{', '.join(map(str, implicit))}}},\n    {{{', '.join(map(str, tertiaries))}}}}};\n")
 
 
 def print_tailoring(name, entries, expansions):
@@ -239,8 +243,7 @@ def print_tailoring(name, entries, expansions):
         print("    {{" + ", ".join(hex(point) for point in points) + f"}}, {place}}},")
     print("};")
     low, high = ascii_starts & (1 << 64) - 1, ascii_starts >> 64
-    keeps_prefixes = int(name == "tailoring_ja")
-    print(f"const struct tailoring {name} = {{{name}_entries, {len(entries)}, {{{low:#x}, {high:#x}}}, {keeps_prefixes}}};\n")
+    print(f"const struct tailoring {name} = {{{name}_entries, {len(entries)}, {{{low:#x}, {high:#x}}}}};\n")
 
 
 def read_han(path):
@@ -249,80 +252,75 @@ def read_han(path):
         return lines.read().partition("__DATA__")[2].partition("__END__")[0].split()
 
 
-def print_reordered(name, keys, scripts, letters):
-    """Prints the DUCET `keys` with new primary weights, and returns {string: elements}.
-
-    The new order is: the ranges of weights in `scripts`, the strings in `letters`, the remaining
-    Chinese characters, and the remaining scripts.
-    """
-    leading = [weight for script in scripts for weight in script]
-    order = dict.fromkeys([*leading, *letters, *HAN_FIRST, *range(0x8000)])
-    places = {key: place for place, key in enumerate(order)}
-
-    def moved(elements):
-        rest = iter(elements)
-        for primary, *minor in rest:
-            second = next(rest) if primary in HAN_FIRST else None
-            # Japanese keeps the compatibility forms of a kanji apart from it, as MySQL does.
-            letter = second and name != "ducet_ja" and chr((primary & 0x3F) << 15 | second[0] & 0x7FFF)
-            place = letter and places.get(letter)
-            yield (place or places.get(primary, primary), *minor)
-            if second and not place:
-                yield second
-
-    entries = {chr(point): list(moved(elements)) for point, elements in keys.items()}
-    entries.update({letter: [(places[letter], 0x20, 2)] for letter in letters})
-    common = range(entries["0"][0][0], places[HAN_FIRST.start])
-    print_ducet(name, 13, {ord(text): elements for text, elements in entries.items() if len(text) == 1},
-                [common], HAN_FIRST.start - common.stop)
-    return entries
+def numbers_of(text):
+    return tuple(int(number, 16) for number in re.findall("[0-9a-f]+", text))
 
 
-def japanese_equals():
-    """Yields the pairs of code points that differ only in width, or as katakana and hiragana."""
-    for first, last in "\u3000\u3000", "ァヶ", "ヽヾ", "\u3131\u3164", "！～", "｡､", "ｦｯ", "ｱﾝ", "\uffa0\uffee":
-        for point in range(ord(first), ord(last) + 1):
-            other = UCD.normalize("NFKC", chr(point))[0]
-            if UCD.category(other) != "Cn":
-                yield point, ord(other) - 0x60 * ("ァ" <= other <= "ヾ")
+def joined(*parts):
+    return tuple(sum(level, ()) for level in zip(*parts))
 
 
-def print_japanese(directory, keys):
-    """Prints ducet_ja. Returns the contractions, in which a mark repeats the kana before it, or its vowel."""
-    locale = read_locale(f"{directory}/Locale/ja.pl")
-    keys = {**keys, **{point: keys[other] for point, other in japanese_equals()}}
-    for point in range(ord("ヷ"), ord("ヺ") + 1):  # These voiced katakana have no hiragana.
-        keys[point] = [keys[ord(part)][0] for part in UCD.normalize("NFD", chr(point))]
-    greek, kana, bopomofo = (keys[ord(letter)][0][0] for letter in "αあㄅ")
-    kanji = [chr(int(name, 16)) for name in read_han(f"{directory}/CJK/JISX0208.pm")]
-    entries = print_reordered("ducet_ja", keys, [range(greek), range(kana, bopomofo)], kanji)
-    # LIKE compares single characters, so its index range needs equal characters to contract alike.
-    alike, contractions = {}, {}
-    for point, elements in keys.items():
-        alike.setdefault(tuple(elements), []).append(point)
-    for points, elements in locale:
-        if len(points) == 2 and chr(points[1]) in "ーゝヽゞヾ":
-            # At the third level, the order is: length mark, small kana (0xD), iteration mark, kana.
-            voicing = keys[points[1]][1:]
-            mark = (elements[-1 - len(voicing)][0] - kana + greek, 0x20, 0xC if chr(points[1]) == "ー" else 0xD)
-            for pair in itertools.product(*(alike[tuple(keys[point])] for point in points)):
-                contractions[pair] = [*entries[chr(pair[0])], mark, (0, 0, 0x1F), *voicing]
-    return contractions.items()
+def renumbered(weights, moves):
+    for before, weight in zip((0, *weights), weights):
+        if before not in IMPLICIT:  # The second implicit weight is part of a code point.
+            start, target = moves[bisect.bisect(moves, (weight + 1,)) - 1]
+            weight += target - start
+        yield from divmod(weight, 0x10000) if weight > 0xFFFF else [weight]
 
 
-def print_chinese(directory, keys):
-    """Prints ducet_zh. Returns the contractions, which are words that change a character's reading."""
-    with open(f"{HERE}/pinyin.def", encoding="utf-8") as lines:
-        chains = {chain[0]: chain.split("<") for line in lines if line[0] != "#" for chain in line.split()}
-    moved = {letter for chain in chains.values() for letter in chain[1:]}
-    listed = [chr(int(name, 16)) for name in read_han(f"{directory}/CJK/Pinyin.pm") if "-" not in name]
-    letters = [letter for first in listed if first not in moved for letter in chains.get(first, [first])]
-    tones = {points[0]: elements for points, elements in read_locale(f"{directory}/Locale/zh_pin.pl")
-             if len(points) == 1 and points[0] < 0x2000 and chr(points[0]) not in "êÊ"}
-    keys = {**keys, **tones}
-    entries = print_reordered("ducet_zh", keys, [range(keys[ord("a")][0][0])], letters)
-    alike = lambda letter: [ord(text) for text in entries if entries[text] == entries[letter]]
-    return [(pair, entries[word]) for word in letters if len(word) > 1 for pair in itertools.product(*map(alike, word))]
+def apply_item(table, rule, item):
+    names, _, weights = item.partition(":")
+    weights = tuple(map(numbers_of, weights.split(",")))
+    if rule == "weights":
+        table.update({"".join(map(chr, numbers_of(name))): weights for name in names.split("/")})
+    elif rule == "marks":
+        table.update({kana + name[-1]: joined(table[kana], weights) for name in names.split("/") for kana in name[:-1]})
+    else:
+        first, count = (*numbers_of(names), 1)[:2]
+        for letter in map(chr, range(first, first + count)):
+            if rule == "absent":
+                del table[letter]
+            elif rule == "variants":
+                table[letter] = joined(*map(table.get, unicodedata.normalize("NFKC", letter).lower()), ((), (), (0x21,)))
+            else:
+                table[letter] = joined(*(table[chr(part)] for part in numbers_of(unicodedata.decomposition(letter).split(">")[-1].lower())))
+
+
+def apply_rule(table, directory, rule, *items):
+    """Applies a rule of unicode_9.def to {string: (primaries, secondaries, tertiaries)}."""
+    if rule in LEVELS:
+        level, moves = LEVELS.index(rule), [(0, 0), *map(numbers_of, items)]
+        for text, weights in table.items():
+            table[text] = (*weights[:level], tuple(renumbered(weights[level], moves)), *weights[level + 1:])
+    elif rule in ("letters", "kanji"):
+        letters = "".join(items[1:]) or [chr(int(name, 16)) for name in read_han(f"{directory}/CJK/JISX0208.pm")]
+        table.update({letter: ((weight,), (0x20,), (2,)) for weight, letter in enumerate(letters, int(items[0], 16))})
+    else:
+        for item in items:
+            apply_item(table, rule, item)
+
+
+def print_version_9(directory, keys, expansions):
+    tables = {"13": {chr(point): tuple(tuple(filter(None, level)) for level in zip(*elements)) for point, elements in keys.items()}}
+    tables["13"].update({first: ((first,), (), ()) for first in IMPLICIT})  # These are renumbered too.
+    with open(f"{HERE}/unicode_9.def", encoding="utf-8") as lines:
+        sections = lines.read().replace("\n ", " ").split("\n\n")[1:]
+    for (kind, name, base), *rules in (map(str.split, section.splitlines()) for section in sections):
+        table = dict(tables[base])
+        for rule in rules:
+            apply_rule(table, directory, *rule)
+        tertiaries = DANISH_TERTIARIES if name == "da" else range(64)
+
+        def elements(text):
+            return list(itertools.zip_longest(*table[text][:2], map(tertiaries.index, table[text][2]), fillvalue=0)) or [(0, 0, 0)]
+
+        if kind == "language":
+            changed = [text for text in table if table[text] != tables[base].get(text)]
+            print_tailoring(f"cldr_{name}", [(list(map(ord, text)), elements(text)) for text in changed], expansions)
+        else:
+            tables[name] = table
+            entries = {ord(text): elements(text) for text in table if isinstance(text, str)}
+            print_ducet(f"ducet_{name}", 9, entries, [table[first][0][0] for first in IMPLICIT], tertiaries)
 
 
 def print_tailorings(directory, keys, old):
@@ -332,8 +330,7 @@ def print_tailorings(directory, keys, old):
     for name, entries in sorted(old.items()):
         print_tailoring(f"old_{name}", entries, expansions)
     print_tailoring("tailoring_la", [([ord(letter)], keys[ord(other)]) for letter, other in LATIN.items()], expansions)
-    print_tailoring("tailoring_ja", print_japanese(directory, keys), expansions)
-    print_tailoring("tailoring_zh", print_chinese(directory, keys), expansions)
+    print_version_9(directory, keys, expansions)
     print_array(f"uint32_t tailored_elements[{len(expansions)}]", expansions, "0x%x")
 
 
@@ -361,9 +358,13 @@ def print_general(exceptions):
     weights = [general_weight(point) for point in range(0x10000)]
     for point, elements in exceptions.items():
         weights[point] = elements[0][0]
-    print_code("general", 0x10000, {point: weights[point] for point in PRINTABLE}, [], GENERAL_COMMON)
+    lower = [ord(chr(point).lower()[0]) for point in range(0x10000)]
+    lower = [other if weights[point] == weights[other] or 0x2126 <= point <= 0x212B else point for point, other in enumerate(lower)]
+    for name, table in ("general", weights), ("lower", lower):
+        print_code(name, 0x10000, {point: table[point] for point in PRINTABLE}, [], GENERAL_COMMON)
+    weights += [*weights[:0xDF], 0xDF, *weights[0xE0:], *lower]  # enum collation_general
     weights = [(weight - point) & 0xFFFF for point, weight in enumerate(weights)]
-    index, pages = pages_of(0x100, lambda n: weights[n << 8:(n + 1) << 8])
+    index, pages = pages_of(0x300, lambda n: weights[n << 8:(n + 1) << 8])
     print_pages("general", "uint16_t", index, pages, "0x%x")
 
 

@@ -51,7 +51,7 @@ static inline bool first_weights_differ(const struct collation *collation, uint3
 }
 
 static bool ducet_equal(const struct collation *collation, uint32_t a, uint32_t b) {
-    uint32_t made_a[4], made_b[4];
+    uint32_t made_a[ELEMENTS_MADE_MAX], made_b[ELEMENTS_MADE_MAX];
     const uint32_t *x, *y;
     uint32_t x_count = char_elements(collation, a, made_a, &x);
     uint32_t y_count = char_elements(collation, b, made_b, &y);
@@ -82,7 +82,8 @@ __attribute__((noinline)) static bool weights_equal(const struct like *like, uin
     case COLLATION_ORDER_BYTES: return false;
     case COLLATION_ORDER_TABLE8:
         return like->collation->table8[a & 0xff] == like->collation->table8[b & 0xff];
-    case COLLATION_ORDER_GENERAL: return general_weight(a) == general_weight(b);
+    case COLLATION_ORDER_GENERAL:
+        return general_weight(like->collation, a) == general_weight(like->collation, b);
     case COLLATION_ORDER_DUCET:
         return !first_weights_differ(like->collation, a, b) && ducet_equal(like->collation, a, b);
     case COLLATION_ORDER_CODES: return code_equal(like->collation, a, b);

@@ -10,29 +10,10 @@
 #define FNV_BASIS UINT64_C(0xcbf29ce484222325)
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
-/* The printable ASCII characters in their order, and their primary weights in DUCET 9. */
-static const char ascii_order[] =
-    " _-,;:!?.'\"()[]{}@*/\\&#%`^+<=>|~$0123456789abcdefghijklmnopqrstuvwxyz";
-static const uint16_t ascii_weights[sizeof ascii_order - 1] = {
-    0x0209, 0x020b, 0x020d, 0x0222, 0x0234, 0x0239, 0x0260, 0x0266, 0x0277, 0x0305, 0x030c, 0x0317,
-    0x0318, 0x0319, 0x031a, 0x031b, 0x031c, 0x038e, 0x038f, 0x0394, 0x0395, 0x0396, 0x0398, 0x0399,
-    0x0482, 0x0485, 0x0616, 0x061a, 0x061b, 0x061c, 0x061e, 0x0620, 0x1c12, 0x1c3d, 0x1c3e, 0x1c3f,
-    0x1c40, 0x1c41, 0x1c42, 0x1c43, 0x1c44, 0x1c45, 0x1c46, 0x1c47, 0x1c60, 0x1c7a, 0x1c8f, 0x1caa,
-    0x1ce5, 0x1cf4, 0x1d18, 0x1d32, 0x1d4c, 0x1d65, 0x1d77, 0x1daa, 0x1db9, 0x1ddd, 0x1e0c, 0x1e21,
-    0x1e33, 0x1e71, 0x1e95, 0x1eb5, 0x1ee3, 0x1ef5, 0x1eff, 0x1f0b, 0x1f21};
-
-/* Translates the weight of such a character into DUCET 9, and returns any other unchanged. */
+/* Translates the weight of a printable ASCII character into DUCET 9, and no other weight. */
 static uint16_t weight_in_mysql(const struct ducet *ducet, uint16_t weight) {
-    for (size_t low = 0, high = ARRAY_COUNT(ascii_weights); low < high;) {
-        const size_t middle = (low + high) / 2;
-        const uint16_t own = ducet->ascii[(uint8_t)ascii_order[middle]];
-        if (own == weight) return ascii_weights[middle];
-        if (own < weight)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return weight;
+    const uint8_t character = ducet->code->characters[ducet->code->leads[weight]];
+    return character == 0 || ducet->version == 9 ? weight : ducet_9.ascii[character];
 }
 
 /* A weight of 0 separates the levels. */
@@ -48,7 +29,7 @@ static void add_levels(struct mysql_hash *hash, const struct collation *collatio
         hash->sum *= FNV_PRIME;
     }
     for (size_t i = count; i < padded_bytes; i++)
-        hash->sum = (hash->sum ^ ascii_weights[0]) * FNV_PRIME;
+        hash->sum = (hash->sum ^ ducet_9.ascii[' ']) * FNV_PRIME;
 }
 
 static void add_weight(struct mysql_hash *hash, const struct collation *collation,

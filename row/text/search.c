@@ -32,7 +32,7 @@ static void sum_add(struct rolling_hash *sums, uint32_t level, uint32_t weight, 
 
 static void sums_add_elements(struct rolling_hash *sums, const struct collation *collation,
                               uint32_t code_point) {
-    uint32_t made[4];
+    uint32_t made[ELEMENTS_MADE_MAX];
     const uint32_t *elements;
     uint32_t count = char_elements(collation, code_point, made, &elements);
     uint32_t pad = collation->pad_space ? collation->ducet->ascii[' '] : 0;
@@ -60,7 +60,9 @@ uint32_t rolling_hash_add(struct rolling_hash *sums, const struct collation *col
     switch ((enum collation_order)collation->order) {
     case COLLATION_ORDER_BYTES: sum_add(sums, 0, code_point, pad); break;
     case COLLATION_ORDER_TABLE8: sum_add(sums, 0, collation->table8[*at], pad); break;
-    case COLLATION_ORDER_GENERAL: sum_add(sums, 0, general_weight(code_point), pad); break;
+    case COLLATION_ORDER_GENERAL:
+        sum_add(sums, 0, general_weight(collation, code_point), pad);
+        break;
     case COLLATION_ORDER_DUCET:
         if (code_point < 0x80 && collation->levels == 1 && collation->tailoring == NULL &&
             collation->ducet->ascii[code_point] != 0)

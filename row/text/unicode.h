@@ -11,9 +11,11 @@
 
 #include "base/bytes.h"
 
+#define UNICODE_VERSION 1500 /* 100 times the major number, plus the minor one */
+
 /* These return the character in the other case, or the character itself if it has no such form. */
-uint32_t unicode_upper(uint32_t code_point);
-uint32_t unicode_lower(uint32_t code_point);
+uint32_t unicode_upper(uint32_t code_point, int version);
+uint32_t unicode_lower(uint32_t code_point, int version);
 /* Compares two names in UTF-8 as MySQL compares those of columns: accents count, and case does
  * not. */
 bool unicode_equal_nocase(struct slice a, struct slice b);

@@ -208,9 +208,15 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
         enum status status = charset_convert_yielding(from, to, *out, work, out);
         CHECK(status == STATUS_OK);
     } else if (from != to && from != CHARSET_BINARY) {
+        /* A literal from a utf8mb3 connection has not been checked for longer characters. */
+        const bool is_valid =
+            from != CHARSET_UTF8MB3 ||
+            charset_convert_yielding(CHARSET_BINARY, from, *out, work, out) == STATUS_OK;
         enum status status = charset_convert_yielding(from, to, *out, work, out);
-        return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
+        return status == STATUS_OK && is_valid ? STATUS_OK : STATUS_INVALID;
     }
+    /* Release 0.9 cannot read the codes of gb18030 that Unicode lacks. */
+    if (to == CHARSET_GB18030 && c->type->collation < COLLATION_REVISED) to = CHARSET_UTF8MB4;
     /* The bytes need no conversion. Keep them up to the first ill-formed one. */
     size_t valid = charset_check_yielding(to, *out, work.waiter);
     bool is_text = valid == out->size;

@@ -48,7 +48,7 @@ struct reply_column result_definition(const struct result_column *column) {
         .name = column->name,
         .name_original = column->original_name,
         .length = column_type_display_length(type, bytes_per_char),
-        .collation_id = is_text ? type->collation : COLLATION_BINARY,
+        .collation_id = is_text ? collation_mysql_id(type->collation) : COLLATION_BINARY,
         .flags = definition_flags(column),
         .type = (uint8_t)column_type_mysql(type),
         .decimals = column_type_decimals(type),

@@ -441,7 +441,7 @@ static enum status charset_of(struct binder *binder, struct slice name, uint16_t
         return diagnostics_error(binder->diagnostics, ER_UNKNOWN_CHARACTER_SET,
                                  bind_text(binder, name));
     }
-    *collation_out = charset->collation_default;
+    *collation_out = collation_newest(charset->collation_default, binder->input->format_level);
     return STATUS_OK;
 }
 

@@ -82,10 +82,8 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     if (value->type.kind == COLUMN_JSON &&
         (target == COLUMN_BIT || (target == COLUMN_YEAR && value->kind != EXPR_COLUMN)))
         return coerce_text(binder->arena, value, COLLATION_UTF8MB4_BIN);
-    if ((target == COLUMN_ENUM || target == COLUMN_SET) && coerce_is_bit_literal(value)) {
-        const struct column_type bytes = coerce_text_type(sizeof(uint64_t), COLLATION_BINARY);
-        return coerce_cast(binder->arena, value, &bytes);
-    }
+    if ((target == COLUMN_ENUM || target == COLUMN_SET) && coerce_is_bit_literal(value))
+        return coerce_text(binder->arena, value, COLLATION_BINARY); /* It spells a member. */
     if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
     const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
                              real = column_type_double();

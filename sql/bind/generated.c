@@ -290,6 +290,8 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
     for (uint32_t i = 0; i < table->column_count && expr->arg_count > 0; i++) {
         const struct column_definition *column = &definition->columns[i];
         if ((column->options & COLUMN_GENERATED) == 0 || !is_indexed(definition, i)) continue;
+        /* A column of release 0.9 compares by the earlier version of its collation. */
+        if (column->type.collation + COLLATION_REVISED == expr->collation) continue;
         const bool is_searched = value != NULL && has_usable_index(table, i) &&
                                  (binder->scope->clause == CLAUSE_ORDER ||
                                   suits_predicate(binder, &column->type, expr, value));

@@ -6,6 +6,7 @@
  * compared byte by byte. Those that it lacks may be in the schemas of built_in.h.
  */
 #include "sql/catalog/catalog.h"
+#include "cluster/cluster.h"
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -238,6 +239,7 @@ struct bind_input catalog_bind_input(const struct catalog *catalog, struct arena
         .sql_mode = (uint32_t)session->settings->sql_mode,
         .inserted_id = session_auto_is_null_id(session),
         .connection_collation = session->settings->connection_collation,
+        .format_level = cluster_format_level(session_cluster(session)),
         .quotient_places_more = (int8_t)(session->settings->division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = session->waiter};
 }

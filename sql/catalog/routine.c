@@ -37,9 +37,7 @@ bool routine_key_is_of(struct slice key, enum ast_routine_kind kind) {
 struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct slice name) {
     struct buffer key = buffer_of(arena);
     buffer_append_text(&key, prefixes[kind]);
-    buffer_append(&key, kind == AST_TRIGGER ? name
-                                            : collation_change_case(COLLATION_UTF8MB4_GENERAL_CI,
-                                                                    name, LETTER_LOWER, arena));
+    buffer_append(&key, kind == AST_TRIGGER ? name : charset_lower_name(name, arena));
     return buffer_slice(&key);
 }
 
@@ -233,7 +231,7 @@ static void put_type(struct buffer *out, const struct column_type *type) {
     if (!has_charset) return;
     const struct charset *charset = collation_charset(type->collation);
     buffer_printf(out, " CHARSET %s", charset->name);
-    if (charset->collation_default != type->collation)
+    if (charset->collation_default != collation_mysql_id(type->collation))
         buffer_printf(out, " COLLATE %s", collation_find(type->collation)->name);
 }
 

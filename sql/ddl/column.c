@@ -201,6 +201,8 @@ static void apply_session(struct session *session, const struct ast_column *ast,
     if (type->collation == COLLATION_DEFAULT && ast->type->charset.size > 0 &&
         ast->type->collation.size == 0)
         type->collation = settings_default_collation(session, CHARSET_UTF8MB4);
+    if (ast->type->charset.size + ast->type->collation.size > 0 || ast->type->is_binary)
+        type->collation = settings_newest_collation(session, type->collation);
     if (session->settings->has_old_timestamps && type->kind == COLUMN_TIMESTAMP &&
         ast->null == AST_NULL_UNSET)
         type->flags |= COLUMN_NOT_NULL;
@@ -226,18 +228,12 @@ enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place) {
                                                              : STATUS_OK;
 }
 
-/* docs/reference/mysql-compatibility.md says how the collations that begin so differ from MySQL's.
- */
+/* docs/reference/mysql-compatibility.md says how these collations differ from MySQL's. */
 bool ddl_sorts_unlike_mysql(const struct column_type *type) {
-    static const char *const names[] = {
-        "latin2_czech_cs",    "cp1250_czech_cs", "latin1_german2_ci", "gbk_chinese_ci",
-        "gb18030_chinese_ci", "tis620_thai_ci",  "utf8mb4_bg_",       "utf8mb4_da_",
-        "utf8mb4_hu_",        "utf8mb4_lv_",     "utf8mb4_mn_",       "utf8mb4_ru_",
-        "utf8mb4_sl_",        "utf8mb4_sv_"};
-    for (size_t i = 0; column_kind_is_text(type->kind) && i < ARRAY_COUNT(names); i++)
-        if (strncmp(collation_find(type->collation)->name, names[i], strlen(names[i])) == 0)
-            return true;
-    return false;
+    if (!column_kind_is_text(type->kind)) return false;
+    const struct collation *collation = collation_find(type->collation);
+    return collation->codes == CODES_PINYIN || collation_refusal(collation, UINT8_MAX) != NULL ||
+           collation_newest(collation->id, UINT8_MAX) != collation->id;
 }
 
 void ddl_warn_of_collation(struct ddl_table *table, const struct column_definition *column) {

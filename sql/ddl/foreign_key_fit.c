@@ -7,7 +7,7 @@
  *   (FOREIGN-KEY-FIT-1) The columns at both ends have the same type and signedness. They may differ
  *       in length, precision and scale, and CHAR fits VARCHAR. With foreign_key_checks = 0, the
  *       texts of an existing key may also differ in collation, so that a migration can convert one
- *       table after the other.
+ *       table after the other. The two versions of a collation always fit.
  *   (FOREIGN-KEY-FIT-2) The child has an index that begins with the key's columns. The parent has a
  *       unique key on exactly the referenced columns. With restrict_fk_on_non_standard_key = OFF,
  *       or if the foreign key has already done without one, any index that begins with them serves.
@@ -42,7 +42,7 @@ static bool types_fit(const struct ddl_table *table, const struct ends *ends,
     if (!column_kind_is_string(a->kind) || !column_kind_is_string(b->kind))
         return a->kind == b->kind &&
                (!column_kind_is_integer(a->kind) || ((a->flags ^ b->flags) & COLUMN_UNSIGNED) == 0);
-    if (a->collation == b->collation) return true;
+    if (collation_mysql_id(a->collation) == collation_mysql_id(b->collation)) return true;
     return (!ends->is_new || ddl_keeps_stale(table->session)) &&
            !table->session->settings->checks_foreign_keys && a->collation != COLLATION_BINARY &&
            b->collation != COLLATION_BINARY;
@@ -173,6 +173,9 @@ static bool keeps_members(const struct column_type *from, const struct column_ty
 static bool keeps_strings(const struct column_type *from, const struct column_type *to) {
     uint8_t before = collation_charset(from->collation)->id,
             after = collation_charset(to->collation)->id;
+    if (to->collation != from->collation &&
+        collation_mysql_id(to->collation) == collation_mysql_id(from->collation))
+        return false;
     if (from->kind != COLUMN_VARCHAR && from->kind != COLUMN_VARBINARY)
         return before == after && from->length == to->length;
     if (before != after && !(before == CHARSET_UTF8MB3 && after == CHARSET_UTF8MB4)) return false;

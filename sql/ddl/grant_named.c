@@ -141,8 +141,7 @@ static struct named_grant proxy_of(struct session *session, const struct ast_gra
     user_name(session, &ast->proxy, &grant.name, &grant.host);
     /* The empty name on the empty host stands for all accounts. */
     if (grant.name.size == 0) grant.host = ast->proxy.host;
-    grant.host = collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, grant.host, LETTER_LOWER,
-                                       session->frame->arena);
+    grant.host = charset_lower_name(grant.host, session->frame->arena);
     return grant;
 }
 

@@ -263,8 +263,7 @@ static enum status apply_roles(struct session *session, const struct ast_user *a
 static void name_account(struct session *session, const struct ast_account *ast,
                          struct account *account) {
     user_name(session, ast, &account->user, &account->host);
-    account->host = collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, account->host, LETTER_LOWER,
-                                          session->frame->arena);
+    account->host = charset_lower_name(account->host, session->frame->arena);
 }
 
 static enum status create_one(struct user_changes *changes, const struct ast_statement *statement,

@@ -18,9 +18,7 @@ struct changed_user {
 static struct slice key_of(const struct user_changes *changes, struct slice user,
                            struct slice host) {
     struct arena *arena = changes->session->frame->arena;
-    return account_object_name(
-        user, collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, host, LETTER_LOWER, arena),
-        arena);
+    return account_object_name(user, charset_lower_name(host, arena), arena);
 }
 
 static const struct account_list *stored_accounts(const struct user_changes *changes) {

@@ -72,6 +72,7 @@ static const char *column_text(struct execution *execution, const char *what,
 static size_t first_invalid_offset(uint8_t from, uint8_t to, struct slice text,
                                    struct arena *arena) {
     if (from == CHARSET_BINARY || from == to) return charset_check(to, text);
+    text.size = charset_check(from, text);
     size_t at = 0;
     while (at < text.size) {
         struct slice rest = slice_part(text, at, text.size), converted;
@@ -294,9 +295,11 @@ static bool is_long_foreign_text(const struct value *given, const struct column_
 /* A literal or a parameter is not checked on input, because a binary column takes any bytes. */
 static bool is_ill_formed(struct execution *execution, const struct value *given,
                           const struct column_type *type) {
-    return column_kind_is_text(type->kind) &&
-           charset_check_yielding(collation_charset(type->collation)->id, value_slice(given),
-                                  execution->eval->waiter) != given->size;
+    if (!column_kind_is_text(type->kind)) return false;
+    uint8_t charset = collation_charset(given->collation)->id;
+    if (charset == CHARSET_GB18030) charset = CHARSET_UTF8MB4; /* value_convert judges the rest. */
+    return charset_check_yielding(charset, value_slice(given), execution->eval->waiter) !=
+           given->size;
 }
 
 /* As in MySQL, a date such as February 31 is copied unless a mode against zero dates is set. */

@@ -137,8 +137,11 @@ static bool mix_equals(struct collation_mix *mix, const struct collation_mix *ne
 /* Combines the next operand's collation into `mix`. The lower coercibility wins (COERCE-1). Returns
  * false for an illegal mix of collations. */
 static bool mix_add(struct collation_mix *mix, const struct collation_mix *next) {
-    if (mix->collation == next->collation) {
+    if (collation_mysql_id(mix->collation) == collation_mysql_id(next->collation)) {
         if (next->coercibility < mix->coercibility) *mix = *next;
+        /* The older version wins a tie, so that a variable still finds rows by an old index. */
+        if (next->coercibility == mix->coercibility)
+            mix->collation = MIN(mix->collation, next->collation);
         return true;
     }
     if (mix->collation == COLLATION_BINARY || next->collation == COLLATION_BINARY) {

@@ -52,6 +52,7 @@ static void count_terms(struct match_query *query, struct slice list) {
  * or contractions it finds too many words, so the text must be checked again. */
 static bool prefix_is_exact(uint16_t collation) {
     const struct collation *found = collation_find(collation);
+    if (found->codes == CODES_THAI) return false;
     return found->order != COLLATION_ORDER_DUCET ||
            (found->levels == 1 && found->tailoring == NULL);
 }

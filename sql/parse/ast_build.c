@@ -65,8 +65,8 @@ void build_syntax_error(struct parser *p, const struct token *token) {
 
 void build_check_collation(struct parser *p, struct slice name) {
     const struct collation *found = p->format_level == 0 ? NULL : collation_find_name(name);
-    if (found != NULL && collation_format_level(found) > p->format_level)
-        build_mysql_error(p, ER_NOT_SUPPORTED_YET, "this collation before the upgrade is finished");
+    const char *refusal = found == NULL ? NULL : collation_refusal(found, p->format_level);
+    if (refusal != NULL) build_mysql_error(p, ER_NOT_SUPPORTED_YET, refusal);
 }
 
 void build_stack_error(struct parser *p) {

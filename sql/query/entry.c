@@ -120,7 +120,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
-    size_t size = query->key.size + database.size + 48 + 3 * (size_t)value_count;
+    size_t size = query->key.size + database.size + 49 + 3 * (size_t)value_count;
     if (query->parameter_types != NULL) size += TYPE_KEY_BYTES * (size_t)query->parameter_count;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
@@ -130,6 +130,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u64(&writer, session->settings->sql_mode);
     writer_u16(&writer, (uint16_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
+    writer_u8(&writer, cluster_format_level(session_cluster(session)));
     writer_u8(&writer, session->settings->division_scale);
     writer_u8(&writer, query->is_expression || query->has_targets);
     writer_u64(&writer, rules_off_of(session));
@@ -171,10 +172,11 @@ static enum status entry_parse(struct session *session, const struct query *quer
         return STATUS_OK;
     }
     uint32_t lift = query->key.size > 0 ? PARSE_LIFT_LITERALS : 0;
-    struct parse_input input = {.text = arena_copy(&entry->arena, query->text),
-                                .mode = query->parse_mode | lift,
-                                .format_level = cluster_format_level(session_cluster(session)),
-                                .waiter = session->waiter};
+    struct parse_input input = {
+        .text = arena_copy(&entry->arena, query->text),
+        .mode = query->parse_mode | lift,
+        .format_level = session->run != NULL ? 0 : cluster_format_level(session_cluster(session)),
+        .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_statement(&entry->arena, &input, &result);
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);

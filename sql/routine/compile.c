@@ -134,6 +134,7 @@ enum status routine_type_of(struct session *session, const struct ast_type *ast,
                             struct arena *arena, struct column_type *out) {
     enum status status = bind_type(ast, collation, arena, session->frame->diagnostics, out);
     out->flags &= (uint8_t)~COLUMN_NOT_NULL;
+    out->collation = settings_newest_collation(session, out->collation);
     return status;
 }
 

@@ -79,7 +79,7 @@ enum status named_lock_name(struct session *session, const struct value *arg,
     if (chars == 0 || chars > LOCK_NAME_CHARS_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_USER_LOCK_WRONG_NAME,
                                  arena_text(arena, name));
-    *name_out = collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, name, LETTER_LOWER, arena);
+    *name_out = charset_lower_name(name, arena);
     return STATUS_OK;
 }
 

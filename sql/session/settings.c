@@ -135,12 +135,16 @@ static void load_modes(struct session *session) {
         settings->temporal_flags |= TEMPORAL_TRUNCATE_FRACTION;
 }
 
+uint16_t settings_newest_collation(const struct session *session, uint16_t collation) {
+    return collation_newest(collation, cluster_format_level(session_cluster(session)));
+}
+
 static void load_charsets(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     struct value name = setting(session, VARIABLE_collation_connection);
     const struct collation *collation = collation_find_name(value_slice(&name));
     CHECK(collation != NULL);
-    settings->connection_collation = collation->id;
+    settings->connection_collation = settings_newest_collation(session, collation->id);
     struct value client = setting(session, VARIABLE_character_set_client);
     const struct charset *charset = charset_find_name(value_slice(&client));
     CHECK(charset != NULL);
@@ -263,7 +267,8 @@ static void put_text(struct session *session, enum variable variable, const char
 }
 
 uint16_t settings_default_collation(struct session *session, uint8_t charset) {
-    if (charset != CHARSET_UTF8MB4) return charset_find(charset)->collation_default;
+    if (charset != CHARSET_UTF8MB4)
+        return settings_newest_collation(session, charset_find(charset)->collation_default);
     const struct value name = setting(session, VARIABLE_default_collation_for_utf8mb4);
     return slice_is_word(value_slice(&name), "utf8mb4_general_ci") ? COLLATION_UTF8MB4_GENERAL_CI
                                                                    : COLLATION_DEFAULT;
@@ -568,7 +573,7 @@ static enum status put_checked(struct session *session, enum variable variable,
 static enum status name_of_number(struct session *session, enum variable variable,
                                   const struct value *number, struct value *name_out) {
     const struct collation *collation =
-        number->u <= UINT16_MAX ? collation_find((uint16_t)number->u) : NULL;
+        number->u < COLLATION_REVISED ? collation_find((uint16_t)number->u) : NULL;
     bool is_charset = is_charset_variable(variable);
     if (collation == NULL)
         return diagnostics_error(session->frame->diagnostics,

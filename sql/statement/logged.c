@@ -86,7 +86,7 @@ static struct binlog_query query_of(struct session *session, const struct ddl_ch
         .options = options_of(session),
         .sql_mode = mode_of(session, change->definition),
         .client_collation = COLLATION_DEFAULT,
-        .connection_collation = settings->connection_collation,
+        .connection_collation = collation_mysql_id(settings->connection_collation),
         .server_collation = collation_of(session, VARIABLE_collation_server),
         .utf8mb4_collation = settings_default_collation(session, CHARSET_UTF8MB4),
         .auto_increment_increment = (uint16_t)settings->auto_increment_increment,

@@ -495,7 +495,8 @@ static struct value text_as_kept(struct session *session, const struct value *va
             charset_convert(CHARSET_BINARY, client, text, session->frame->arena, &text);
         CHECK(status == STATUS_OK);
     }
-    return value_of_string(text, charset_find(client)->collation_default);
+    return value_of_string(
+        text, settings_newest_collation(session, charset_find(client)->collation_default));
 }
 
 /* Returns the values that a client has sent, as statements take them. */
@@ -598,7 +599,7 @@ void session_statement_close(struct session *session, uint32_t statement_id) {
 /* ---- PREPARE, EXECUTE, DEALLOCATE ---- */
 
 static struct slice name_key(struct arena *arena, struct slice name) {
-    return collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, name, LETTER_LOWER, arena);
+    return charset_lower_name(name, arena);
 }
 
 static enum status prepare_text(struct session *session, const struct ast_prepare *prepare,

@@ -150,7 +150,7 @@ struct binlog_query restore_logged_view(struct session *session, const struct pa
     const bool has_default = schema_has_database(session->schema, view.database);
     struct binlog_query query =
         restore_logged_text(has_default ? view.database : change->database, buffer_slice(&out));
-    query.connection_collation = view.collation;
+    query.connection_collation = collation_mysql_id(view.collation);
     return query;
 }
 

@@ -98,6 +98,15 @@ static enum status check_mandatory_roles(struct session *session, const struct v
     return STATUS_OK;
 }
 
+/* settings_put accepts more collations, because a stored program of release 0.9 may have one. */
+static enum status check_collation(struct session *session, const struct value *value) {
+    const struct collation *found =
+        value->kind == VALUE_STRING ? collation_find_name(value_slice(value)) : NULL;
+    const char *refusal = found == NULL ? NULL : collation_refusal(found, UINT8_MAX);
+    return refusal == NULL ? STATUS_OK
+                           : diagnostics_unsupported(session->frame->diagnostics, refusal);
+}
+
 static enum status compute_system(struct session *session, const struct ast_setting *setting,
                                   struct setting_value *out) {
     if (setting->base.size > 0)
@@ -121,6 +130,9 @@ static enum status compute_system(struct session *session, const struct ast_sett
         out->value = variable_default(out->variable);
     else
         out->value = settings_global(session->server, out->variable);
+    if (status == STATUS_OK && (out->variable == VARIABLE_collation_connection ||
+                                out->variable == VARIABLE_collation_server))
+        status = check_collation(session, &out->value);
     if (status == STATUS_OK && out->variable == VARIABLE_mandatory_roles)
         status = check_mandatory_roles(session, &out->value);
     if (status == STATUS_OK && setting->value != NULL)

@@ -66,9 +66,10 @@ static void put_collation(struct buffer *out, const struct table_definition *def
     const struct charset *charset = collation_charset(type->collation);
     bool is_same_charset = charset == collation_charset(definition->collation);
     if (!is_same_charset) buffer_printf(out, " CHARACTER SET %s", charset->name);
-    const bool is_implied =
-        is_same_charset ? type->collation == definition->collation : charset->id != CHARSET_UTF8MB4;
-    if (!is_implied || type->collation != charset->collation_default)
+    const uint16_t id = collation_mysql_id(type->collation);
+    const bool is_implied = is_same_charset ? id == collation_mysql_id(definition->collation)
+                                            : charset->id != CHARSET_UTF8MB4;
+    if (!is_implied || id != collation_mysql_id(charset->collation_default))
         buffer_printf(out, " COLLATE %s", collation_find(type->collation)->name);
 }
 

@@ -143,6 +143,14 @@ static enum status show_table(struct session *session, const struct ast_show *sh
     }
     struct table_definition definition =
         virtual_table != NULL ? virtual_definition(session, virtual_table) : *table->definition;
+    for (uint32_t i = 0; i < definition.column_count; i++) {
+        const struct column_definition *column = &definition.columns[i];
+        if (settings_newest_collation(session, column->type.collation) != column->type.collation)
+            diagnostics_warn_text(session->frame->diagnostics,
+                                  ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT,
+                                  "Column '%s' sorts as in release 0.9 until it is converted",
+                                  session_text(session, column->name));
+    }
     struct value row[] = {value_of_system_text(definition.name),
                           value_of_system_text(show_create_table(session, &definition, table))};
     show_send_columns(session, columns, ARRAY_COUNT(columns));

@@ -20,6 +20,8 @@ NEW_COLLATIONS = ["DO 'a' COLLATE utf8mb4_ja_0900_as_cs", "SET collation_server 
 NEW_SPATIAL = ["CREATE TABLE shop.sites (spot POINT SRID 2154)", "CREATE VIEW shop.discs AS SELECT st_buffer(POINT(0, 0), 1)",
                "CREATE FUNCTION shop.cell(spot POINT) RETURNS TEXT DETERMINISTIC RETURN ST_GeoHash(spot, 5)",
                "CREATE TABLE shop.stops (spot POINT, spots MULTIPOINT AS (CAST(spot AS MULTIPOINT)))"]
+SWEDISH = ("(name VARCHAR(9) COLLATE utf8mb4_sv_0900_ai_ci PRIMARY KEY, city VARCHAR(9), KEY ((city COLLATE utf8mb4_sv_0900_ai_ci))) "
+           "SELECT 'wasa' AS name, 'wik' AS city UNION SELECT 'visby', 'ale'")
 each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
 
 
@@ -31,6 +33,29 @@ def unpack(archive, directory):
                 parent.mkdir(0o700, exist_ok=True)
             path.write_bytes(files.extractfile(member).read())
             path.chmod(0o600)
+
+
+def check_collation_versions(answer):
+    """Release 0.9 takes w for v in Swedish, and MySQL does not."""
+    def found(table):
+        return answer(f"SELECT name FROM shop.{table} WHERE name = 'vasa'")
+
+    assert answer(f"CREATE TABLE shop.newer {SWEDISH}") == []
+    assert (found("earlier"), found("newer")) == (["wasa"], [])
+    assert answer("UPDATE shop.newer SET name = 'vasa' WHERE name = 'wasa'") == []
+    for tables in "shop.earlier STRAIGHT_JOIN shop.newer", "shop.newer STRAIGHT_JOIN shop.earlier":
+        assert answer(f"SELECT COUNT(*) FROM {tables} ON earlier.name = newer.name") == ["2"]
+    assert answer("ALTER TABLE shop.newer ADD CONSTRAINT mixed FOREIGN KEY (name) REFERENCES shop.earlier (name)") == []
+    assert answer("DELETE FROM shop.earlier WHERE name = 'wasa'") == ["ERROR 1451"]
+    convert = "ALTER TABLE shop.earlier MODIFY name VARCHAR(9) COLLATE utf8mb4_sv_0900_ai_ci"
+    assert answer(convert) == ["ERROR 1833"]
+    for change, warning_count in ("DO 0", 2), ("ALTER TABLE shop.earlier COMMENT 'x'", 1), ("DROP TABLE shop.newer", 1), (convert, 0):
+        assert answer(change) == []
+        for word, count in ("wik", "1"), ("vik", "0"):
+            assert answer(f"SELECT COUNT(*) FROM shop.earlier WHERE city COLLATE utf8mb4_sv_0900_ai_ci = '{word}'") == [count]
+        answer("SHOW CREATE TABLE shop.earlier")
+        assert len(answer("SHOW WARNINGS")) == warning_count
+    assert (found("earlier"), answer("SELECT name FROM shop.earlier ORDER BY name")) == ([], ["visby", "wasa"])
 
 
 @each_archive
@@ -58,10 +83,15 @@ def test_a_directory_of_a_release_opens(archive):
         assert session.answer("CREATE TABLE shop.fields (spot POINT SRID 25832, x DOUBLE AS (ST_X(spot)))") == []
         assert session.answer("CREATE TABLE shop.drinks (name TEXT, FULLTEXT (name)) SELECT 'thé' AS name") == []
         assert session.answer("SELECT name FROM shop.drinks WHERE MATCH (name) AGAINST ('thé')") == ["thé"] * (level > 17)
+        assert session.answer(f"CREATE TABLE shop.earlier {SWEDISH}") == []
+        assert session.answer("CREATE TABLE shop.codes (c CHAR CHARSET gb18030)") == []
+        assert session.answer("INSERT INTO shop.codes VALUES (_gb18030 X'FD308130')") == ["ERROR 1366"] * (level == 17)
         cluster.tool("upgrade", "--finish")
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
         assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
         assert [session.answer(text) for text in NEW_SPATIAL] == [[]] * len(NEW_SPATIAL)
+        if level == 17:
+            check_collation_versions(session.answer)
 
 
 @each_archive

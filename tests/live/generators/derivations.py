@@ -150,7 +150,7 @@ USUAL = {
     "table_alias": ["", "q"],
     "insert_columns": ["(a)", "(b)", "(j)", "()"],
     "charset_name": "utf8mb4 latin1 binary utf16 gbk ascii".split(),
-    "collation_name": "utf8mb4_bin utf8mb4_0900_ai_ci latin1_swedish_ci binary utf16_bin utf8mb4_ja_0900_as_cs_ks utf8mb4_zh_0900_as_cs".split(),
+    "collation_name": "utf8mb4_bin utf8mb4_0900_ai_ci latin1_swedish_ci binary utf16_bin utf8mb4_ja_0900_as_cs_ks utf8mb4_zh_0900_as_cs tis620_thai_ci utf8mb4_da_0900_as_cs".split(),
     "account": ["x", "x", "y@localhost", "''"],
     "privilege": ["SELECT", "ALL", "UPDATE (a)", "EXECUTE", "BACKUP_ADMIN", "x"],
     "type": """TINYINT; INT UNSIGNED; BIGINT; DECIMAL(65, 30); DECIMAL(3, 1); FLOAT; DOUBLE(5, 2); BIT(9); YEAR; DATE; TIME(3);

@@ -339,3 +339,10 @@ Test(events, a_row_is_refused_if_its_event_could_exceed_a_gibibyte) {
     value.size = 256 * MIB;
     cr_assert_not_null(binlog_row_refusal(&table, &value, NULL));
 }
+
+Test(events, a_revised_collation_has_the_id_of_mysql) {
+    const struct column_type type = column_type_varchar(9, COLLATION_REVISED + 264);
+    struct binlog_column column = {0};
+    binlog_column_complete(&column, &type);
+    cr_assert_eq(column.collation, 264);
+}

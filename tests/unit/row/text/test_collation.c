@@ -5,8 +5,9 @@
 
 /* The collations to test: one for each kind of ordering, then language-specific ones, and then
  * those with single-byte weight tables. */
-static const uint16_t ids[] = {8,   11,  33,  45,  46,  47,  63,  65,  83,  192, 224, 246, 255, 278,
-                               305, 309, 202, 234, 256, 264, 265, 274, 289, 31,  2,   51,  9,   5};
+static const uint16_t ids[] = {8,   11,  33,  45,  46,  47,  63,    65,    83,    192,   224,  246,
+                               255, 278, 305, 309, 202, 234, 256,   264,   265,   274,   289,  31,
+                               2,   51,  9,   5,   76,  304, 10018, 10031, 10274, 10290, 10306};
 
 static struct slice S(const char *text) {
     return slice_of_text(text);
@@ -35,11 +36,12 @@ Test(collation, names_and_ids_are_mysqls) {
     for (size_t i = 0; (c = collation_at(i)) != NULL; i++) {
         const struct charset *charset = collation_charset(c->id);
         cr_assert_eq(collation_find(c->id), c);
-        cr_assert_eq(collation_find_name(S(c->name)), c);
+        cr_assert_eq(collation_find_name(S(c->name))->id, collation_mysql_id(c->id));
         struct slice set = S(charset->name);
         cr_assert(slice_equal(set, slice_part(S(c->name), 0, set.size)), "%s", c->name);
-        cr_assert_eq(c->is_default, charset->collation_default == c->id, "%s", c->name);
-        defaults += c->is_default;
+        cr_assert_eq(c->is_default, charset->collation_default == collation_mysql_id(c->id), "%s",
+                     c->name);
+        defaults += c->is_default && c->id < COLLATION_REVISED;
     }
     cr_assert_eq(defaults, CHARSET_COUNT);
 }

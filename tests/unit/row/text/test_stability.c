@@ -9,7 +9,8 @@
 Test(stability, character_properties_do_not_depend_on_the_version_of_icu) {
     uint64_t sum = 0;
     for (uint32_t point = 0; point <= 0x10ffff; point++) {
-        sum = hash_pair(sum, (uint64_t)unicode_upper(point) << 32 | unicode_lower(point));
+        sum = hash_pair(sum, (uint64_t)unicode_upper(point, UNICODE_VERSION) << 32 |
+                                 unicode_lower(point, UNICODE_VERSION));
         sum = hash_pair(sum, unicode_is_alphanumeric(point));
     }
     cr_assert_eq(sum, 0x32cbc66e46bdc1c3, "the checksum is %#lx", (unsigned long)sum);
@@ -51,5 +52,5 @@ static void check_collations(uint8_t format_level, uint64_t expected) {
 
 Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
     check_collations(FORMAT_LEVEL, 0x555c224330d93016);
-    check_collations(FORMAT_LEVEL_0_10, 0x60426222e5699ca8);
+    check_collations(FORMAT_LEVEL_0_10, 0x6b98972774cff430);
 }
