@@ -180,7 +180,7 @@ static void result_on_error(struct result_sink *sink, uint16_t number, const cha
     struct result *result = result_of(sink);
     const struct session *session = result->connection->session;
     result->reply_count++;
-    result->has_open_columns = false;
+    result_end_columns(result);
     if (result->form == RESULT_KEPT) {
         result->error_number = number;
         result->error_message = arena_copy(result->arena, message);

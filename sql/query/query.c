@@ -361,6 +361,24 @@ static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
+/* The executor holds the column definitions back until it has a row, so that the statement can be
+ * retried. A data exception (SQLSTATE class 22) is final, and belongs to a row. As in MySQL, it
+ * therefore follows the definitions, and a streaming client gets it when it fetches that row. */
+static void describe_before_error(const struct attempt *attempt) {
+    struct session *session = attempt->session;
+    const struct condition *error = &session->frame->diagnostics->error;
+    const struct query *query = attempt->query;
+    const bool sends_rows = attempt->entry->plan->kind == BOUND_QUERY && !query->is_explained &&
+                            !query->is_own && into_of(attempt) == NULL;
+    /* A stored program's handler may still catch the error. */
+    if (!sends_rows || attempt->result.has_rows || session->run != NULL) return;
+    if (error->number == 0 || strncmp(error->sqlstate, "22", 2) != 0) return;
+    const struct result_column *columns;
+    uint32_t count;
+    exec_describe(attempt->entry->plan, session->frame->arena, &columns, &count);
+    answer_columns(session, columns, count);
+}
+
 static enum status query_attempt(struct session *session, const struct query *query,
                                  struct retry_state *retry) {
     struct attempt attempt = {.session = session, .query = query};
@@ -383,6 +401,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
         if (status == STATUS_OK) status = attempt_exec_outermost(&attempt, retry);
         status = time_limit_end(session, cause_of(session, status));
         status = transaction_end_statement(session, status);
+        if (status != STATUS_OK && is_failure_of_row(status)) describe_before_error(&attempt);
     } else {
         /* The statement did not run, so it releases the shared metadata locks that it took on its
          * tables. */

@@ -49,6 +49,16 @@ def refusal(error):
     assert caught.value.args == (error,)
 
 
+def test_an_overflow_in_the_first_row_follows_the_column_definitions(client):
+    sql = "SELECT 'a', ~0 * 3"
+    for start in (lambda: client.query(sql), lambda: client.execute(client.prepare(sql), [])):
+        client.columns = []
+        with refusal(1690):
+            start()
+        assert len(client.columns) == 2
+    assert client.query("SELECT 4") == [(b"4",)]
+
+
 def stored(client, column, parameter):
     client.query("DELETE FROM t")
     client.execute(client.prepare(f"INSERT INTO t ({column}) VALUES (?)"), [parameter])
