@@ -359,6 +359,9 @@ void session_reset(struct session *session);
 /* (fiber) Executes the SQL text and sends one reply per statement to the sink. The text may hold
  * several statements if MULTI_STATEMENTS is on. */
 void session_query(struct session *session, struct slice query_text, struct result_sink *sink);
+/* (fiber) Executes the statements of the variable init_connect, up to the first error. It exempts
+ * administrators and clients with an expired password, because they must be able to log in. */
+void session_run_init_connect(struct session *session, struct result_sink *sink);
 
 /* ---- prepared statements ---- */
 struct prepared_statement;

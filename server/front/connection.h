@@ -113,7 +113,8 @@ void credential_give(struct connection *connection, const struct login *login);
 void credential_give_public_key(struct connection *connection);
 void credential_decrypt(struct connection *connection, struct slice encrypted);
 void credential_verify(struct connection *connection, const struct verification *verification);
-void credential_log_in(struct connection *connection, const struct login *login);
+void credential_log_in(struct connection *connection, const struct login *login,
+                       struct arena *arena);
 /* Called when the connection ends. Counts a failed login for the account if the password was wrong.
  */
 void credential_note_end(struct connection *connection);

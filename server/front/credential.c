@@ -90,26 +90,50 @@ void credential_give(struct connection *connection, const struct login *login) {
     protocol_give_credential(connection->protocol, &credential);
 }
 
-/* Selects the database that the login names. If that fails, it refuses the login with the error
- * that USE would give, and returns false. */
-static bool credential_use(struct connection *connection, struct slice database) {
+/* Selects the database that the login names, or returns false and the error that USE would give. */
+static bool database_select(struct connection *connection, struct slice database,
+                            struct sql_refusal *refusal_out) {
     struct result *result = &connection->result;
-    struct arena arena;
-    if (database.size == 0) return true;
-    arena_open(&arena, &connection->meter.source, 0);
-    result_begin(result, RESULT_KEPT, &arena);
-    enum status status = session_use(connection->session, database, &result->sink);
-    if (status != STATUS_OK) {
-        uint16_t number = result->error_number == 0 ? ER_BAD_DB_ERROR : result->error_number;
-        struct sql_refusal refusal = {.error = number};
-        snprintf(refusal.text, sizeof refusal.text, "%s",
-                 arena_text(&arena, result->error_message));
-        outcome_log(connection, database, &refusal);
-        connection_close_session(connection);
-        protocol_refuse(connection->protocol, (enum mysql_error)number, result->error_message);
-    }
-    arena_close(&arena);
-    return status == STATUS_OK;
+    if (database.size == 0 ||
+        session_use(connection->session, database, &result->sink) == STATUS_OK)
+        return true;
+    refusal_out->error = result->error_number == 0 ? ER_BAD_DB_ERROR : result->error_number;
+    snprintf(refusal_out->text, sizeof refusal_out->text, "%s",
+             arena_text(result->arena, result->error_message));
+    return false;
+}
+
+/* As in MySQL, COM_CHANGE_USER does not run init_connect again. */
+static bool init_connect_run(struct connection *connection, const struct login *login,
+                             struct sql_refusal *refusal_out) {
+    struct result *result = &connection->result;
+    if (login->cause == LOGIN_CHANGE_USER) return true;
+    session_run_init_connect(connection->session, &result->sink);
+    if (result->error_number == 0 && !session_must_close(connection->session)) return true;
+    refusal_out->error = ER_NEW_ABORTING_CONNECTION;
+    mysql_error_print(ER_NEW_ABORTING_CONNECTION, refusal_out->text, sizeof refusal_out->text,
+                      (unsigned)connection->id,
+                      login->database.size == 0 ? "unconnected"
+                                                : arena_text(result->arena, login->database),
+                      arena_text(result->arena, login->user), connection->peer.host,
+                      arena_printf(result->arena, "init_connect command failed with error %u",
+                                   (unsigned)result->error_number));
+    return false;
+}
+
+/* Makes the new session ready for its first command, or refuses the login and returns false. */
+static bool credential_prepare_session(struct connection *connection, const struct login *login,
+                                       struct arena *arena) {
+    struct sql_refusal refusal;
+    result_begin(&connection->result, RESULT_KEPT, arena);
+    if (database_select(connection, login->database, &refusal) &&
+        init_connect_run(connection, login, &refusal))
+        return true;
+    outcome_log(connection, login->database, &refusal);
+    connection_close_session(connection);
+    protocol_refuse(connection->protocol, (enum mysql_error)refusal.error,
+                    slice_of_text(refusal.text));
+    return false;
 }
 
 void credential_note_end(struct connection *connection) {
@@ -146,7 +170,8 @@ static enum stored_code stored_code_of(struct slice attributes) {
     return STORED_CODE_ALL;
 }
 
-void credential_log_in(struct connection *connection, const struct login *login) {
+void credential_log_in(struct connection *connection, const struct login *login,
+                       struct arena *arena) {
     struct protocol *protocol = connection->protocol;
     const struct login_request request = {.user = login->user,
                                           .capabilities = protocol_capabilities(protocol),
@@ -163,7 +188,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
     connection->collation_id = login->collation_id;
     protocol_set_packet_bytes_max(
         protocol, (uint32_t)MIN(session_packet_bytes_max(connection->session), PACKET_BYTES_MAX));
-    if (!credential_use(connection, login->database)) return;
+    if (!credential_prepare_session(connection, login, arena)) return;
     outcome_log(connection, login->database, NULL);
     protocol_accept(protocol,
                     &(struct reply_ok){.status = session_status_flags(connection->session)});

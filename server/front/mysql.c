@@ -142,7 +142,7 @@ static void mysql_work(struct connection *connection, struct task *task) {
     case PROTOCOL_NEED_PUBLIC_KEY: credential_give_public_key(connection); return;
     case PROTOCOL_NEED_DECRYPTION: credential_decrypt(connection, effect->encrypted); return;
     case PROTOCOL_NEED_VERIFICATION: credential_verify(connection, &effect->verification); return;
-    case PROTOCOL_LOGIN: credential_log_in(connection, &effect->login); return;
+    case PROTOCOL_LOGIN: credential_log_in(connection, &effect->login, &task->arena); return;
     case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
     /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
     case PROTOCOL_INFILE_DATA: return;

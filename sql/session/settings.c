@@ -11,6 +11,7 @@
  */
 #include "sql/session/settings.h"
 
+#include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/transaction.h"
 #include "row/text/collation.h"
@@ -541,6 +542,11 @@ static enum status check_text(struct session *session, enum variable variable, s
     if (variable == VARIABLE_event_scheduler) return check_scheduler(session, before, value);
     if (variable == VARIABLE_slow_query_log_file || variable == VARIABLE_general_log_file)
         return query_log_check_name(session, variable, value);
+    /* A SQL daemon of release 0.9 would let clients in without running the statements. */
+    if (variable == VARIABLE_init_connect &&
+        cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10)
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "init_connect before the upgrade is finished");
     return STATUS_OK;
 }
 

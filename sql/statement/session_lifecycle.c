@@ -323,6 +323,17 @@ void session_query(struct session *session, struct slice query_text, struct resu
     } while (!session->must_close);
 }
 
+void session_run_init_connect(struct session *session, struct result_sink *sink) {
+    const struct value text = settings_global(session->server, VARIABLE_init_connect);
+    if (session->quota.is_administrator || session->must_change_password) return;
+    if (value_is_null(&text) || statement_is_blank(value_slice(&text), 0)) return;
+    const uint32_t capabilities = session->capabilities;
+    session->capabilities |= CLIENT_MULTI_STATEMENTS;
+    /* The text is copied, because SET GLOBAL can replace it while a statement waits. */
+    session_query(session, arena_copy(&session->state_arena, value_slice(&text)), sink);
+    session->capabilities = capabilities;
+}
+
 enum status session_use(struct session *session, struct slice database, struct result_sink *sink) {
     struct ast_use use = {.database = database};
     const struct ast_statement statement = {.kind = AST_USE, .use = &use};

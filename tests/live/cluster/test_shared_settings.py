@@ -5,9 +5,12 @@ import signal
 import subprocess
 import time
 
+import pymysql
 import pytest
 
+from commands import at, attempt
 from live import CLIENT_OPTIONS, Cluster
+from queries import error_of, run
 
 PATIENCE = 30
 
@@ -34,6 +37,25 @@ def test_set_persist_applies_to_both_daemons(ports):
     for n in range(5):
         same(first, f"SET PERSIST long_query_time = {n + 1}", "")
         same(second, "SELECT @@long_query_time", f"{n + 1}.000000")
+
+
+def test_init_connect_runs_for_ordinary_accounts_on_both_daemons(ports):
+    first, second = ports
+    same(first, "CREATE TABLE d.visits (name TEXT); CREATE USER guest, stranger, lapsed; GRANT INSERT ON d.visits TO guest;"
+                "ALTER USER lapsed PASSWORD EXPIRE;"
+                "SET GLOBAL init_connect = 'SELECT 1; INSERT INTO d.visits VALUES (CURRENT_USER()); SET @place = DATABASE()'", "")
+    try:
+        with pymysql.connect(host="127.0.0.1", port=second, user="guest", database="d") as guest:
+            assert run(guest, "SELECT @place") == (("d",),)
+            assert error_of(guest, "DO 1; DO 2") == 1064
+        refusal = run_sql(second, "DO 1", "stranger")
+        assert "ERROR 1184" in refusal and "init_connect command failed with error 1142" in refusal
+        assert "ERROR 1820" in attempt("mariadb", *at(second, "lapsed"), "--connect-expired-password", "-e", "DO 1").stdout
+        same(second, "SELECT name FROM d.visits", "guest@%")
+    finally:
+        same(first, "SET GLOBAL init_connect = DEFAULT", "")
+    same(second, "SELECT 2", "2", "stranger")
+    same(first, "DROP USER guest, stranger, lapsed; DROP TABLE d.visits", "")
 
 
 def test_a_restarted_daemon_loads_the_persisted_values(cluster, ports):

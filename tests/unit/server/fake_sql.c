@@ -225,6 +225,10 @@ enum status session_use(struct session *session, struct slice database, struct r
     return STATUS_NOT_FOUND;
 }
 
+void session_run_init_connect(struct session *session, struct result_sink *sink) {
+    (void)session, (void)sink;
+}
+
 void session_reset(struct session *session) { (void)session; }
 
 static void reply_rows(struct result_sink *sink, uint32_t count) {
