@@ -6,6 +6,11 @@
 #include "cluster/monitor/tables.h"
 #include "cluster/table.h"
 #include "sql/catalog/monitor/table_window.h"
+#include "sql/catalog/privilege.h"
+#include "sql/catalog/storage_option.h"
+#include "sql/catalog/tablespace.h"
+#include "sql/common/engine.h"
+#include "sql/session/encryption.h"
 #include "sql/session/session.h"
 
 #define INNODB_PAGE_BYTES 16384
@@ -140,18 +145,22 @@ static uint64_t pages_of(const struct table_size *size, uint32_t partition, uint
     return (sum_of(size, partition, first, end).bytes + INNODB_PAGE_BYTES - 1) / INNODB_PAGE_BYTES;
 }
 
-/* Adds the database and InnoDB's name for the table or its partition. */
+/* Appends InnoDB's name for the table or its partition. */
+static void innodb_name_print(struct buffer *out, const struct table_definition *definition,
+                              uint32_t partition) {
+    buffer_append(out, definition->name);
+    if (definition->partitioning == NULL) return;
+    const struct partition_definition *item = &definition->partitioning->items[partition];
+    buffer_append(out, SLICE_LITERAL("#p#"));
+    buffer_append(out, item->name);
+    if (item->sub_name.size > 0) buffer_append(out, SLICE_LITERAL("#sp#"));
+    buffer_append(out, item->sub_name);
+}
+
 static void put_innodb_name(struct info_row *row, const struct table_definition *definition,
                             uint32_t partition) {
     struct buffer name = buffer_of(row->arena);
-    buffer_append(&name, definition->name);
-    if (definition->partitioning != NULL) {
-        const struct partition_definition *item = &definition->partitioning->items[partition];
-        buffer_append(&name, SLICE_LITERAL("#p#"));
-        buffer_append(&name, item->name);
-        if (item->sub_name.size > 0) buffer_append(&name, SLICE_LITERAL("#sp#"));
-        buffer_append(&name, item->sub_name);
-    }
+    innodb_name_print(&name, definition, partition);
     info_text(row, definition->database);
     info_text(row, buffer_slice(&name));
 }
@@ -200,4 +209,125 @@ static enum status index_stats_emit(struct info_row *row, const struct table_def
 
 enum status info_innodb_index_stats(struct info_row *row) {
     return info_each_sized_table(row, index_stats_emit);
+}
+
+/* ---- information_schema.INNODB_TABLES and INNODB_TABLESPACES ---- */
+
+/* The system tablespace has the number 0, and the general ones follow. A table or partition outside
+ * of these is a tablespace by itself, whose number is SPACE_SINGLE plus its id. */
+enum { SPACE_SYSTEM = 0, SPACE_SINGLE = TABLESPACE_COUNT_MAX + 1 };
+
+static uint32_t space_of(struct session *session, const struct table_definition *definition) {
+    const struct slice name = storage_option_get(definition, STORAGE_OPTION_TABLESPACE);
+    if (name.size == 0) return SPACE_SINGLE;
+    if (slice_equal(name, SLICE_LITERAL("innodb_system"))) return SPACE_SYSTEM;
+    const struct arena_mark mark = arena_mark(session->frame->arena);
+    const struct tablespaces all = tablespaces_read(session);
+    const struct tablespace *found = tablespaces_find(&all, name);
+    const uint32_t space = found == NULL ? SPACE_SINGLE : (uint32_t)(found - all.items) + 1;
+    arena_release(session->frame->arena, &mark);
+    return space;
+}
+
+/* Returns how many tables InnoDB would have for this one, which is one for each partition. */
+static uint32_t innodb_table_count(const struct table *base) {
+    if (base == NULL || strcmp(engine_name_of(base->definition), ENGINE_INNODB_NAME) != 0) return 0;
+    return base->definition->partitioning == NULL ? 1 : base->definition->partitioning->count;
+}
+
+static uint64_t id_of(const struct table_definition *definition, uint32_t partition) {
+    const struct partitioning *partitioning = definition->partitioning;
+    return partitioning == NULL ? definition->id : partitioning->items[partition].table_id;
+}
+
+static void put_innodb_path(struct info_row *row, const struct table_definition *definition,
+                            uint32_t partition) {
+    struct buffer path = buffer_of(row->arena);
+    buffer_append(&path, definition->database);
+    buffer_append_byte(&path, '/');
+    innodb_name_print(&path, definition, partition);
+    info_text(row, buffer_slice(&path));
+}
+
+/* N_COLS counts the stored columns, and the three that InnoDB adds to each table. */
+static uint32_t innodb_column_count(const struct table_definition *definition) {
+    uint32_t count = 3;
+    for (uint32_t i = 0; i < definition->column_count; i++) {
+        const struct column_definition *column = &definition->columns[i];
+        count += (column->options & COLUMN_HIDDEN) == 0 && !column_is_virtual(column);
+    }
+    return count;
+}
+
+static enum status innodb_table_emit(struct info_row *row,
+                                     const struct table_definition *definition,
+                                     const struct table *base) {
+    const uint32_t count = innodb_table_count(base), space = space_of(row->session, definition);
+    enum status status = STATUS_OK;
+    for (uint32_t p = 0; p < count && status == STATUS_OK; p++) {
+        info_uint(row, id_of(definition, p));
+        put_innodb_path(row, definition, p);
+        info_null(row); /* FLAG */
+        info_int(row, innodb_column_count(definition));
+        info_int(row, (int64_t)(space == SPACE_SINGLE ? space + id_of(definition, p) : space));
+        info_literal(row, storage_option_row_format(definition));
+        info_null(row); /* ZIP_PAGE_SIZE */
+        info_literal(row, space == SPACE_SINGLE   ? "Single"
+                          : space == SPACE_SYSTEM ? "System"
+                                                  : "General");
+        info_null(row); /* INSTANT_COLS */
+        info_int(row, table_row_version(definition));
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_innodb_tables(struct info_row *row) {
+    const enum status status = privilege_check_global(row->session, PRIVILEGE(PROCESS));
+    return status == STATUS_OK ? info_each_table(row, innodb_table_emit) : status;
+}
+
+/* Adds the columns after NAME. Those about InnoDB's pages and file headers are NULL. */
+static enum status space_emit(struct info_row *row, const char *row_format, const char *type,
+                              struct value bytes) {
+    info_null(row);
+    info_literal(row, row_format);
+    info_nulls(row, 2);
+    info_literal(row, type);
+    info_null(row);
+    info_value(row, &bytes); /* FILE_SIZE */
+    info_value(row, &bytes); /* ALLOCATED_SIZE */
+    info_nulls(row, 3);
+    info_literal(row, encryption_is_on(row->session->server) ? "Y" : "N");
+    info_literal(row, "normal");
+    return info_emit(row);
+}
+
+static enum status single_spaces_emit(struct info_row *row,
+                                      const struct table_definition *definition,
+                                      const struct table *base) {
+    const struct table_size *size = row->context;
+    enum status status = STATUS_OK;
+    if (space_of(row->session, definition) != SPACE_SINGLE) return STATUS_OK;
+    for (uint32_t p = 0; p < innodb_table_count(base) && status == STATUS_OK; p++) {
+        const struct value bytes = is_complete(size)
+                                       ? value_of_uint(sum_of(size, p, 0, size->index_count).bytes)
+                                       : value_null();
+        info_uint(row, SPACE_SINGLE + id_of(definition, p));
+        put_innodb_path(row, definition, p);
+        status = space_emit(row, storage_option_row_format(definition), "Single", bytes);
+    }
+    return status;
+}
+
+enum status info_innodb_tablespaces(struct info_row *row) {
+    enum status status = privilege_check_global(row->session, PRIVILEGE(PROCESS));
+    const struct tablespaces all = tablespaces_read(row->session);
+    for (uint32_t i = 0; i < all.count && status == STATUS_OK; i++) {
+        if (all.items[i].kind != TABLESPACE_OF_INNODB) continue;
+        info_uint(row, i + 1);
+        info_text(row, all.items[i].name);
+        status = space_emit(row, "Any", "General", value_of_uint(0));
+    }
+    return status == STATUS_OK ? info_each_sized_table(row, single_spaces_emit) : status;
 }
