@@ -62,6 +62,21 @@ static void put_named(struct buffer *out, const struct named_grant *grant) {
     buffer_append_le64(out, grant->privileges);
 }
 
+/* The grantors are an optional last part, because release 0.9 does not store them. */
+#define GRANTORS_MARK 'G'
+
+static void put_grantors(struct buffer *out, const struct account *account) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < account->table_count; i++) size += account->tables[i].grantor.size;
+    for (uint32_t i = 0; i < account->routine_count; i++) size += account->routines[i].grantor.size;
+    if (size == 0) return;
+    buffer_append_byte(out, GRANTORS_MARK);
+    for (uint32_t i = 0; i < account->table_count; i++)
+        buffer_append_sized32(out, account->tables[i].grantor);
+    for (uint32_t i = 0; i < account->routine_count; i++)
+        buffer_append_sized32(out, account->routines[i].grantor);
+}
+
 void account_encode(const struct account *account, struct buffer *out) {
     const struct slice texts[] = {account->user,   account->host,    account->plugin,
                                   account->stored, account->comment, account->attribute};
@@ -95,6 +110,7 @@ void account_encode(const struct account *account, struct buffer *out) {
         buffer_append_sized32(out, account->past[i].stored);
         buffer_append_le64(out, account->past[i].set_us);
     }
+    put_grantors(out, account);
 }
 
 static struct slice take_slice(struct reader *reader, struct arena *arena) {
@@ -170,6 +186,16 @@ static void take_policy(struct reader *reader, struct arena *arena, struct accou
     }
 }
 
+static void take_grantors(struct reader *reader, struct arena *arena, struct account *out) {
+    struct reader ahead = *reader;
+    if (reader_u8(&ahead) != GRANTORS_MARK) return;
+    *reader = ahead;
+    for (uint32_t i = 0; i < out->table_count; i++)
+        out->tables[i].grantor = take_slice(reader, arena);
+    for (uint32_t i = 0; i < out->routine_count; i++)
+        out->routines[i].grantor = take_slice(reader, arena);
+}
+
 enum status account_decode(struct slice bytes, struct arena *arena, struct account *out) {
     struct reader reader = reader_of(bytes);
     *out = (struct account){0};
@@ -197,6 +223,7 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     take_roles(&reader, arena, out);
     take_named(&reader, arena, out);
     take_policy(&reader, arena, out);
+    take_grantors(&reader, arena, out);
     if (salvage_mark_take(&reader)) out->is_locked = ACCOUNT_SUSPENDED;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }

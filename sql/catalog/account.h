@@ -30,12 +30,13 @@ struct account_column {
 };
 struct account_table {
     struct slice database, table;
+    struct slice grantor; /* The user@host that changed the grant last. It is empty if unknown. */
     uint64_t privileges;
     struct account_column *columns;
     uint32_t column_count;
 };
 struct account_routine {
-    struct slice database, name;
+    struct slice database, name, grantor;
     uint8_t kind; /* enum ast_routine_kind */
     uint64_t privileges;
 };

@@ -206,7 +206,7 @@ static enum status rows_of_tables(struct info_row *row, const struct account *ac
         for (uint32_t c = 0; c < table->column_count; c++)
             of_columns |= table->columns[c].privileges;
         put_object(row, account, table->database, table->table);
-        info_literal(row, "");
+        info_text(row, table->grantor);
         info_null(row);
         info_text(row, names_of(row, table->privileges));
         info_text(row, names_of(row, of_columns));
@@ -244,7 +244,7 @@ static enum status rows_of_routines(struct info_row *row, const struct account *
         const struct account_routine *routine = &account->routines[i];
         put_object(row, account, routine->database, routine->name);
         info_literal(row, routine_kind_name((enum ast_routine_kind)routine->kind));
-        info_literal(row, "");
+        info_text(row, routine->grantor);
         info_text(row, names_of(row, routine->privileges));
         info_null(row);
         status = info_emit(row);
@@ -441,10 +441,17 @@ static enum status each_active_role(struct info_row *row, info_on_account *visit
     return status;
 }
 
-/* Begins a row of the ROLE_*_GRANTS tables. The grantor is not stored. */
+/* Begins a row of the ROLE_*_GRANTS tables. */
 static void put_role_object(struct info_row *row, const struct account *role, struct slice database,
-                            struct slice name) {
-    info_nulls(row, 2);
+                            struct slice name, struct slice grantor) {
+    size_t host_offset = grantor.size; /* A user name may contain @ too. */
+    while (host_offset > 0 && grantor.data[host_offset - 1] != '@') host_offset--;
+    if (host_offset == 0) {
+        info_nulls(row, 2);
+    } else {
+        info_text(row, slice_part(grantor, 0, host_offset - 1));
+        info_text(row, slice_part(grantor, host_offset, grantor.size));
+    }
     info_text(row, role->user);
     info_text(row, role->host);
     info_table_name(row, database, name);
@@ -461,7 +468,7 @@ static enum status rows_of_role_tables(struct info_row *row, const struct accoun
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < role->table_count && status == STATUS_OK; i++) {
         const struct account_table *table = &role->tables[i];
-        put_role_object(row, role, table->database, table->table);
+        put_role_object(row, role, table->database, table->table, table->grantor);
         status = emit_role_grant(row, table->privileges, table->privileges);
     }
     return status;
@@ -476,7 +483,7 @@ static enum status rows_of_role_columns(struct info_row *row, const struct accou
     for (uint32_t i = 0; i < role->table_count; i++) {
         const struct account_table *table = &role->tables[i];
         for (uint32_t c = 0; c < table->column_count && status == STATUS_OK; c++) {
-            put_role_object(row, role, table->database, table->table);
+            put_role_object(row, role, table->database, table->table, table->grantor);
             info_text(row, table->columns[c].name);
             status = emit_role_grant(row, table->columns[c].privileges, table->privileges);
         }
@@ -492,7 +499,7 @@ static enum status rows_of_role_routines(struct info_row *row, const struct acco
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < role->routine_count && status == STATUS_OK; i++) {
         const struct account_routine *routine = &role->routines[i];
-        put_role_object(row, role, routine->database, routine->name);
+        put_role_object(row, role, routine->database, routine->name, routine->grantor);
         info_table_name(row, routine->database, routine->name);
         status = emit_role_grant(row, routine->privileges, routine->privileges);
     }

@@ -4,6 +4,8 @@
  * of a table, or a procedure or function. The grantor must hold the privilege with GRANT OPTION on
  * that level or a higher one.
  */
+#include "base/format_level.h"
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/catalog/built_in.h"
@@ -347,6 +349,16 @@ static void change_database(const struct grant *grant, struct account *account) 
     *held &= ~grant->privileges;
 }
 
+/* Returns the grantor to store. As in MySQL, that is USER() for a client. */
+static struct slice grantor_name(struct session *session) {
+    const struct principal *principal = session_principal(session);
+    struct arena *arena = session->frame->arena;
+    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10) return SLICE_EMPTY;
+    if (principal->kind == PRINCIPAL_CLIENT) return session->identity->user_at_host;
+    return slice_of_text(arena_printf(arena, "%s@%s", arena_text(arena, principal->account.user),
+                                      arena_text(arena, principal->account.host)));
+}
+
 static void apply(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
     if (grant->everything) {
@@ -366,11 +378,13 @@ static void apply(const struct grant *grant, struct account *account) {
     } else if (grant->level == PRIVILEGE_ROUTINE) {
         struct account_routine *routine =
             account_routine_of(account, grant->database, grant->kind, grant->table, arena);
+        routine->grantor = grantor_name(grant->session);
         change(&routine->privileges, grant->privileges,
                grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
     } else {
         struct account_table *table =
             account_table_of(account, grant->database, grant->table, arena);
+        table->grantor = grantor_name(grant->session);
         change(&table->privileges, grant->privileges, grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
         change_columns(grant, table);
     }

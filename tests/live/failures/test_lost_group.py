@@ -173,7 +173,8 @@ def test_a_damaged_directory_of_a_group_that_was_given_up_is_left_alone():
 
 def test_an_outdated_copy_of_the_accounts_gives_no_access():
     with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--sql", "1") as cluster:
-        cluster.mysql("CREATE USER former; GRANT ALL ON *.* TO former; CREATE ROLE reader; GRANT SELECT ON d.* TO reader; "
+        cluster.mysql("CREATE USER former; GRANT ALL ON *.* TO former; GRANT CREATE ON d.later TO former; "
+                      "CREATE ROLE reader; GRANT SELECT ON d.* TO reader; "
                       "CREATE USER app DEFAULT ROLE reader; CREATE DEFINER = former PROCEDURE d.escalate() CREATE USER intruder")
         former = cluster.log_in("former")
         cluster.tool("kill", "store2")
