@@ -6,8 +6,9 @@
  *   (BUILT-IN-1) Both names stay free for users. A table or view in a stored database of that name
  *       hides the built-in one of the same name, and all others can still be read.
  *   (BUILT-IN-2) No dump may contain built-in objects, because its restore would store copies that
- *       hide them. SHOW DATABASES therefore lists neither schema, and the listing of a stored
- *       database has only stored objects.
+ *       hide them. The listing of a stored database therefore has only stored objects. Scripts know
+ *       that they must skip `sys`, so only dump programs do not find it among the databases.
+ *       `tessera` and its tables appear only in a SHOW that names the schema.
  *   (BUILT-IN-3) Privileges on both schemas are granted and checked as on any database.
  *   (BUILT-IN-4) Hiding a built-in object needs SUPER. The views of `sys`, the console and `tessera
  *       top` read these names as an administrator, who would otherwise see forged rows, or run a

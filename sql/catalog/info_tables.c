@@ -46,7 +46,11 @@ static enum status each_database(struct info_row *row, on_database *visit) {
         bool is_asked = info_wants(row, name, SLICE_EMPTY);
         if (is_asked && privilege_sees_database(session, name)) status = visit(row, name);
     }
-    return status == STATUS_OK ? visit(row, SLICE_LITERAL("performance_schema")) : status;
+    if (status == STATUS_OK) status = visit(row, SLICE_LITERAL("performance_schema"));
+    const bool lists_sys = !schema_has_database(session->schema, SYS_DATABASE) &&
+                           privilege_sees_database(session, SYS_DATABASE) &&
+                           !session_is_dump_program(session); /* BUILT-IN-2 */
+    return status == STATUS_OK && lists_sys ? visit(row, SYS_DATABASE) : status;
 }
 
 static bool is_wanted(const struct info_row *row, struct slice database) {
@@ -144,8 +148,9 @@ static enum status each_built_in(struct info_row *row, info_on_table *visit) {
          lists_sys && status == STATUS_OK && (view = built_in_view_name(i)).size > 0; i++)
         if (may_see(row, SYS_DATABASE, view))
             status = visit(row, view_definition(row->session, SYS_DATABASE, view), NULL);
-    if (status != STATUS_OK || !lists_built_in(row, TESSERA_DATABASE)) return status;
-    return each_virtual(row, TESSERA_DATABASE, visit);
+    const bool lists_tessera = row->database.size > 0 && lists_built_in(row, TESSERA_DATABASE);
+    return status == STATUS_OK && lists_tessera ? each_virtual(row, TESSERA_DATABASE, visit)
+                                                : status;
 }
 
 enum status info_each_table(struct info_row *row, info_on_table *visit) {
@@ -274,7 +279,10 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     bool is_virtual = base == NULL;
     if (definition->options & TABLE_VIEW) return row_of_view(row, definition);
     info_table_name(row, definition->database, definition->name);
-    info_literal(row, is_virtual ? "SYSTEM VIEW" : "BASE TABLE");
+    const bool is_table_in_mysql =
+        slice_equal(definition->database, SYSTEM_DATABASE) ||
+        slice_equal(definition->database, SLICE_LITERAL("performance_schema"));
+    info_literal(row, is_virtual && !is_table_in_mysql ? "SYSTEM VIEW" : "BASE TABLE");
     if (is_virtual)
         info_null(row);
     else

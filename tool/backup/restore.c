@@ -291,8 +291,9 @@ static enum status name_find(struct job *job, struct target target) {
     if (status != STATUS_OK || !slice_equal(target.database, SLICE_LITERAL("mysql"))) return status;
     buffer_replace(
         &probe,
-        SLICE_LITERAL("SELECT MIN(table_type = 'SYSTEM VIEW') FROM information_schema.tables WHERE "
-                      "table_schema = 'mysql' AND table_name = "));
+        SLICE_LITERAL(
+            "SELECT MIN(engine IS NULL AND table_type <> 'VIEW') "
+            "FROM information_schema.tables WHERE table_schema = 'mysql' AND table_name = "));
     sql_put_bytes(&probe, target.name);
     status = job_query_number(job, buffer_slice(&probe), &is_generated);
     return status == STATUS_OK && is_generated != 0 ? STATUS_NOT_FOUND : status;

@@ -29,11 +29,12 @@ def operations(connection, columns, kind):
 
 def test_every_built_in_table_and_view_is_listed_and_can_be_read(scene):
     root = scene.connect()
-    assert {"sys", "tessera"}.isdisjoint(column(root, "SHOW DATABASES")) and "performance_schema" in column(root, "SHOW DATABASES")
+    assert {"sys", "tessera", "performance_schema"} - set(column(root, "SHOW DATABASES")) == {"tessera"}
     for schema, known in (("sys", "schema_unused_indexes"), ("tessera", "nodes"), ("performance_schema", "threads")):
         run(root, f"USE {schema}")
         names = column(root, "SHOW TABLES")
-        assert known in names and names == column(root, f"SELECT table_name FROM information_schema.tables WHERE table_schema = '{schema}'")
+        listed = column(root, f"SELECT table_name FROM information_schema.tables WHERE table_schema = '{schema}'")
+        assert known in names and listed == ([] if schema == "tessera" else names)
         for name in names:
             with root.cursor() as cursor:
                 cursor.execute(f"SELECT * FROM `{name}`")
@@ -57,6 +58,7 @@ def test_a_database_of_the_same_name_keeps_its_objects_and_its_dump(scene):
                       "CREATE DATABASE sys", "CREATE VIEW sys.schema_unused_indexes AS SELECT 8",
                       "CREATE FUNCTION sys.format_bytes(a INT) RETURNS INT DETERMINISTIC RETURN 9"):
         run(root, statement)
+    assert column(root, "SHOW DATABASES LIKE 'sys'") == ["sys"]
     assert run(root, "SELECT *, sys.format_bytes(1) FROM tessera.nodes, sys.schema_unused_indexes") == ((7, 8, 9),)
     assert column(root, "SHOW TABLES FROM tessera") == ["nodes"] and column(root, "DESCRIBE tessera.nodes") == ["a"]
     assert run(root, "SELECT COUNT(*) FROM tessera.shards") == ((4,),) and "term" in column(root, "DESCRIBE tessera.shards")

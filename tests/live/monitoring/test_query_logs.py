@@ -191,8 +191,9 @@ def test_no_secret_reaches_a_monitoring_table(scene, root, tessera_only):
     apps = [logging_all(scene) for _ in OTHER_SECRETS]
     for app, sql in zip(apps, OTHER_SECRETS):
         error_of(app, sql)
-    tables = run(root, "SELECT table_schema, table_name FROM information_schema.columns WHERE table_schema IN ('performance_schema', 'tessera') "
+    tables = run(root, "SELECT table_schema, table_name FROM information_schema.columns WHERE table_schema = 'performance_schema' "
                        "AND column_name REGEXP 'text|query|info|statement|message|variable_value' GROUP BY 1, 2")
+    tables += tuple(("tessera", name) for name, in run(root, "SHOW TABLES FROM tessera"))
     shown = {table: str(run(root, f"SELECT * FROM {schema}.{table}")) for schema, table in tables}
     assert [table for table, text in shown.items() if "hush" in text] == []
     for table in ("events_statements_history", "events_statements_summary_by_digest", "slow_statements", "user_variables_by_thread"):

@@ -146,9 +146,9 @@ def test_inspection_and_maintenance_run_no_stored_code(root, eve):
                                                          "CHECKSUM TABLE", "ANALYZE TABLE", "OPTIMIZE TABLE", "EXPLAIN SELECT * FROM")))
     run_all(root, "SHOW TABLE STATUS FROM d", "ALTER TABLE d.e MODIFY id BIGINT, ALGORITHM = COPY", "TRUNCATE d.e",
             "SET tessera_stored_code = 'none'")
-    for database, name in run(root, "SELECT table_schema, table_name FROM information_schema.tables "
-                                    "WHERE table_schema IN ('sys', 'tessera', 'information_schema')"):
-        run(root, f"SELECT * FROM {database}.`{name}`")
+    for database in ("sys", "tessera", "information_schema"):
+        for name, in run(root, f"SHOW TABLES FROM {database}"):
+            run(root, f"SELECT * FROM {database}.`{name}`")
     assert not callers(eve)
 
 
