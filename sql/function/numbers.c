@@ -130,12 +130,18 @@ DOUBLE_FUNCTION(degrees, x *(180 / M_PI), true)
 DOUBLE_FUNCTION(radians, x *(M_PI / 180), true)
 DOUBLE_FUNCTION(pow, pow(x, numbers[1]), true)
 
+/* MySQL computes with all digits of PI(), but displays six decimal places. */
+static enum status resolve_pi(struct function_call *call) {
+    const enum status status = function_resolve_double(call);
+    call->expr->type.scale = 6;
+    return status;
+}
+
 static enum status eval_pi(const struct expr *expr, struct eval_context *context,
                            struct value *out) {
-    (void)expr;
     (void)context;
     *out = value_of_double(M_PI);
-    out->scale = 6; /* MySQL displays PI() with six decimal places. */
+    out->scale = expr->type.scale;
     return STATUS_OK;
 }
 
@@ -528,10 +534,7 @@ static const struct function functions[] = {
      .flags = FUNCTION_ALWAYS_NULLABLE,
      .resolve = function_resolve_double,
      .eval = eval_log2},
-    {.name = "PI",
-     .resolve = function_resolve_double,
-     .eval = eval_pi,
-     .flags = FUNCTION_NEVER_NULL},
+    {.name = "PI", .resolve = resolve_pi, .eval = eval_pi, .flags = FUNCTION_NEVER_NULL},
     {.name = "POW",
      .args_min = 2,
      .args_max = 2,
