@@ -36,6 +36,7 @@ ASKED = re.compile(r"(have_(innodb|utf8|ucs|utf16|utf32|latin|cp|sjis|gb|big5|eu
                    r"|not_(embedded|windows|valgrind|msan|asan)|no_(valgrind_without_big|view_protocol|protocol)|long_test|default_"
                    r"|count_sessions|wait_until_(count|disconnected))")
 STATEMENTS_MAX = 20000  # This bound ends a polling loop whose condition never holds.
+VARIABLE_CHARS_MAX = 1 << 20  # This bound ends a loop that doubles a variable.
 
 
 class Unsupported(Exception):
@@ -218,7 +219,9 @@ class Interpreter:
 
     def do_let(self, text):
         name, _, value = text.partition("=")
-        self.variables[self.expand(name.strip().removeprefix("$"))] = self.value(value)
+        if len(value := self.value(value)) > VARIABLE_CHARS_MAX:
+            raise Unsupported(f"the value of {name.strip()} is too long")
+        self.variables[self.expand(name.strip().removeprefix("$"))] = value
 
     def value(self, text):
         text = text.strip()
