@@ -17,10 +17,6 @@
 
 #include "row/format/key.h"
 
-/* With this bit beside those of enum partitioning_flag, HASH takes NULL for -2^63 as MySQL does.
- * Without it, NULL counts as 0. It needs FORMAT_LEVEL_0_10. */
-#define PARTITIONING_NULL_IS_LEAST 64
-
 struct partition_bound;
 struct partition_rule {
     const struct partitioning *partitioning;

@@ -273,6 +273,8 @@ enum partitioning_flag {
     PARTITIONING_COUNTED = 4,        /* declared as PARTITIONS n, without names */
     PARTITIONING_PRIMARY = 8,        /* declared as KEY (), which uses the primary key */
     PARTITIONING_COUNT_OMITTED = 16, /* declared without a count, so there is one partition */
+    /* HASH takes NULL for -2^63 as MySQL does, and not for 0. This needs FORMAT_LEVEL_0_10. */
+    PARTITIONING_NULL_IS_LEAST = 64,
 };
 /* A partition or subpartition. The shards store its rows as a separate table, and it has its own
  * internal table for the entries of each unique index. That is enough for uniqueness across
