@@ -59,7 +59,7 @@ static uint64_t global_in(const struct holders *holders, const struct slice *dat
     uint64_t held = 0;
     for (uint32_t i = 0; i < holders->count; i++)
         held |= named_grant_unrestricted(holders->items[i], database);
-    return held;
+    return held & ~holders->withheld;
 }
 
 uint64_t privilege_global(struct session *session) {

@@ -6,6 +6,8 @@
  *   (ROLE-1) A role can be active only if it was granted directly to the account or is in
  *       mandatory_roles. A role that is revoked or dropped is inactive from the next statement on.
  *   (ROLE-2) A session without active roles has one holder, so roles add no cost to its checks.
+ *   (ROLE-3) As in MySQL, such a session gains no static global privilege until SET ROLE. Unlike
+ *       there, it loses a revoked one at once.
  */
 #include "sql/catalog/role.h"
 
@@ -180,8 +182,15 @@ static void use_for(struct session *session, struct principal *principal,
     session->accounts_version = 0;
 }
 
+/* ROLE-3 */
+static void withhold_later_grants(struct session *session, const struct role_set *active) {
+    const struct account *account = active->count == 0 ? role_client_account(session) : NULL;
+    session->holders.withheld = account == NULL ? 0 : ~(account->global | PRIVILEGES_DYNAMIC);
+}
+
 void role_use(struct session *session, const struct role_set *set) {
     use_for(session, session->frame->principal, set);
+    if (session->frame->principal == &session->client) withhold_later_grants(session, set);
 }
 
 /* Returns the roles that a login to the account activates. */
@@ -228,6 +237,7 @@ void role_open(struct session *session) {
     struct role_set set = {0};
     if (account != NULL) set = first_roles(session, account, session->frame->arena);
     use_for(session, &session->client, &set);
+    withhold_later_grants(session, &set);
     role_holders(session); /* Quotas must recognise an administrator before the first statement. */
 }
 

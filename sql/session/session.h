@@ -76,6 +76,7 @@ struct command {
 struct holders {
     const struct account **items;
     uint32_t count, capacity;
+    uint64_t withheld; /* The global privileges that need a new login or SET ROLE (ROLE-3). */
 };
 
 struct session {
