@@ -58,6 +58,8 @@ static enum status bind_assignment(struct binder *binder, const struct ast_assig
     const struct bound_table *named = binder->named;
     uint32_t named_column = binder->named_column;
     const struct expr *column = bind_stored_column(meant);
+    if (column == NULL && meant->kind == EXPR_COLUMN && named->kind == BOUND_VIEW)
+        return bind_report_not_updatable(binder, meant->table, "UPDATE");
     status = check_column(binder, named, ast->target, column);
     if (status != STATUS_OK) return status;
     struct bound_table *table = (struct bound_table *)column->table;

@@ -14,8 +14,8 @@
  * the planner must tell them from the statement's conditions (sql/plan/barrier.c).
  *
  *   (BIND-VIEW-1) As in MySQL, an updatable view is a single SELECT that is not ALGORITHM =
- *       TEMPTABLE. It has no grouping, aggregates, windows, DISTINCT, LIMIT, outer joins or
- *       non-updatable views. No subquery reads the changed table, and its select list has no
+ *       TEMPTABLE. It has no grouping, aggregates, windows, DISTINCT, LIMIT or outer joins. One of
+ *       its tables is updatable. No subquery reads the changed table, and its select list has no
  *       correlated subquery. Any other view stays a derived table.
  *   (BIND-VIEW-2) The account that runs the statement needs privileges on the view. The view's
  *       definer or invoker needs them on the underlying tables. Select items of a merged view that
@@ -105,14 +105,12 @@ static bool has_outer_join(const struct bound_from *from) {
     return from->join == BOUND_LEFT || has_outer_join(from->left) || has_outer_join(from->right);
 }
 
-/* Returns whether the view's FROM has a base table or updatable view, and no virtual table or
- * non-updatable view. */
+/* Returns whether the view's FROM has a base table or updatable view, and no virtual table. */
 static bool names_are_updatable(const struct merged_view *view) {
     bool has_target = false;
     for (uint32_t i = 0; i < view->scope.table_count; i++) {
         const struct bound_table *table = view->scope.tables[i];
-        bool is_view = table->kind == BOUND_DERIVED && table->name.size > 0;
-        if (is_view || table->kind == BOUND_VIRTUAL) return false;
+        if (table->kind == BOUND_VIRTUAL) return false;
         has_target = has_target || table->kind == BOUND_BASE || table->kind == BOUND_VIEW;
     }
     return has_target;
@@ -502,6 +500,10 @@ const struct expr *bind_view_item(const struct bound_table *named, uint32_t colu
 }
 
 bool bind_view_is_insertable(const struct bound_table *named) {
+    const struct bound_select *select = named->view->select;
+    for (uint32_t i = 0; i < select->table_count; i++) /* It joins a view that is not updatable. */
+        if (select->tables[i]->kind == BOUND_DERIVED && select->tables[i]->name.size > 0)
+            return false;
     for (uint32_t i = 0; i < named->column_count; i++) {
         const struct expr *item = bind_view_item(named, i);
         if (item == NULL) return false;

@@ -255,7 +255,7 @@ def update_semantics(difference):
     if difference.is_refused_with(SUBQUERY_READS_TARGET, VIEW_READS_TARGET):
         return difference.runs(r"UPDATE (\S+\.v\d x,|\S+ x, \S+\.v\d)") and difference.follows(r"VIEW .* y\) AS col_b")
     if difference.is_refused_with(NOT_UPDATABLE):
-        reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d y\)|\S+ y\) AS col_b FROM \S+\.v\d|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
+        reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d y\)|\S+ y\) AS col_b FROM \S+\.v\d)"
         return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(reads_itself_or_view)
     return (difference.step.sql == "SELECT @result" and difference.follows(r"^UPDATE (\S+) x, \1 y")
             and difference.follows(r"TRIGGER .* SET @result = OLD"))
