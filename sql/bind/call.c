@@ -423,6 +423,9 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
             function_name(function));
     if (has_window) return bind_window_call(binder, ast, function, out);
     if (function->class == FUNCTION_AGGREGATE) return bind_aggregate(binder, ast, function, out);
+    for (uint32_t i = 0; i < ast->arg_count && strcmp(function->name, "NAME_CONST") == 0; i++)
+        if (ast->args[i]->kind == AST_EXPR_COLUMN)
+            return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, function->name);
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
     return status == STATUS_OK ? call_scalar(binder, function, args, ast->arg_count, out) : status;

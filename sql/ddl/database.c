@@ -100,6 +100,8 @@ static enum status create(struct session *session, const struct ast_database *as
         session->frame->answer->affected_rows = 1;
         return STATUS_OK;
     }
+    if (status == STATUS_DUPLICATE && strcmp(name, "mysql") == 0)
+        return diagnostics_error(session->frame->diagnostics, ER_NO_SYSTEM_SCHEMA_ACCESS, name);
     if (status == STATUS_DUPLICATE)
         return diagnostics_error(session->frame->diagnostics, ER_DB_CREATE_EXISTS, name);
     session->frame->answer->affected_rows = 1;

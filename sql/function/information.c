@@ -144,11 +144,16 @@ static enum status resolve_coercibility(struct function_call *call) {
 
 static enum status eval_waiting(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
-    struct value args[4];
+    struct value args[4] = {0};
     CHECK(expr->arg_count <= ARRAY_COUNT(args));
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         enum status status = expr_eval(expr->args[i], context, &args[i]);
         if (status != STATUS_OK) return status;
+    }
+    if ((context->mode & EVAL_IGNORE) != 0 && expr_is_call_of(expr, "SLEEP") &&
+        (value_is_null(&args[0]) || operand_to_double_quiet(&args[0]) < 0)) {
+        *out = value_of_int(0);
+        return expr_warn_or_fail(context, ER_WRONG_ARGUMENTS, "sleep");
     }
     struct waiting_call call = {
         .function = expr->function, .args = args, .arg_count = expr->arg_count};

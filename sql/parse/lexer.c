@@ -358,7 +358,9 @@ static void classify_word(const struct lexer *lexer, struct token *token, uint32
         token->kind = TOKEN_FLOAT;
     } else {
         token->kind = keyword->token;
-        if (keyword->class == KEYWORD_FUNCTION) token->flags |= TOKEN_FLAG_CALL;
+        /* ADDDATE and SUBDATE are never reserved, unlike DATE_ADD and DATE_SUB. */
+        const bool is_open = token->kind == TOKEN_DATE_ADD && token->size == strlen("ADDDATE");
+        if (keyword->class == KEYWORD_FUNCTION && !is_open) token->flags |= TOKEN_FLAG_CALL;
     }
 }
 

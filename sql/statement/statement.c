@@ -25,6 +25,8 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/ddl/ddl.h"
+#include "sql/function/function.h"
+#include "sql/parse/ast_make.h"
 #include "sql/parse/lexer.h"
 #include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
@@ -717,11 +719,24 @@ const struct routine_host statement_routine_host = {begin_in_routine, run_in_rou
 
 /* ---- DO, USE and KILL ---- */
 
+static bool has_aggregate(const struct ast_expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_aggregate(expr->args[i])) return true;
+    const struct function *function =
+        expr->kind == AST_EXPR_CALL ? function_find(expr->call.name) : NULL;
+    return function != NULL && function->class != FUNCTION_SCALAR;
+}
+
 enum status do_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_call_statement *call = statement->call;
     for (uint32_t i = 0; i < call->args.count; i++) {
         struct value ignored;
-        enum status status = query_eval(session, call->args.items[i], &ignored);
+        const struct ast_exprs one = {.items = &call->args.items[i], .count = 1, .capacity = 1};
+        struct ast_expr select = {.kind = AST_EXPR_SUBQUERY};
+        const bool needs_select = has_aggregate(one.items[0]);
+        if (needs_select)
+            select.subquery.query = ast_make_select(session->frame->arena, &one, NULL, NULL);
+        enum status status = query_eval(session, needs_select ? &select : one.items[0], &ignored);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -315,6 +315,7 @@ SET time_zone = {e}; SELECT NOW(); SET time_zone = DEFAULT
 SET character_set_results = {e}; SET NAMES utf8mb4
 DO {e}
 DO {e}, {f}
+DO SUM({e}), LAG({f}) OVER ()
 SHOW TABLES WHERE {e}
 SHOW FULL TABLES FROM f WHERE Tables_in_f = {e}
 SHOW COLUMNS FROM t WHERE Field = {e}
