@@ -102,8 +102,9 @@ static double real_kept(const struct column_type *type, double d) {
 
 static double real_max(const struct column_type *type) {
     bool is_bounded = type->scale < SCALE_NOT_FIXED && type->length >= MAX(type->scale, (uint8_t)1);
-    if (is_bounded) return pow(10, type->length - type->scale) - 1 / pow(10, type->scale);
-    return type->kind == COLUMN_FLOAT ? (double)FLT_MAX : DBL_MAX;
+    const double max = type->kind == COLUMN_FLOAT ? (double)FLT_MAX : DBL_MAX;
+    return is_bounded ? fmin(max, pow(10, type->length - type->scale) - 1 / pow(10, type->scale))
+                      : max;
 }
 
 static enum status to_double(const struct conversion *c, struct value *out) {
@@ -430,7 +431,9 @@ static enum status date_time_of(const struct conversion *c, int64_t *packed_out)
         enum status status =
             temporal_parse_date_time(value_scalar_text(c->value), FSP_MAX, flags, &parsed);
         *packed_out = parsed.packed;
-        if (parsed.offset_minutes == TEMPORAL_OFFSET_NONE) return status;
+        /* MySQL ignores the offset of a JSON string. */
+        if (parsed.offset_minutes == TEMPORAL_OFFSET_NONE || c->value->kind == VALUE_JSON)
+            return status;
         struct interval offset = {0, 0, -(int64_t)parsed.offset_minutes * 60 * US_PER_SECOND};
         enum status moved = temporal_add_interval(parsed.packed, &offset, packed_out);
         return moved == STATUS_OK ? status : STATUS_INVALID;

@@ -78,8 +78,11 @@ static size_t with_exponent(const char *text, uint8_t *memory) {
 
 size_t double_to_narrow_text(double number, size_t width, uint8_t *memory) {
     number = made_finite(number, DBL_MAX);
-    for (int places = DBL_DECIMAL_DIG - 1; places >= 0; places--) {
-        char text[40];
+    const size_t whole = text_format_double((char *)memory, number);
+    if (whole <= width || number == 0) return whole <= width ? whole : 0;
+    char text[40];
+    const size_t digits = text_format_u64(text, float_digits_shortest(fabs(number)).significand);
+    for (int places = (int)digits - 1; places >= 0; places--) {
         int size = snprintf(text, sizeof(text), "%.*e", places, number);
         double rounded;
         if (text_parse_double(slice_of(text, (size_t)size), &rounded) != STATUS_OK) continue;
@@ -88,7 +91,11 @@ size_t double_to_narrow_text(double number, size_t width, uint8_t *memory) {
         size_t shorter = with_exponent(text, memory);
         if (shorter <= width) return shorter;
     }
-    return 0;
+    /* No significant digit fits. MySQL then rounds a fraction of at least 0.001, even to 0. */
+    const int places = (int)width - (number < 0) - 2;
+    if (places < 0 || fabs(number) < 0.001 || fabs(number) >= 1) return 0;
+    const double power = pow(10, places);
+    return text_format_double((char *)memory, rint(number * power) / power + 0.0);
 }
 
 size_t float_to_text(double number, uint8_t scale, uint8_t *memory) {

@@ -175,22 +175,26 @@ uint32_t bind_quotient_places(const struct binder *binder) {
     return (uint32_t)(DECIMAL_DIV_INCREMENT + binder->input->quotient_places_more);
 }
 
-uint8_t bind_keep_places(const struct bound_query *query, uint32_t column) {
+uint8_t bind_keep_places(struct binder *binder, const struct bound_query *query, uint32_t column) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->window_call_count > 0) return PLACES_OF_TYPE;
-    const bool is_one_row = select->is_grouped && select->group_count == 0;
-    if (select->is_distinct && !is_one_row) return PLACES_OF_TYPE;
     struct bound_item *item = &select->items[column];
+    if (select->is_distinct && item->expr->places == PLACES_CUT &&
+        !bind_has_one_value(binder, select, item->expr))
+        return PLACES_OF_TYPE;
     item->expr = expr_unrounded(item->expr);
     return item->expr->places;
 }
 
 struct function_call bind_call_of(struct binder *binder, struct expr *expr) {
+    /* Views and constraints of 0.9 may compare with a date such as '2020-01-00'. */
+    const uint64_t lifted =
+        bind_is_in_view(binder) || binder->is_stored_text ? SQL_MODE_NO_ZERO_IN_DATE : 0;
     return (struct function_call){.expr = expr,
                                   .arena = binder->arena,
                                   .diagnostics = binder->diagnostics,
                                   .connection_collation = binder->input->connection_collation,
-                                  .sql_mode = binder->input->sql_mode,
+                                  .sql_mode = (uint32_t)(binder->input->sql_mode & ~lifted),
                                   .is_of_table = binder->is_stored_text,
                                   .quotient_places = bind_quotient_places(binder)};
 }
@@ -207,6 +211,20 @@ void binder_open(struct binder *binder, const struct bind_input *input) {
     statement->parameter_count = input->literal_count + input->parameter_count;
 }
 
+/* MySQL shows the year 0 as 0000 only if it comes from a table, which may be the temporary one of
+ * a grouping. Other items keep the type YEAR, but get integers as their values. */
+static void unpad_years(struct binder *binder, const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (select == NULL || select->group_count > 0 || select->window_call_count > 0) return;
+    const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
+    for (uint32_t i = 0; i < query->column_count; i++) {
+        struct bound_item *item = &select->items[i];
+        if (item->type.kind == COLUMN_YEAR && item->expr->kind != EXPR_COLUMN &&
+            item->expr->kind != EXPR_PARAMETER)
+            bind_replace_item(binder, item, coerce_cast(binder->arena, item->expr, &number));
+    }
+}
+
 static enum status bind_top_query(struct binder *binder, const struct ast_query *ast) {
     binder->statement->kind = BOUND_QUERY;
     struct query_context context = {0};
@@ -215,7 +233,9 @@ static enum status bind_top_query(struct binder *binder, const struct ast_query 
     const struct bound_query *query = binder->statement->query;
     if (binder->input->is_expression ||
         (query->into != NULL && query->into->kind == AST_INTO_VARIABLES))
-        for (uint32_t i = 0; i < query->column_count; i++) bind_keep_places(query, i);
+        for (uint32_t i = 0; i < query->column_count; i++) bind_keep_places(binder, query, i);
+    else
+        unpad_years(binder, query);
     return STATUS_OK;
 }
 

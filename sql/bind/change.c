@@ -93,6 +93,24 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     return is_real && is_blob ? coerce_cast(binder->arena, value, &real) : value;
 }
 
+/* Binds the value for a column. A long hexadecimal literal overflows an integer (LITERAL-1). */
+static enum status bind_written(struct binder *binder, const struct bound_table *table,
+                                uint32_t column, const struct ast_expr *ast, struct expr **out) {
+    derive_stored(binder, ast, table, column);
+    enum status status = bind_value(binder, ast, out);
+    if (status != STATUS_OK) return status;
+    *out = written_form(binder, table, column, *out);
+    if (ast->kind != AST_EXPR_LITERAL || ast->literal.kind != AST_LITERAL_HEX ||
+        ast->literal.charset.size > 0 || !coerce_is_text(*out) ||
+        !column_kind_is_integer(table->base->definition->columns[column].type.kind))
+        return STATUS_OK;
+    const struct column_type real = column_type_double();
+    binder->statement->depends_on_values = 1;
+    *out = expr_constant(binder->arena, value_of_double(ast->literal.text.size > 0 ? 0x1p65 : 0),
+                         &real);
+    return STATUS_OK;
+}
+
 /* ---- INSERT: target columns ---- */
 
 /* If INSERT names a view, maps the view's column to its base table and base column (BIND-CHANGE-5).
@@ -198,12 +216,11 @@ static enum status bind_row(struct binder *binder, const struct ast_exprs *ast, 
     if (ast->count != insert->column_count) return report_value_count(binder, row + 1);
     struct expr **values = *out = arena_array(binder->arena, struct expr *, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
-        derive_stored(binder, ast->items[i], insert->table, insert->columns[i]);
-        enum status status = bind_value(binder, ast->items[i], &values[i]);
+        enum status status =
+            bind_written(binder, insert->table, insert->columns[i], ast->items[i], &values[i]);
         if (status != STATUS_OK) return status;
         status = check_inserted(binder, insert->table, insert->columns[i], values[i]);
         if (status != STATUS_OK) return status;
-        values[i] = written_form(binder, insert->table, insert->columns[i], values[i]);
     }
     return STATUS_OK;
 }
@@ -287,17 +304,14 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     for (uint32_t i = 0; select != NULL && i < insert->column_count; i++) {
         struct bound_item *item = &select->items[i];
-        if (!is_sorted_join(query)) bind_keep_places(query, i);
+        if (!is_sorted_join(query)) bind_keep_places(binder, query, i);
         /* MySQL copies the results of DISTINCT and GROUP BY from columns of a temporary table. */
         bool is_copied = select->is_distinct || select->group_count > 0;
         if (is_copied && column_kind_is_real(item->type.kind)) continue;
         struct expr *written = written_form(binder, insert->table, insert->columns[i], item->expr);
         if (written == item->expr) continue;
-        /* The item may share its column's slot, which other expressions still read (BOUND-4). */
-        const bool is_slot = item->expr->kind == EXPR_COLUMN || item->expr->kind == EXPR_SLOT;
-        if (is_slot && item->slot == item->expr->slot) item->slot = bind_new_slot(binder);
+        bind_replace_item(binder, item, written);
         item->type = written->type;
-        item->expr = written;
     }
 }
 
@@ -352,9 +366,7 @@ enum status bind_stored_text(struct binder *binder, struct slice text, struct ex
 
 enum status bind_assigned(struct binder *binder, const struct bound_table *table, uint32_t column,
                           const struct ast_expr *ast, struct expr **out) {
-    derive_stored(binder, ast, table, column);
-    enum status status = bind_value(binder, ast, out);
-    if (status == STATUS_OK) *out = written_form(binder, table, column, *out);
+    enum status status = bind_written(binder, table, column, ast, out);
     if (status != STATUS_OK || (*out)->kind != EXPR_DEFAULT) return status;
     const struct column_definition *definition = &table->base->definition->columns[column];
     if (definition->default_kind != DEFAULT_EXPRESSION) return STATUS_OK;

@@ -372,25 +372,37 @@ static void dependence_grow(struct dependence *dependence) {
     } while (dependence->has_grown && !waiter_must_stop(dependence->binder->input->waiter));
 }
 
+/* Finds the columns that depend on the block's group keys. */
+static struct dependence *dependence_on_keys(struct binder *binder,
+                                             const struct bound_select *select) {
+    uint32_t inspections_left = INSPECTED_BLOCKS_MAX;
+    const struct dependence like = {.binder = binder,
+                                    .words = binder->statement->slot_count / 64 + 1,
+                                    .inspections_left = &inspections_left};
+    struct dependence *dependence = arena_new(binder->arena, struct dependence);
+    *dependence = dependence_of(&like, select);
+    /* The columns that are group keys are the first dependent columns (BIND-GROUP-1). */
+    for (uint32_t i = 0; i < select->group_count; i++) {
+        const struct expr *key = select->group[i];
+        if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
+    }
+    dependence_grow(dependence);
+    dependence->inspections_left = NULL;
+    return dependence;
+}
+
+bool bind_has_one_value(struct binder *binder, const struct bound_select *select,
+                        const struct expr *item) {
+    if (select->is_grouped) return select->group_count == 0;
+    return depends(dependence_on_keys(binder, select), item);
+}
+
 static bool is_dependent(struct binder *binder, const struct bound_select *select,
                          const struct expr *column) {
     struct dependence *dependence = binder->scope->dependence;
     if (dependence == NULL || dependence->select != select ||
-        column->slot / 64 >= dependence->words) {
-        uint32_t inspections_left = INSPECTED_BLOCKS_MAX;
-        const struct dependence like = {.binder = binder,
-                                        .words = binder->statement->slot_count / 64 + 1,
-                                        .inspections_left = &inspections_left};
-        dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
-        *dependence = dependence_of(&like, select);
-        /* The columns that are group keys are the first dependent columns (BIND-GROUP-1). */
-        for (uint32_t i = 0; i < select->group_count; i++) {
-            const struct expr *key = select->group[i];
-            if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
-        }
-        dependence_grow(dependence);
-        dependence->inspections_left = NULL;
-    }
+        column->slot / 64 >= dependence->words)
+        dependence = binder->scope->dependence = dependence_on_keys(binder, select);
     return depends(dependence, column);
 }
 

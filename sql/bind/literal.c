@@ -6,7 +6,8 @@
  * precision of its kind.
  *
  *   (LITERAL-1) X'..' and B'..' of 1 to 8 bytes are VALUE_BIT. They act as numbers in a numeric
- *       context and as bytes in a string context. Longer ones are binary strings.
+ *       context and as bytes in a string context. Longer ones are binary strings, but
+ *       overflow an integer column.
  */
 #include "row/type/temporal.h"
 #include "sql/bind/private.h"
@@ -187,10 +188,12 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
         if (!value_is_null(&input->parameters[ordinal])) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     }
     const struct column_type *declared = declared_type(input, ordinal);
-    /* A string that is no valid number or date is cast, so it is reported only if it is read. */
+    /* A value that is no valid number or date is cast, so it is reported only if it is read. */
     const bool is_cast =
-        declared != NULL && coerce_is_text(expr) &&
-        (column_kind_is_numeric(declared->kind) || column_kind_is_temporal(declared->kind));
+        declared != NULL &&
+        (coerce_is_text(expr)
+             ? column_kind_is_numeric(declared->kind) || column_kind_is_temporal(declared->kind)
+             : declared->kind == COLUMN_TIME && column_kind_is_numeric(expr->type.kind));
     if (declared != NULL && !is_cast) expr->type = *declared;
     if (input->placeholders != NULL)
         expr->type = input->placeholders[ordinal - input->literal_count].type;
@@ -242,6 +245,8 @@ static enum status temporal_literal(struct binder *binder, const struct ast_expr
         const uint8_t *dot = text.size == 0 ? NULL : memchr(text.data, '.', text.size);
         size_t digits = dot == NULL ? 0 : text.size - (size_t)(dot - text.data) - 1;
         status = temporal_parse_time(text, FSP_MAX, 0, &us);
+        if (temporal_text_has_date(text) && !bind_is_in_view(binder) && !binder->is_stored_text)
+            status = STATUS_INVALID;
         value = value_of_temporal(VALUE_TIME, us, (uint8_t)MIN(digits, (size_t)FSP_MAX));
     } else {
         bool is_date = kind == AST_LITERAL_DATE;

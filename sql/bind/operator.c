@@ -757,11 +757,14 @@ static enum status at_time_zone(struct binder *binder, const struct ast_expr *as
                                 struct expr **arg_io) {
     const struct slice zone = ast->args[1]->literal.text;
     const uint8_t kind = (*arg_io)->type.kind;
+    const bool is_literal = kind == COLUMN_DATETIME && (ast->args[0]->kind == AST_EXPR_LITERAL ||
+                                                        ast->args[0]->kind == AST_EXPR_PARAMETER);
+    if (kind != COLUMN_TIMESTAMP && kind != COLUMN_NULL && !is_literal)
+        return diagnostics_error(binder->diagnostics, ER_INVALID_CAST, "TIMESTAMP WITH TIME ZONE");
     if (!slice_is_word(zone, "UTC") && !slice_is_word(zone, "+00:00"))
         return diagnostics_error(binder->diagnostics, ER_UNKNOWN_TIME_ZONE,
                                  bind_text(binder, zone));
-    if (ast->cast.type->kind != AST_TYPE_DATETIME ||
-        (kind != COLUMN_TIMESTAMP && kind != COLUMN_DATETIME && kind != COLUMN_NULL))
+    if (ast->cast.type->kind != AST_TYPE_DATETIME)
         return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, "AT TIME ZONE");
     if ((*arg_io)->eval == expr_eval_timestamp) {
         *arg_io = expr_copy(binder->arena, *arg_io);

@@ -227,7 +227,7 @@ static struct value widen(const struct column_type *type, const struct value *va
     if (type->kind == COLUMN_DECIMAL && value_to_decimal(value, &exact) == STATUS_OK)
         return value_of_decimal(&exact, arena);
     if (takes_times(type) && value_is_number(value)) /* It is no valid date, as its cast reports. */
-        return text_of(value, arena);
+        return type->kind == COLUMN_TIME ? *value : text_of(value, arena);
     if (value_convert(value, type, NULL, arena, &converted) != STATUS_OK) return *value;
     return converted;
 }
@@ -240,8 +240,10 @@ static const struct column_type *widen_all(const struct placeholder *placeholder
         const struct column_type *type = &placeholders[i].type;
         if (!needs_widening(&placeholders[i], &values[i])) continue;
         values[i] = widen(type, &values[i], arena);
-        if (!value_is_null(&values[i]) && values[i].kind != VALUE_STRING) continue;
-        if (takes_times(type) && !value_is_null(&values[i]) && is_time_of_day(&values[i])) continue;
+        const bool is_cast = values[i].kind == VALUE_STRING
+                                 ? !takes_times(type) || !is_time_of_day(&values[i])
+                                 : takes_times(type) && value_is_number(&values[i]);
+        if (!is_cast && !value_is_null(&values[i])) continue;
         if (types == NULL) types = arena_array(arena, struct column_type, count);
         types[i] =
             type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT ? column_type_bigint(0) : *type;

@@ -263,7 +263,7 @@ MUST_USE enum status bind_rounded(struct binder *binder, const struct ast_expr *
                                   struct expr **out);
 /* Lets a result column keep the extra digits of a quotient, because its reader stores the value or
  * computes with it. Returns the enum expr_places of a node that reads the column. */
-uint8_t bind_keep_places(const struct bound_query *query, uint32_t column);
+uint8_t bind_keep_places(struct binder *binder, const struct bound_query *query, uint32_t column);
 struct function_call bind_call_of(struct binder *binder, struct expr *expr);
 
 /* ---- hint.c ---- */
@@ -520,6 +520,8 @@ uint8_t bind_item_coercibility(const struct bound_item *item);
 void bind_move_below_grouping(struct binder *binder, struct bound_select *select,
                               const struct expr *key);
 void bind_finish_item(struct binder *binder, struct bound_item *item);
+/* Gives a finished item another expression, but leaves its type. */
+void bind_replace_item(struct binder *binder, struct bound_item *item, struct expr *expr);
 /* Rewrites an expression for evaluation after grouping: replaces group keys by their slots, and
  * checks the remaining columns against ONLY_FULL_GROUP_BY. `list` and `number` (from 1) locate the
  * expression in error messages. */
@@ -530,6 +532,9 @@ MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *selec
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
 /* Returns true if the subquery reads the outer slot only through aliases of the select list. */
 bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
+/* Returns whether a select item is known to have the same value in all rows of its block. */
+bool bind_has_one_value(struct binder *binder, const struct bound_select *select,
+                        const struct expr *item);
 /* Returns the position of the first group key that matches `expr`, or -1. A column of the block
  * never matches, because it keeps its slot (BOUND-3). */
 int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr);

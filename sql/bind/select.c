@@ -101,6 +101,13 @@ void bind_finish_item(struct binder *binder, struct bound_item *item) {
     item->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
 }
 
+void bind_replace_item(struct binder *binder, struct bound_item *item, struct expr *expr) {
+    /* The item may share its column's slot, which other expressions still read (BOUND-4). */
+    const bool is_slot = item->expr->kind == EXPR_COLUMN || item->expr->kind == EXPR_SLOT;
+    if (is_slot && item->slot == item->expr->slot) item->slot = bind_new_slot(binder);
+    item->expr = expr;
+}
+
 static struct bound_item *item_push(struct binder *binder, struct bound_select *select,
                                     uint32_t *count) {
     return BIND_PUSH(binder->arena, &select->items, count);

@@ -87,7 +87,7 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->collation = item->type.collation;
     node->coercibility =
         item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
-    node->places = bind_keep_places(subquery->query, column);
+    node->places = bind_keep_places(binder, subquery->query, column);
     /* MySQL replaces a subquery without tables by its expression. */
     const struct bound_select *select = subquery->query->arms[0].select;
     if (subquery->query->arm_count == 1 && (select == NULL || select->from == NULL))
@@ -132,10 +132,11 @@ static enum status bind_exists(struct binder *binder, const struct ast_expr *ast
 /* ---- IN, ANY and ALL ---- */
 
 /* Works like bind_keep_places. DISTINCT does not round here, because duplicates do not matter. */
-static uint8_t keep_member_places(const struct bound_query *query, uint32_t column) {
+static uint8_t keep_member_places(struct binder *binder, const struct bound_query *query,
+                                  uint32_t column) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || !select->is_distinct || query->limit != NULL)
-        return bind_keep_places(query, column);
+        return bind_keep_places(binder, query, column);
     struct bound_item *item = &select->items[column];
     item->expr = expr_unrounded(item->expr);
     return item->expr->places;
@@ -150,7 +151,7 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     node->collation = item->type.collation;
     node->flags = item->is_nullable ? EXPR_NULLABLE : 0;
     node->coercibility = bind_item_coercibility(item);
-    node->places = keep_member_places(query, column);
+    node->places = keep_member_places(binder, query, column);
     return node;
 }
 

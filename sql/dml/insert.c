@@ -440,6 +440,10 @@ static enum status insert_packed_row(struct insertion *insertion,
             status = fill_named_default(insertion, insertion->plan->columns[i]);
         } else {
             struct value given = packed_value(insertion, &row[i]);
+            const uint32_t column = insertion->plan->columns[i];
+            if (row[i].kind == AST_LITERAL_HEX && given.size > sizeof(uint64_t) &&
+                column_kind_is_integer(insertion->table->definition->columns[column].type.kind))
+                given = value_of_double(0x1p65); /* LITERAL-1 */
             status = fill_given(insertion, i, &given);
         }
         if (status != STATUS_OK) return status;

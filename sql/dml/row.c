@@ -149,6 +149,11 @@ static struct conversion_error conversion_error_of(struct execution *execution,
     bool is_date = column_kind_is_temporal(column->type.kind) && column->type.kind != COLUMN_YEAR;
     if (status == STATUS_TOO_LARGE && column->type.kind == COLUMN_BIT && !is_strict(execution))
         status = STATUS_OUT_OF_RANGE;
+    double number;
+    if (column->type.kind == COLUMN_DECIMAL && is_strict(execution) && given != NULL &&
+        given->kind == VALUE_STRING &&
+        text_to_double(value_slice(given), &number) == STATUS_TRUNCATED)
+        status = STATUS_INVALID;
     if (status == STATUS_OUT_OF_RANGE && !is_date) {
         return (struct conversion_error){ER_WARN_DATA_OUT_OF_RANGE,
                                          column_text(execution, "Out of range value", column)};

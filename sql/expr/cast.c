@@ -211,7 +211,12 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
         *out = column_type_zero(&expr->type);
         return operand_to_bits(expr->args[0], context, value, &out->u);
     }
-    enum status status = integer_of(value, &expr->type, out);
+    /* MySQL casts the date that GREATEST has chosen, but the string that DATE_ADD has made. */
+    const bool is_chosen =
+        value->kind == VALUE_STRING &&
+        (expr_is_call_of(expr->args[0], "GREATEST") || expr_is_call_of(expr->args[0], "LEAST"));
+    const struct value read = is_chosen ? operand_as_time(expr->args[0], value) : *value;
+    enum status status = integer_of(&read, &expr->type, out);
     /* MySQL takes a DOUBLE through a signed integer, also for CAST(.. AS UNSIGNED). */
     if (mode_of(expr) == CAST_EXPLICIT && value->kind == VALUE_DOUBLE && value->d > 0)
         out->u = MIN(out->u, (uint64_t)INT64_MAX);
@@ -293,7 +298,7 @@ static enum status report_no_date(const struct expr *expr, struct eval_context *
                                   struct slice text) {
     const char *shown = expr_text_shown(context->arena, text);
     if (mode_of(expr) == CAST_CHECKED && !expr_is_strict(context)) {
-        const char *word = expr->ordinal == COLUMN_DATE ? "DATE" : "DATETIME";
+        const char *word = (uint8_t)expr->ordinal == COLUMN_DATE ? "DATE" : "DATETIME";
         return diagnostics_error(context->diagnostics, ER_WRONG_VALUE, word, shown);
     }
     return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, type_word(expr), text);
@@ -307,7 +312,8 @@ static struct value place_among_dates(const struct expr *expr, const struct valu
     if (expr->type.kind == COLUMN_TIME) return value_of_temporal(VALUE_TIME, 0, FSP_MAX);
     if (value_is_number(value)) {
         const int64_t digits = operand_to_int_quiet(value);
-        bool is_day = expr->ordinal == COLUMN_DATE && digits > 0 && digits < INT64_MAX / 1000000;
+        bool is_day =
+            (uint8_t)expr->ordinal == COLUMN_DATE && digits > 0 && digits < INT64_MAX / 1000000;
         packed = temporal_below_digits(is_day ? digits * 1000000 : digits);
     }
     return value_of_temporal(VALUE_DATETIME, packed, FSP_MAX);
@@ -326,7 +332,7 @@ static enum status report_converted(const struct expr *expr, struct eval_context
     bool is_temporal = column_kind_is_temporal(expr->type.kind);
     if (status == STATUS_OK) return STATUS_OK;
     bool is_clamped = expr->type.kind == COLUMN_TIME &&
-                      !(value_is_number(value) && mode_of(expr) == CAST_EXPLICIT);
+                      (!value_is_number(value) || mode_of(expr) == CAST_COMPARED);
     bool is_lost =
         is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE && !is_clamped));
     /* A JSON value that is no number counts as the year 0. */
@@ -353,9 +359,10 @@ static uint32_t flags_of(const struct expr *expr, const struct eval_context *con
     if (value->kind == VALUE_DATE || value->kind == VALUE_DATETIME)
         return lenient | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
-    /* Views and constraints of 0.9 may compare with a date such as '2020-01-00'. */
     if (is_compared && value->kind == VALUE_STRING)
-        return lenient | (flags & TEMPORAL_NO_ZERO_DATE);
+        return mode_of(expr) == CAST_WARNING || expr->ordinal & CAST_TAKES_ZERO_PARTS
+                   ? lenient | (flags & TEMPORAL_NO_ZERO_DATE)
+                   : flags;
     return mode_of(expr) == CAST_EXPLICIT ? flags : lenient;
 }
 
@@ -395,7 +402,7 @@ struct column_type expr_cast_target(const struct expr *cast) {
 
 static enum status cast_to_other(const struct expr *expr, struct eval_context *context,
                                  const struct value *value, struct value *out) {
-    struct value source = *value;
+    struct value source = operand_as_time(expr->args[0], value);
     bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
     if (is_named && column_kind_is_temporal(expr->type.kind) && expr->type.kind != COLUMN_YEAR) {
         source = value_of_string(text_of(expr, context, value), COLLATION_UTF8MB4_BIN);

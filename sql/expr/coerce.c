@@ -4,6 +4,7 @@
 #include <float.h>
 
 #include "row/type/temporal.h"
+#include "sql/common/sql_mode.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -104,8 +105,13 @@ static struct expr *reporting_cast(struct arena *arena, struct expr *arg,
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type) {
     arg = choice_of_numbers(arena, arg, type);
     if (needs_no_cast(arg, type)) return arg;
+    /* An expression's TIMESTAMP is a local time. Only coerce_to_utc casts to the stored form. */
+    const struct column_type local = {
+        .kind = COLUMN_DATETIME, .scale = type->scale, .collation = COLLATION_BINARY};
+    if (type->kind == COLUMN_TIMESTAMP) type = &local;
     bool may_fail = operand_is_parsed(arg) &&
                     (column_kind_is_numeric(type->kind) || column_kind_is_temporal(type->kind));
+    may_fail |= type->kind == COLUMN_TIME && column_kind_is_numeric(arg->type.kind);
     if (may_fail) return reporting_cast(arena, arg, type, CAST_WARNING);
     return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
 }
@@ -401,6 +407,8 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
         struct expr *cast = cast_of(call->arena, args[i], &type, mode);
         cast->ordinal = other_kind;
+        if ((call->sql_mode & SQL_MODE_NO_ZERO_IN_DATE) == 0)
+            cast->ordinal |= CAST_TAKES_ZERO_PARTS;
         cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
         args[i] = expr_fold(call->arena, cast);
     }
@@ -537,6 +545,30 @@ static void constants_to_years(struct function_call *call, struct expr **args, u
             args[i] = year_or_number(call->arena, args[i]);
 }
 
+/* Returns whether the expression is computed from literals, without placeholders or variables. */
+static bool is_of_literals(const struct expr *arg) {
+    for (uint32_t i = 0; i < arg->arg_count; i++)
+        if (!is_of_literals(arg->args[i])) return false;
+    return arg->arg_count > 0 || arg->kind == EXPR_CONSTANT ||
+           (arg->kind == EXPR_PARAMETER && arg->operation == 1);
+}
+
+/* Converts literal strings and numbers beside a TIME column as storing them would. A client thus
+ * finds a row by the text that it has inserted, although the column has rounded the fraction. */
+static void literals_to_times(struct function_call *call, struct expr **args, uint32_t count) {
+    const struct expr *column = args[count == 2 && is_constant(args[0]) ? 1 : 0];
+    if (column->kind != EXPR_COLUMN || column->type.kind != COLUMN_TIME) return;
+    uint32_t converted = FAMILY_BIT(FAMILY_TEXT) | FAMILY_BIT(FAMILY_NUMBER);
+    for (uint32_t i = 0; i < count; i++) {
+        if (family_of(args[i]) == FAMILY_DATE) converted = FAMILY_BIT(FAMILY_NUMBER);
+        if (family_of(args[i]) == FAMILY_NUMBER && !is_constant(args[i])) return;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if ((converted & FAMILY_BIT(family_of(args[i]))) != 0 && is_constant(args[i]) &&
+            is_of_literals(args[i]))
+            args[i] = reporting_cast(call->arena, args[i], &column->type, CAST_COMPARED);
+}
+
 /* Returns whether strings are read as times beside a TIME. MySQL does that for the result of
  * a subquery and for a TIME column, but an operator converts only a constant for the column. */
 static bool texts_are_times(const struct expr *expr, struct expr *const *args, uint32_t count) {
@@ -553,6 +585,7 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
     struct expr **args = call->expr->args + from;
     CHECK(from + count <= call->expr->arg_count);
     constants_to_years(call, args, count);
+    literals_to_times(call, args, count);
     uint32_t set = families_of(args, count);
     if ((set & FAMILY_BIT(FAMILY_DATE)) != 0) years_to_dates(call, args, count);
     set = families_of(args, count);

@@ -17,6 +17,9 @@
 
 #include "sql/expr/function.h"
 
+/* Beside the kind in the `ordinal` of a cast for a comparison, this bit lifts NO_ZERO_IN_DATE. */
+#define CAST_TAKES_ZERO_PARTS 0x100u
+
 /* Returns `arg` cast to `type`, without truncating strings, or `arg` itself if it needs no
  * conversion. A cast that parses a number or a date always reports failures (CAST_WARNING). */
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type);

@@ -72,8 +72,20 @@ void expr_inherit_places(struct expr *expr) {
         if (expr->args[i]->places == PLACES_ALL) expr->places = PLACES_ALL;
 }
 
+/* The characters that MySQL allows for a DOUBLE in a string. */
+enum { COMPUTED_DOUBLE_CHARS = 22, STORED_DOUBLE_CHARS = 24 };
+
+static struct value double_as_text(const struct expr *expr, double number, struct arena *arena) {
+    const size_t width = expr->kind == EXPR_COLUMN ? STORED_DOUBLE_CHARS : COMPUTED_DOUBLE_CHARS;
+    uint8_t *text = arena_alloc(arena, VALUE_TEXT_BYTES_MAX);
+    return value_of_string(slice_of(text, double_to_narrow_text(number, width, text)),
+                           COLLATION_DEFAULT);
+}
+
 struct value expr_rounded_value(const struct expr *expr, const struct value *value,
                                 struct arena *arena) {
+    if (value->kind == VALUE_DOUBLE && value->scale >= SCALE_NOT_FIXED)
+        return double_as_text(expr, value->d, arena);
     if (expr->places == PLACES_OF_TYPE || value->kind != VALUE_DECIMAL) return *value;
     const struct column_type type = column_type_decimal(DECIMAL_PRECISION_MAX, expr->type.scale);
     struct value rounded;
@@ -84,7 +96,8 @@ struct value expr_rounded_value(const struct expr *expr, const struct value *val
 static enum status eval_rounded(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     enum status status = expr_eval(expr->args[0], context, out);
-    if (status == STATUS_OK) *out = expr_rounded_value(expr, out, context->arena);
+    if (status == STATUS_OK && out->kind == VALUE_DECIMAL)
+        *out = expr_rounded_value(expr, out, context->arena);
     return status;
 }
 

@@ -145,7 +145,8 @@ struct expr {
      * for ARITHMETIC, the escape character for LIKE, and an enum cast_mode for CAST. It is 1 for
      * the COALESCE of IFNULL, for a boolean CONSTANT or SLOT, and for a PARAMETER that replaces a
      * literal of the SQL text. RAND(n) keeps the number of its generator state here, and MATCH
-     * the number of its search. It is 1 for the read of a VARIABLE that the statement assigns. */
+     * the number of its search. It is 1 for the read of a VARIABLE that the statement assigns.
+     * A CALL may have OPERAND_TIME_TEXT. */
     uint16_t operation;
     uint16_t collation; /* the collation in which comparisons, LIKE and string functions work */
     uint32_t arg_count;
@@ -321,7 +322,8 @@ void expr_inherit_places(struct expr *expr);
  * groups. expr_unrounded undoes that. */
 struct expr *expr_rounded(struct arena *arena, struct expr *expr);
 struct expr *expr_unrounded(struct expr *expr);
-/* Returns a value of the expression without extra digits, for use as a string. */
+/* Returns a value of the expression without extra digits, for use as a string. A DOUBLE may
+ * become that string. */
 struct value expr_rounded_value(const struct expr *expr, const struct value *value,
                                 struct arena *arena);
 /* Sets the bit of each slot that the expression reads. `set` needs a bit for every slot of the

@@ -12,6 +12,7 @@
 
 #include "row/json/json.h"
 #include "row/type/arithmetic.h"
+#include "row/type/temporal.h"
 #include "sql/expr/function.h"
 #include "sql/expr/node.h"
 
@@ -29,8 +30,7 @@ enum status operand_report_json(const struct expr *source, struct eval_context *
 }
 
 static bool is_exempt_function(const struct function *function) {
-    static const char *const names[] = {"ADDDATE", "ADDTIME",  "ANY_VALUE", "DATE_ADD", "DATE_SUB",
-                                        "DAYNAME", "GREATEST", "LEAST",     "SUBDATE",  "SUBTIME"};
+    static const char *const names[] = {"ANY_VALUE", "DAYNAME", "GREATEST", "LEAST"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(function->name, names[i]) == 0) return true;
     if (strcmp(function->name, "GROUP_CONCAT") == 0) return false;
@@ -49,7 +49,8 @@ static bool is_exempt(const struct expr *source) {
     case EXPR_COALESCE:
     case EXPR_ARITHMETIC:
     case EXPR_BIT_NOT: return true;
-    case EXPR_CALL: return is_exempt_function(source->function);
+    case EXPR_CALL:
+        return source->operation == OPERAND_TIME_TEXT || is_exempt_function(source->function);
     case EXPR_CAST: return source->operation == CAST_QUIET && is_exempt(source->args[0]);
     case EXPR_CASE:
         for (uint32_t i = 1; i < source->arg_count; i += 2)
@@ -64,6 +65,20 @@ bool operand_is_blank(const struct value *value) {
     for (uint32_t i = 0; i < value->size; i++)
         if (value->bytes[i] != ' ') return false;
     return true;
+}
+
+struct value operand_as_time(const struct expr *source, const struct value *value) {
+    if (value->kind != VALUE_STRING || source == NULL || source->kind != EXPR_CALL ||
+        source->operation != OPERAND_TIME_TEXT)
+        return *value;
+    const struct slice text = value_slice(value);
+    struct temporal_parsed date;
+    int64_t us;
+    if (!temporal_text_has_date(text) && temporal_parse_time(text, FSP_MAX, 0, &us) == STATUS_OK)
+        return value_of_temporal(VALUE_TIME, us, us % US_PER_SECOND != 0 ? FSP_MAX : 0);
+    if (temporal_parse_date_time(text, FSP_MAX, TEMPORAL_ALLOW_INVALID, &date) != STATUS_OK)
+        return *value;
+    return value_of_temporal(date.has_time ? VALUE_DATETIME : VALUE_DATE, date.packed, date.fsp);
 }
 
 /* ---- integers ---- */
@@ -91,6 +106,11 @@ enum status operand_parse_integer(struct slice text, uint64_t *out) {
 
 static enum status bits_of_string(const struct expr *source, struct eval_context *context,
                                   const struct value *value, uint64_t *out) {
+    const struct value time = operand_as_time(source, value);
+    if (time.kind != VALUE_STRING) {
+        *out = value_bits(&time);
+        return STATUS_OK;
+    }
     enum status status = operand_parse_integer(value_slice(value), out);
     double number;
     if (status == STATUS_TRUNCATED && source->kind == EXPR_COLUMN)
@@ -149,7 +169,8 @@ bool operand_is_uint(const struct value *value, uint64_t *out) {
 
 enum status operand_to_double(const struct expr *source, struct eval_context *context,
                               const struct value *value, double *out) {
-    if (value_to_double(value, out) == STATUS_OK) return STATUS_OK;
+    const struct value read = operand_as_time(source, value);
+    if (value_to_double(&read, out) == STATUS_OK) return STATUS_OK;
     if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_DOUBLE);
     if (is_exempt(source) || operand_is_blank(value)) return STATUS_OK;
     return expr_report_truncated(context, "DOUBLE", value);
@@ -157,7 +178,8 @@ enum status operand_to_double(const struct expr *source, struct eval_context *co
 
 enum status operand_to_decimal(const struct expr *source, struct eval_context *context,
                                const struct value *value, struct decimal *out) {
-    enum status status = value_to_decimal(value, out);
+    const struct value read = operand_as_time(source, value);
+    enum status status = value_to_decimal(&read, out);
     if (status == STATUS_OK || value_is_number(value)) return STATUS_OK;
     if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_DECIMAL);
     if (status == STATUS_INVALID && (source->flags & EXPR_STATEMENT_CONSTANT) == 0)

@@ -20,6 +20,12 @@ static inline bool operand_is_parsed(const struct expr *source) {
     return column_kind_is_string(source->type.kind) || source->type.kind == COLUMN_JSON;
 }
 
+/* The `operation` of a call that computes a date or time but returns a string, as DATE_ADD does for
+ * a string. MySQL converts the date and not the string, so '2024-01-31' gives 20240131. */
+#define OPERAND_TIME_TEXT UINT16_MAX
+/* Returns the date or time that such a call has computed, and any other value unchanged. */
+struct value operand_as_time(const struct expr *source, const struct value *value);
+
 /* These three convert a non-NULL value. An integer that does not fit is clamped. */
 MUST_USE enum status operand_to_int(const struct expr *source, struct eval_context *context,
                                     const struct value *value, int64_t *out);

@@ -368,9 +368,14 @@ struct zoned_conversion timezone_conversion_of(const struct eval_context *contex
 
 enum status timezone_convert(const struct zoned_conversion *conversion, const struct value *value,
                              const struct column_type *type, struct value *out) {
-    const struct time_zone *zone = conversion->zone;
     struct convert_options options = conversion->options;
     struct value local = *value;
+    /* An offset names one instant, while its local time may be in the hour that repeats. */
+    const bool is_instant =
+        type->kind == COLUMN_TIMESTAMP &&
+        timezone_apply_offset(NULL, options.temporal_flags, &local) == STATUS_OK &&
+        local.kind != value->kind;
+    const struct time_zone *zone = is_instant ? NULL : conversion->zone;
     if (local.kind == VALUE_TIME)
         options.now_epoch_us = time_zone_from_utc(zone, options.now_epoch_us);
     if (column_kind_is_temporal(type->kind) && type->kind != COLUMN_YEAR &&

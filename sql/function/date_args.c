@@ -217,10 +217,7 @@ static uint8_t fsp_of_text(struct slice text) {
     return fsp;
 }
 
-uint8_t function_fsp_of(const struct expr *arg) {
-    const struct column_type *type = &arg->type;
-    bool is_constant_text = arg->kind == EXPR_CONSTANT && arg->value.kind == VALUE_STRING;
-    if (is_constant_text) return fsp_of_text(value_slice(&arg->value));
+static uint8_t fsp_of_type(const struct column_type *type) {
     if (column_kind_is_integer(type->kind) || type->kind == COLUMN_NULL) return 0;
     switch (type->kind) {
     case COLUMN_DATE:
@@ -236,9 +233,40 @@ uint8_t function_fsp_of(const struct expr *arg) {
     }
 }
 
-uint8_t function_fsp_of_seconds(const struct expr *arg) {
-    return coerce_is_text(arg) ? FSP_MAX : function_fsp_of(arg);
+/* Returns whether the node is one from which statements build dates, and needs no session. */
+static bool builds_dates(const struct expr *expr) {
+    static const char *const names[] = {"ADDTIME",   "CONCAT",      "CONCAT_WS", "DATE",
+                                        "DATE_ADD",  "DATE_FORMAT", "DATE_SUB",  "LAST_DAY",
+                                        "LEFT",      "LPAD",        "REPLACE",   "SUBSTR",
+                                        "SUBSTRING", "SUBTIME",     "TRIM"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (expr_is_call_of(expr, names[i])) return true;
+    return expr->kind == EXPR_CAST || expr->kind == EXPR_CASE || expr->kind == EXPR_COALESCE;
 }
+
+/* Folding cannot yield, so it takes only small expressions of short strings. */
+#define FOLDED_NODES_MAX 32
+
+static struct expr *folded(struct arena *arena, struct expr *expr) {
+    if ((expr->flags & EXPR_STATEMENT_CONSTANT) == 0 || expr->size > FOLDED_NODES_MAX ||
+        !builds_dates(expr))
+        return expr;
+    struct expr *copy = expr_copy(arena, expr);
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        const struct expr *arg = copy->args[i] = folded(arena, expr->args[i]);
+        if (arg->kind != EXPR_CONSTANT || arg->value.size > SHOWN_BYTES) return expr;
+    }
+    return expr_fold(arena, copy);
+}
+
+uint8_t function_fsp_of(const struct function_call *call, uint32_t place) {
+    struct expr *arg = call->expr->args[place];
+    if (coerce_is_text(arg)) arg = folded(call->arena, arg);
+    const bool is_known = arg->kind == EXPR_CONSTANT && arg->value.kind == VALUE_STRING;
+    return is_known ? fsp_of_text(value_slice(&arg->value)) : fsp_of_type(&arg->type);
+}
+
+uint8_t function_fsp_of_seconds(const struct expr *arg) { return fsp_of_type(&arg->type); }
 
 void function_type_temporal(struct function_call *call, enum column_kind kind, uint8_t fsp) {
     call->expr->type =

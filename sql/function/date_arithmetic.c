@@ -42,11 +42,17 @@ static bool unit_is_of_time(enum interval_unit unit) {
            (unit >= INTERVAL_SECOND_MICROSECOND && unit <= INTERVAL_HOUR_MINUTE);
 }
 
+static enum status resolve_time_text(struct function_call *call) {
+    function_type_ascii(call, DATE_TIME_CHARS_MAX);
+    call->expr->operation = OPERAND_TIME_TEXT;
+    return STATUS_OK;
+}
+
 static enum status resolve_shift(struct function_call *call) {
     const struct expr *expr = call->expr;
     enum interval_unit unit = unit_of(expr);
     if (unit > INTERVAL_YEAR) expr->args[1] = expr_rounded(call->arena, expr->args[1]);
-    uint8_t fsp = MAX(fsp_of_interval(unit, expr->args[1]), function_fsp_of(expr->args[0]));
+    uint8_t fsp = MAX(fsp_of_interval(unit, expr->args[1]), function_fsp_of(call, 0));
     switch (expr->args[0]->type.kind) {
     case COLUMN_DATE:
         if (!interval_unit_has_time(unit))
@@ -59,7 +65,7 @@ static enum status resolve_shift(struct function_call *call) {
         return STATUS_OK;
     case COLUMN_DATETIME:
     case COLUMN_TIMESTAMP: function_type_temporal(call, COLUMN_DATETIME, fsp); return STATUS_OK;
-    default: function_type_ascii(call, DATE_TIME_CHARS_MAX); return STATUS_OK;
+    default: return resolve_time_text(call);
     }
 }
 
@@ -185,18 +191,18 @@ static enum status resolve_timestamp_add(struct function_call *call) {
 
 static enum status resolve_add_time(struct function_call *call) {
     const struct expr *expr = call->expr;
-    uint8_t fsp = MAX(function_fsp_of(expr->args[0]), function_fsp_of(expr->args[1]));
+    uint8_t fsp = MAX(function_fsp_of(call, 0), function_fsp_of(call, 1));
     switch (expr->args[0]->type.kind) {
     case COLUMN_TIME: function_type_temporal(call, COLUMN_TIME, fsp); return STATUS_OK;
     case COLUMN_DATE:
     case COLUMN_DATETIME:
     case COLUMN_TIMESTAMP: function_type_temporal(call, COLUMN_DATETIME, fsp); return STATUS_OK;
-    default: function_type_ascii(call, DATE_TIME_CHARS_MAX); return STATUS_OK;
+    default: return resolve_time_text(call);
     }
 }
 
 /* Evaluates ADDTIME and SUBTIME. The second argument must be a TIME. If it has a date, the result
- * is NULL. */
+ * is NULL, as it is for a date of the year 0. */
 static enum status add_time(const struct expr *expr, struct eval_context *context,
                             enum shift_sign sign, struct value *out) {
     struct temporal_arg moment, added;
@@ -208,6 +214,7 @@ static enum status add_time(const struct expr *expr, struct eval_context *contex
     if (status != STATUS_OK || is_null || !added.is_time) return status;
     struct interval interval = {0, 0, sign == SHIFT_BACK ? -added.us : added.us};
     if (moment.is_time) return function_time_result(expr, context, moment.us + interval.us, out);
+    if (temporal_unpack(moment.packed).year == 0) return STATUS_OK;
     moment.has_time = true;
     if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK) {
         return report_overflow(context, "datetime");
@@ -278,23 +285,31 @@ static enum status eval_timestamp_diff(const struct expr *expr, struct eval_cont
 }
 
 static enum status resolve_time_diff(struct function_call *call) {
-    const struct expr *expr = call->expr;
-    uint8_t fsp = MAX(function_fsp_of(expr->args[0]), function_fsp_of(expr->args[1]));
+    uint8_t fsp = MAX(function_fsp_of(call, 0), function_fsp_of(call, 1));
     function_type_temporal(call, COLUMN_TIME, fsp);
     return STATUS_OK;
 }
 
-/* Evaluates TIMEDIFF. The arguments must be two times or two date-times. A mixed pair gives NULL.
- */
+/* Reads an argument of TIMEDIFF. A string or a number beside a date is a date too. */
+static enum status read_time_diff_arg(const struct expr *expr, struct eval_context *context,
+                                      uint32_t place, struct temporal_arg *out, bool *is_null_out) {
+    const struct expr *arg = expr->args[place];
+    if (expr->args[1 - place]->type.kind != COLUMN_DATE || arg->type.kind == COLUMN_TIME)
+        return function_read_temporal(arg, context, out, is_null_out);
+    return function_read_date_time(arg, context, ZERO_DATES_ALLOWED, out, is_null_out);
+}
+
+/* Evaluates TIMEDIFF of two times, two dates or two date-times. A mixed pair gives NULL. */
 static enum status eval_time_diff(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct temporal_arg a, b;
     bool is_null;
     *out = value_null();
-    enum status status = function_read_temporal(expr->args[0], context, &a, &is_null);
+    enum status status = read_time_diff_arg(expr, context, 0, &a, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    status = function_read_temporal(expr->args[1], context, &b, &is_null);
-    if (status != STATUS_OK || is_null || a.is_time != b.is_time) return status;
+    status = read_time_diff_arg(expr, context, 1, &b, &is_null);
+    if (status != STATUS_OK || is_null || a.is_time != b.is_time || a.has_time != b.has_time)
+        return status;
     int64_t us =
         a.is_time ? a.us - b.us
                   : (day_number_of(a.packed) - day_number_of(b.packed)) * US_PER_DAY + a.us - b.us;

@@ -13,9 +13,7 @@
 #include "base/random.h"
 #include "base/wait.h"
 #include "sql/expr/bits.h"
-#include "sql/expr/coerce.h"
-#include "sql/expr/node.h"
-#include "sql/expr/operand.h"
+#include "sql/function/private.h"
 
 /* ---- types ---- */
 
@@ -187,6 +185,7 @@ static enum status eval_log10(const struct expr *expr, struct eval_context *cont
 static enum status number_arg(const struct expr *expr, struct eval_context *context,
                               struct value *arg) {
     if (arg->kind == VALUE_BIT) *arg = value_of_uint(arg->u);
+    if (arg->kind == VALUE_YEAR) arg->kind = (uint8_t)column_type_value_kind(&expr->type);
     if (value_is_number(arg) || expr->type.kind != COLUMN_DOUBLE) return STATUS_OK;
     double number;
     enum status status = operand_to_double(expr->args[0], context, arg, &number);
@@ -373,7 +372,10 @@ static enum status date_or_text(const struct function_call *call, const struct c
     struct expr *text =
         coerce_is_text(*arg_io) ? *arg_io : coerce_text(call->arena, *arg_io, collation);
     *arg_io = coerce_cast(call->arena, text, type);
-    if ((*arg_io)->kind == EXPR_CONSTANT) return STATUS_OK;
+    if ((*arg_io)->kind == EXPR_CONSTANT) {
+        *arg_io = coerce_text(call->arena, *arg_io, collation);
+        return STATUS_OK;
+    }
     struct function_call either = *call;
     either.expr = expr_new(call->arena, EXPR_COALESCE, 2);
     either.expr->args[0] = *arg_io;
@@ -394,21 +396,20 @@ static enum status resolve_extreme(struct function_call *call) {
     bool has_other = false;
     for (uint32_t i = 0; i < call->expr->arg_count; i++) {
         const struct column_type *own = &args[i]->type;
-        has_other |= !is_date(own->kind);
-        if (coerce_is_text(args[i]) && (args[i]->flags & EXPR_STATEMENT_CONSTANT) == 0)
-            type.scale = FSP_MAX;
-        if (!is_date(own->kind)) continue;
-        if (type.kind != COLUMN_DATETIME)
+        has_other |= !is_date(own->kind) && own->kind != COLUMN_TIME;
+        type.scale = MAX(type.scale, function_fsp_of(call, i));
+        if (is_date(own->kind) || own->kind == COLUMN_TIME)
+            call->expr->operation = OPERAND_TIME_TEXT;
+        if (is_date(own->kind) && type.kind != COLUMN_DATETIME)
             type.kind = own->kind == COLUMN_DATE ? COLUMN_DATE : COLUMN_DATETIME;
-        type.scale = MAX(type.scale, own->scale);
     }
     if (type.kind == COLUMN_DATE) type.scale = 0;
     for (uint32_t i = 0; i < call->expr->arg_count && has_other && is_date(type.kind); i++) {
         const uint8_t kind = args[i]->type.kind;
         enum status status = STATUS_OK;
-        if (is_date(kind))
+        if (is_date(kind) || kind == COLUMN_TIME)
             args[i] = coerce_cast(call->arena, args[i], &type);
-        else if (kind != COLUMN_NULL && kind != COLUMN_TIME)
+        else if (kind != COLUMN_NULL)
             status = date_or_text(call, &type, &args[i]);
         if (status != STATUS_OK) return status;
     }

@@ -52,9 +52,8 @@ MUST_USE enum status function_read_time(const struct expr *arg, struct eval_cont
 /* Evaluates an argument as a date-time if it appears to have a date, and otherwise as a TIME. */
 MUST_USE enum status function_read_temporal(const struct expr *arg, struct eval_context *context,
                                             struct temporal_arg *out, bool *is_null_out);
-/* Returns the maximum number of fractional second digits (fsp) that the argument's values can have.
- */
-uint8_t function_fsp_of(const struct expr *arg);
+/* Returns the most fractional second digits (fsp) that the argument at `place` can have. */
+uint8_t function_fsp_of(const struct function_call *call, uint32_t place);
 /* Works like function_fsp_of for an argument that is a number of seconds. */
 uint8_t function_fsp_of_seconds(const struct expr *arg);
 /* Sets the result type to DATE, TIME(fsp) or DATETIME(fsp). */

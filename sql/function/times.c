@@ -325,13 +325,13 @@ static enum status resolve_date(struct function_call *call) {
 }
 
 static enum status resolve_time(struct function_call *call) {
-    function_type_temporal(call, COLUMN_TIME, function_fsp_of(call->expr->args[0]));
+    function_type_temporal(call, COLUMN_TIME, function_fsp_of(call, 0));
     return STATUS_OK;
 }
 
 static enum status resolve_timestamp(struct function_call *call) {
-    uint8_t fsp = function_fsp_of(call->expr->args[0]);
-    if (call->expr->arg_count == 2) fsp = MAX(fsp, function_fsp_of(call->expr->args[1]));
+    uint8_t fsp = function_fsp_of(call, 0);
+    if (call->expr->arg_count == 2) fsp = MAX(fsp, function_fsp_of(call, 1));
     function_type_temporal(call, COLUMN_DATETIME, fsp);
     return STATUS_OK;
 }
@@ -373,6 +373,9 @@ static enum status eval_timestamp(const struct expr *expr, struct eval_context *
         if (status != STATUS_OK || is_null) return status;
         if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK)
             return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, "add_time");
+    } else if (status == STATUS_OK && !is_null) {
+        is_null = temporal_round_date_time(moment.packed, expr->type.scale, context->temporal_flags,
+                                           &moment.packed) != STATUS_OK;
     }
     if (status == STATUS_OK && !is_null) *out = function_date_time_result(expr, moment.packed);
     return status;
@@ -398,12 +401,16 @@ static enum status eval_last_day(const struct expr *expr, struct eval_context *c
 }
 
 #define DAY_NUMBER_MAX INT64_C(3652424)
+/* From this day number on, MySQL's FROM_DAYS gives the zero date instead of an overflow. */
+#define DAY_NUMBER_ZEROED INT64_C(3652500)
 
 static enum status eval_from_days(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "i", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
+    if (in.args[0].i > DAY_NUMBER_MAX && in.args[0].i < DAY_NUMBER_ZEROED)
+        return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, "from_days");
     *out = function_date_time_result(expr, temporal_from_day_number(in.args[0].i));
     return STATUS_OK;
 }

@@ -52,7 +52,7 @@ static bool is_invalid_date(const struct expr *arg) {
 
 static enum status resolve_unix(struct function_call *call) {
     const struct expr *expr = call->expr;
-    uint8_t fsp = expr->arg_count == 0 ? 0 : function_fsp_of(expr->args[0]);
+    uint8_t fsp = expr->arg_count == 0 ? 0 : function_fsp_of(call, 0);
     if (expr->arg_count > 0 && is_invalid_date(expr->args[0])) fsp = FSP_MAX;
     if (fsp == 0)
         function_type_int(call, 21);
@@ -106,7 +106,7 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
 /* ---- CONVERT_TZ ---- */
 
 static enum status resolve_convert(struct function_call *call) {
-    function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(call->expr->args[0]));
+    function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(call, 0));
     return STATUS_OK;
 }
 
@@ -140,7 +140,7 @@ static enum status eval_convert(const struct expr *expr, struct eval_context *co
     if (status != STATUS_OK || is_null) return status;
     int64_t us = time_zone_to_utc(zones[0], temporal_to_epoch_us(moment.packed));
     int64_t packed = moment.packed;
-    if (us >= 0 && us / US_PER_SECOND <= UNIX_SECONDS_MAX) {
+    if (us >= US_PER_SECOND && us / US_PER_SECOND <= UNIX_SECONDS_MAX) {
         status = temporal_from_epoch_us(time_zone_from_utc(zones[1], us), &packed);
         CHECK(status == STATUS_OK);
     }

@@ -7,6 +7,7 @@
  */
 #include "base/format_level.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/parse/ast_build.h"
 #include "sql/parse/grammar.h"
 
@@ -205,17 +206,23 @@ struct ast_expr *build_row(struct parser *p, const struct token *start, struct a
     return nary_from(p, AST_EXPR_ROW, start->data, first, rest);
 }
 
-/* Handles an ODBC escape. {d '...'}, {t '...'} and {ts '...'} become temporal literals. Any other
- * escape, such as {fn f(x)}, becomes the expression inside it. */
+/* Handles an ODBC escape. {d '...'}, {t '...'} and {ts '...'} become temporal literals if the
+ * string has their form. Any other escape, such as {fn f(x)}, becomes the expression inside it. */
 struct ast_expr *build_odbc(struct parser *p, const struct token *start, const struct token *word,
                             struct ast_expr *expr) {
     struct slice name = slice_of(word->data, word->size);
     bool is_string = expr->kind == AST_EXPR_LITERAL && expr->literal.kind == AST_LITERAL_STRING;
     build_start_at(p, expr, start->data);
     if (!is_string) return expr;
-    if (slice_equal_nocase(name, SLICE_LITERAL("d"))) expr->literal.kind = AST_LITERAL_DATE;
-    if (slice_equal_nocase(name, SLICE_LITERAL("t"))) expr->literal.kind = AST_LITERAL_TIME;
-    if (slice_equal_nocase(name, SLICE_LITERAL("ts"))) expr->literal.kind = AST_LITERAL_TIMESTAMP;
+    const struct slice text = expr->literal.text;
+    struct temporal_parsed date;
+    int64_t us;
+    if (slice_is_word(name, "t") && !temporal_text_has_date(text) &&
+        temporal_parse_time(text, FSP_MAX, 0, &us) == STATUS_OK)
+        expr->literal.kind = AST_LITERAL_TIME;
+    else if (temporal_parse_date_time(text, FSP_MAX, 0, &date) == STATUS_OK &&
+             slice_is_word(name, date.has_time ? "ts" : "d"))
+        expr->literal.kind = date.has_time ? AST_LITERAL_TIMESTAMP : AST_LITERAL_DATE;
     return expr;
 }
 

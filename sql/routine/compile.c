@@ -139,8 +139,7 @@ enum status routine_type_of(struct session *session, const struct ast_type *ast,
 }
 
 /* Returns the type that a stored program's variable has when it is passed as a parameter to one of
- * the program's statements. ENUM and SET become VARCHAR, and TIMESTAMP becomes DATETIME in local
- * time. */
+ * the program's statements. ENUM and SET become VARCHAR. */
 static struct column_type plain_type(const struct column_type *type) {
     struct column_type plain = *type;
     if (type->kind == COLUMN_ENUM || type->kind == COLUMN_SET) {
@@ -149,7 +148,6 @@ static struct column_type plain_type(const struct column_type *type) {
             length += (uint32_t)type->members[i].size + 1;
         plain = column_type_varchar(length, type->collation);
     }
-    if (type->kind == COLUMN_TIMESTAMP) plain.kind = COLUMN_DATETIME;
     plain.flags &= COLUMN_UNSIGNED | COLUMN_ZEROFILL;
     return plain;
 }
@@ -203,7 +201,6 @@ static enum status compile_variables(struct session *session, struct compiled_ro
         else if (list->items[i].is_new || list->items[i].is_old)
             status = compile_column(session, routine, i);
         if (status != STATUS_OK) return status;
-        if (variable->type.kind == COLUMN_TIMESTAMP) variable->type.kind = COLUMN_DATETIME;
         routine->types[i] = plain_type(&variable->type);
     }
     return STATUS_OK;

@@ -18,6 +18,7 @@
 #include "sql/common/stack.h"
 #include "sql/dml/dml.h"
 #include "sql/expr/operand.h"
+#include "sql/expr/timezone.h"
 #include "sql/function/function.h"
 #include "sql/query/transaction.h"
 #include "sql/routine/private.h"
@@ -38,6 +39,7 @@ static enum status convert(struct session *session, const struct column_definiti
     }
     enum status status = dml_assign(&context, column, value_io, value_io);
     if (status != STATUS_OK) return status;
+    if (value_io->kind == VALUE_TIMESTAMP) *value_io = timezone_to_local(context.zone, value_io);
     /* A value that already fits has kept the signedness and the fractional digits of its source. */
     if (value_io->kind == VALUE_INT || value_io->kind == VALUE_UINT)
         value_io->kind = (uint8_t)column_type_value_kind(&column->type);
@@ -314,8 +316,6 @@ static enum status run_return(struct routine_run *run) {
     struct column_definition result = {.name = run->ast->name.object,
                                        .type = run->routine->stored.returns};
     run->is_returned = 1; /* The result stays NULL if a handler catches an error of this step. */
-    /* Like a variable, the result holds a TIMESTAMP as a local time. */
-    if (result.type.kind == COLUMN_TIMESTAMP) result.type.kind = COLUMN_DATETIME;
     enum status status = eval_step(run, &value);
     if (status != STATUS_OK) return status;
     value = routine_assigned_form(step->fragment.expr, &value, &result.type);

@@ -123,6 +123,10 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
         return STATUS_OK;
     }
     *out = json_of_value(value, context->arena);
+    /* MySQL's arithmetic gives a zero no decimals, except in a sum of zeros. */
+    if (value->kind == VALUE_DECIMAL && expr->args[arg]->kind == EXPR_ARITHMETIC &&
+        expr->args[arg]->operation != ARITHMETIC_ADD && operand_to_double_quiet(value) == 0)
+        out->text = SLICE_LITERAL("0");
     /* A TIMESTAMP column evaluates to a DATETIME in the session's time zone, but its JSON type must
      * remain TIMESTAMP. */
     if (expr->args[arg]->type.kind == COLUMN_TIMESTAMP && out->kind == JSON_DATETIME)
