@@ -33,7 +33,7 @@ const struct value *program_column_value(struct program_run *run, uint32_t colum
 enum status program_value_as(struct program_run *run, const struct column_type *type,
                              const struct value *value, struct value *out) {
     *out = *value;
-    if (value->kind == VALUE_NULL || value_fits(value, type)) return STATUS_OK;
+    if (value->kind == VALUE_NULL || value_is_assignable(value, type)) return STATUS_OK;
     return value_convert(value, type, &run->options, run->scratch, out);
 }
 

@@ -340,7 +340,8 @@ static enum status set_of_text(const struct conversion *c, struct slice text, ui
         if (count == SET_NAMES_MAX) return STATUS_TRUNCATED;
         const uint8_t *comma = memchr(text.data, ',', text.size);
         size_t size = comma == NULL ? text.size : (size_t)(comma - text.data);
-        uint32_t member = member_of(c, slice_trim_end(slice_part(text, 0, size)));
+        uint32_t member =
+            member_of(c, comma == NULL ? slice_trim_end(text) : slice_part(text, 0, size));
         if (member == 0) {
             status = STATUS_TRUNCATED;
         } else {

@@ -52,6 +52,14 @@ static inline struct value value_for_column(const struct value *value,
 /* Returns whether the column can store the value without conversion. row_encode applies this test
  * to every value and returns INVALID if it fails. */
 bool value_fits(const struct value *value, const struct column_type *type);
+/* Works like value_fits for a value that a statement assigns. value_fits lets a DECIMAL UNSIGNED be
+ * negative, because the rows of release 0.9.0 may have such values. */
+static inline bool value_is_assignable(const struct value *value, const struct column_type *type) {
+    if (value->kind == VALUE_DECIMAL && column_type_is_unsigned(type) &&
+        value_decimal(value).negative)
+        return false;
+    return value_fits(value, type);
+}
 /* Returns the implicit default that an omitted NOT NULL column gets in non-strict mode: 0, '', the
  * zero date, or the first member of an ENUM. */
 struct value column_type_zero(const struct column_type *type);

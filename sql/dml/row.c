@@ -337,7 +337,7 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
     if (column_type_is_spatial(&column->type))
         return convert_geometry(execution->eval, column, given, out);
-    if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type) &&
+    if (!is_long_foreign_text(given, &column->type) && value_is_assignable(given, &column->type) &&
         !is_ill_formed(execution, given, &column->type)) {
         *out = *given;
         /* CHECK constraints and triggers must see the value in the column's collation. */
@@ -444,8 +444,10 @@ enum status dml_convert_for_alter(struct execution *execution,
                                   const struct column_type *from, const struct value *given,
                                   struct value *out) {
     const struct column_type *to = &column->type;
-    /* A date that keeps its type is not checked, because MySQL makes many such changes in place. */
-    if (column_kind_is_temporal(to->kind) && value_fits(given, to)) {
+    /* A date that keeps its type is not checked, because MySQL makes many such changes in place.
+     * Neither is the sign of a DECIMAL that was already UNSIGNED (value_is_assignable). */
+    const bool was_unsigned = to->kind == COLUMN_DECIMAL && column_type_is_unsigned(from);
+    if ((column_kind_is_temporal(to->kind) || was_unsigned) && value_fits(given, to)) {
         *out = *given;
         return STATUS_OK;
     }
