@@ -53,8 +53,8 @@ enum temporal_flag {
     TEMPORAL_ALLOW_INVALID = 4,   /* accept '2024-02-31' (ALLOW_INVALID_DATES) */
     /* TIME_TRUNCATE_FRACTIONAL: truncate fractional seconds instead of rounding them. */
     TEMPORAL_TRUNCATE_FRACTION = 8,
-    /* The text is a partition's stored bound. Release 0.9.0 has placed rows by such bounds, and it
-     * reads a year of one digit as 200x. */
+    /* The text is a stored bound of a partition, view or constraint. Release 0.9.0 has placed rows
+     * by such bounds. It reads a year of one digit as 200x, and accepts '20240131 10:00'. */
     TEMPORAL_STORED_BOUND = 16,
     /* A time is rounded to seconds before a DATE drops it, as a column does and a cast does not. */
     TEMPORAL_ROUND_DATE = 32,

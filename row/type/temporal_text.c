@@ -97,12 +97,13 @@ static bool scan_offset(struct scan *scan) {
 
 /* Returns the digits of the year if the text is in the compact form, and otherwise 0. What follows
  * the first number decides, so '20121-03-04' has a year of five digits. */
-static size_t compact_year_digits(struct slice text) {
+static size_t compact_year_digits(struct slice text, uint32_t flags) {
     const size_t digits = digits_at(text, 0);
     const uint8_t next = digits < text.size ? text.data[digits] : '.';
     const bool is_compact =
-        next == '.' || next == 'T' || (next == ' ' && digits <= 8) ||
-        (digits + sizeof "+05:30" - 1 == text.size && text.data[digits + 3] == ':');
+        next == '.' || next == 'T' ||
+        (next == ' ' && digits <= 8 && flags & TEMPORAL_STORED_BOUND) ||
+        (next != ' ' && digits + sizeof "+05:30" - 1 == text.size && text.data[digits + 3] == ':');
     if (digits <= 4 || !is_compact) return 0;
     return digits == 8 || digits >= 14 ? 4 : 2;
 }
@@ -119,8 +120,8 @@ static bool scan_separator(struct scan *scan) {
     return true;
 }
 
-static bool scan_date_time(struct scan *scan) {
-    const size_t compact_year = compact_year_digits(scan->text);
+static bool scan_date_time(struct scan *scan, uint32_t flags) {
+    const size_t compact_year = compact_year_digits(scan->text, flags);
     for (size_t digits; (digits = digits_at(scan->text, scan->at)) > 0;) {
         if (compact_year > 0)
             digits = MIN(digits, scan->part_count == PART_YEAR ? compact_year : 2);
@@ -140,7 +141,7 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
                                      struct temporal_parsed *out) {
     struct scan scan = {.text = trimmed(text), .offset_minutes = TEMPORAL_OFFSET_NONE};
     *out = (struct temporal_parsed){.offset_minutes = TEMPORAL_OFFSET_NONE};
-    if (!scan_date_time(&scan)) return STATUS_INVALID;
+    if (!scan_date_time(&scan, flags)) return STATUS_INVALID;
     const uint32_t *p = scan.parts;
     if (p[PART_YEAR] > 9999 || p[PART_MONTH] > 12 || p[PART_DAY] > 31 || p[PART_HOUR] > 23 ||
         p[PART_MINUTE] > 59 || p[PART_SECOND] > 59) {
@@ -173,7 +174,7 @@ bool temporal_text_has_date(struct slice text) {
     const size_t size_min = sizeof "YYMMDDHHMMSS" - 1;
     struct scan scan = {.text = trimmed(text)};
     return scan.text.size >= size_min &&
-           (digits_at(scan.text, 0) >= size_min || (scan_date_time(&scan) && scan.has_gap));
+           (digits_at(scan.text, 0) >= size_min || (scan_date_time(&scan, 0) && scan.has_gap));
 }
 
 struct time_scan {

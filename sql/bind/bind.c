@@ -187,14 +187,13 @@ uint8_t bind_keep_places(struct binder *binder, const struct bound_query *query,
 }
 
 struct function_call bind_call_of(struct binder *binder, struct expr *expr) {
-    /* Views and constraints of 0.9 may compare with a date such as '2020-01-00'. */
-    const uint64_t lifted =
-        bind_is_in_view(binder) || binder->is_stored_text ? SQL_MODE_NO_ZERO_IN_DATE : 0;
     return (struct function_call){.expr = expr,
                                   .arena = binder->arena,
                                   .diagnostics = binder->diagnostics,
                                   .connection_collation = binder->input->connection_collation,
-                                  .sql_mode = (uint32_t)(binder->input->sql_mode & ~lifted),
+                                  .sql_mode = (uint32_t)binder->input->sql_mode,
+                                  .is_in_definition =
+                                      bind_is_in_view(binder) || binder->is_stored_text,
                                   .is_of_table = binder->is_stored_text,
                                   .quotient_places = bind_quotient_places(binder)};
 }

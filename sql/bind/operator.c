@@ -262,8 +262,13 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
                             struct expr *const *args, struct expr **out) {
     uint32_t count = ast->arg_count - 1;
     struct expr *any = expr_new(binder->arena, EXPR_OR, count);
+    const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
     for (uint32_t i = 0; i < count; i++) {
-        enum status status = bind_compare(binder, PROGRAM_EQ, args[0], args[i + 1], &any->args[i]);
+        /* A list does not take 24 for the year 2024, as the = operator does. */
+        const bool is_year = count > 1 && args[0]->type.kind == COLUMN_YEAR &&
+                             !column_kind_is_temporal(args[i + 1]->type.kind);
+        struct expr *left = is_year ? coerce_cast(binder->arena, args[0], &number) : args[0];
+        enum status status = bind_compare(binder, PROGRAM_EQ, left, args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
         if (count > 1) accept_invalid_dates(any->args[i]);
     }

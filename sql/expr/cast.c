@@ -359,11 +359,11 @@ static uint32_t flags_of(const struct expr *expr, const struct eval_context *con
     if (value->kind == VALUE_DATE || value->kind == VALUE_DATETIME)
         return lenient | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
-    if (is_compared && value->kind == VALUE_STRING)
-        return mode_of(expr) == CAST_WARNING || expr->ordinal & CAST_TAKES_ZERO_PARTS
-                   ? lenient | (flags & TEMPORAL_NO_ZERO_DATE)
-                   : flags;
-    return mode_of(expr) == CAST_EXPLICIT ? flags : lenient;
+    if (!is_compared || value->kind != VALUE_STRING)
+        return mode_of(expr) == CAST_EXPLICIT ? flags : lenient;
+    const uint32_t with_zero_parts = lenient | (flags & TEMPORAL_NO_ZERO_DATE);
+    if (expr->ordinal & CAST_IN_DEFINITION) return with_zero_parts | TEMPORAL_STORED_BOUND;
+    return mode_of(expr) == CAST_WARNING ? with_zero_parts : flags;
 }
 
 static enum status convert(const struct expr *expr, const struct eval_context *context,

@@ -4,7 +4,6 @@
 #include <float.h>
 
 #include "row/type/temporal.h"
-#include "sql/common/sql_mode.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -406,9 +405,7 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         if (is_it || family == FAMILY_NULL) continue;
         enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
         struct expr *cast = cast_of(call->arena, args[i], &type, mode);
-        cast->ordinal = other_kind;
-        if ((call->sql_mode & SQL_MODE_NO_ZERO_IN_DATE) == 0)
-            cast->ordinal |= CAST_TAKES_ZERO_PARTS;
+        cast->ordinal = other_kind | (call->is_in_definition ? CAST_IN_DEFINITION : 0);
         cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
         args[i] = expr_fold(call->arena, cast);
     }

@@ -17,8 +17,9 @@
 
 #include "sql/expr/function.h"
 
-/* Beside the kind in the `ordinal` of a cast for a comparison, this bit lifts NO_ZERO_IN_DATE. */
-#define CAST_TAKES_ZERO_PARTS 0x100u
+/* Beside the kind in the `ordinal` of a cast for a comparison, this bit marks a view or a table's
+ * definition. Those of release 0.9.0 may compare with a date such as '2020-01-00'. */
+#define CAST_IN_DEFINITION 0x100u
 
 /* Returns `arg` cast to `type`, without truncating strings, or `arg` itself if it needs no
  * conversion. A cast that parses a number or a date always reports failures (CAST_WARNING). */

@@ -33,6 +33,7 @@ struct function_call {
     struct diagnostics *diagnostics;
     uint16_t connection_collation;
     uint32_t sql_mode;
+    bool is_in_definition; /* The call belongs to a view or a table, possibly of release 0.9.0. */
     uint32_t quotient_places; /* div_precision_increment */
     bool is_of_table;         /* The call is part of a table's definition. */
 };
