@@ -29,8 +29,7 @@ static enum status virtuals_open(struct execution *execution,
                                  const struct resolved_foreign_key *constraint,
                                  struct child_virtuals **out) {
     struct arena *arena = execution->arena;
-    const struct bind_input input =
-        dml_bind_input(execution->eval, execution->context->sql_mode, execution->arena);
+    const struct bind_input input = dml_bind_input(execution);
     struct child_virtuals *virtuals = arena_new(arena, struct child_virtuals);
     virtuals->changed = arena_alloc_zeroed(arena, constraint->child->definition->column_count);
     for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)

@@ -161,9 +161,9 @@ struct dml_logging *dml_logging_open(struct execution *execution, const struct t
     note_state(logging);
     if (!dml_logging_needs_rows(logging)) return logging;
     logging->evaluator = (struct row_evaluator){.table = table,
-                                                .sql_mode = execution->context->sql_mode,
-                                                .bound_arena = exec_arena_open(execution),
+                                                .input = dml_bind_input(execution),
                                                 .row_arena = exec_arena_open(execution)};
+    logging->evaluator.input.arena = exec_arena_open(execution);
     return logging;
 }
 

@@ -58,8 +58,7 @@ MUST_USE enum status dml_generate(struct execution *execution,
                                   const struct bound_generated *generated, enum dml_null on_null,
                                   struct value *values);
 /* Returns the statement's settings, for binding expressions that its plan does not have. */
-struct bind_input dml_bind_input(const struct eval_context *eval, uint32_t sql_mode,
-                                 struct arena *arena);
+struct bind_input dml_bind_input(const struct execution *execution);
 /* Returns whether the value may only stand for one that its row does not record. */
 static inline bool dml_is_unrecorded(const struct column_definition *column,
                                      const struct value *value) {

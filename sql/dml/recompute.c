@@ -3,13 +3,12 @@
 
 #include "cluster/read.h"
 
-static enum status expressions_open(struct row_evaluator *evaluator,
-                                    const struct eval_context *context) {
-    const struct bind_input input =
-        dml_bind_input(context, evaluator->sql_mode, evaluator->bound_arena);
-    const enum status status = bind_row_of_table(&input, evaluator->table, NULL, &evaluator->bound);
+static enum status expressions_open(struct row_evaluator *evaluator) {
+    const enum status status =
+        bind_row_of_table(&evaluator->input, evaluator->table, NULL, &evaluator->bound);
     if (status != STATUS_OK) return status;
-    evaluator->slots = arena_array(input.arena, struct value, evaluator->bound.slot_count + 1);
+    evaluator->slots =
+        arena_array(evaluator->input.arena, struct value, evaluator->bound.slot_count + 1);
     return STATUS_OK;
 }
 
@@ -55,8 +54,7 @@ static void evaluate_checks(const struct bound_checks *checks, struct eval_conte
 enum status dml_evaluate_row(struct row_evaluator *evaluator, const struct eval_context *context,
                              struct slice row, struct row_evaluation *result_out) {
     const struct row_layout *layout = evaluator->table->layout;
-    const enum status status =
-        evaluator->slots == NULL ? expressions_open(evaluator, context) : STATUS_OK;
+    const enum status status = evaluator->slots == NULL ? expressions_open(evaluator) : STATUS_OK;
     if (status != STATUS_OK) return status;
     struct eval_context eval = *context;
     struct diagnostics ignored;

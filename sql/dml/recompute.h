@@ -10,13 +10,11 @@
 #include "sql/bind/bind.h"
 #include "sql/dml/private.h"
 
-/* The caller sets the first four fields, and zeroes the others. */
+/* The caller sets the first three fields, and zeroes the others. */
 struct row_evaluator {
     const struct table *table;
-    uint32_t sql_mode;
-    /* The first arena holds the expressions, which are bound for the first row. Each row empties
-     * the second. */
-    struct arena *bound_arena, *row_arena;
+    struct bind_input input; /* The expressions are bound with it, for the first row. */
+    struct arena *row_arena; /* Each row empties it. */
     struct bound_row bound;
     struct value *slots;
 };

@@ -12,6 +12,7 @@
  *
  * A value for a TIMESTAMP column is a local time, and is converted from the session's time zone.
  */
+#include "cluster/cluster.h"
 #include "row/json/json.h"
 #include "row/table/row_compare.h"
 #include "row/text/collation.h"
@@ -536,11 +537,12 @@ enum status dml_default(struct execution *execution, const struct column_definit
 
 /* ---- generated columns ---- */
 
-struct bind_input dml_bind_input(const struct eval_context *eval, uint32_t sql_mode,
-                                 struct arena *arena) {
-    return (struct bind_input){.arena = arena,
+struct bind_input dml_bind_input(const struct execution *execution) {
+    const struct eval_context *eval = execution->eval;
+    return (struct bind_input){.arena = execution->arena,
                                .diagnostics = eval->diagnostics,
-                               .sql_mode = sql_mode,
+                               .sql_mode = execution->context->sql_mode,
+                               .format_level = cluster_format_level(execution->context->cluster),
                                .connection_collation = eval->connection_collation,
                                .quotient_places_more =
                                    (int8_t)(eval->division_scale_increment - DECIMAL_DIV_INCREMENT),

@@ -237,12 +237,14 @@ static enum status check_expressions(struct session *session, const struct table
     if (table == NULL || !table_has_expressions(table->definition)) return STATUS_OK;
     struct eval_context eval;
     struct outdated_rows rows;
+    struct catalog catalog;
     frame_push(session);
+    catalog_open(&catalog, session);
     query_context(session, frame_add_arena(session), &eval);
     eval.regexps = regexps_open(frame_add_arena(session));
     struct row_evaluator evaluator = {.table = table,
-                                      .sql_mode = (uint32_t)session->settings->sql_mode,
-                                      .bound_arena = frame_add_arena(session),
+                                      .input =
+                                          catalog_bind_input(&catalog, frame_add_arena(session)),
                                       .row_arena = frame_add_arena(session)};
     const enum status status =
         dml_count_outdated_rows(&evaluator, &eval, session->transaction->txn, &rows);

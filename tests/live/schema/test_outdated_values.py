@@ -56,3 +56,8 @@ def test_a_repair_does_not_break_a_foreign_key(ask):
     for table, error in ("t", "1833"), ("child", "1832"):
         with pytest.raises(pymysql.Error, match=error):
             ask(f"REPAIR TABLE {table} EXTENDED")
+
+
+def test_the_check_uses_the_collation_version_of_the_writer(ask):
+    ask("CREATE TABLE t (a CHAR, is_v BOOL AS (a COLLATE utf8mb4_sv_0900_ai_ci = 'v') STORED) SELECT 'w' AS a")
+    assert ask("CHECK TABLE t FOR UPGRADE") == "OK"
