@@ -4,6 +4,7 @@
  * version, so that a long rebuild does not hold other schema changes back.
  */
 #include "cluster/binlog/client.h"
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "sql/ddl/rebuild.h"
 #include "sql/dml/foreign_key.h"
@@ -26,6 +27,7 @@ static enum status step_begin(struct backfill *backfill) {
     if (backfill->source == NULL || backfill->target == NULL) return STATUS_NOT_FOUND;
     query_context(session, backfill->arena, &eval);
     const struct image_options options = {.table = backfill->source,
+                                          .format_level = cluster_format_level(backfill->cluster),
                                           .is_in_binlog = cluster_binlog(backfill->cluster) != NULL,
                                           .schema = session->schema,
                                           .eval = &eval,

@@ -7,7 +7,6 @@
  */
 #include "sql/dml/image.h"
 
-#include "base/format_level.h"
 #include "binlog/format/rows.h"
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
@@ -129,7 +128,7 @@ static enum status expressions_open(struct image_maker *maker,
         .diagnostics = options->diagnostics,
         .sql_mode = maker->conversion.sql_mode,
         .connection_collation = COLLATION_DEFAULT,
-        .format_level = FORMAT_LEVEL_0_10, /* The images must not change during a rebuild. */
+        .format_level = options->format_level,
         .quotient_places_more = (int8_t)(maker->conversion.division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = options->eval->waiter};
     enum status status = bind_row_of_table(&input, maker->shadow.base, NULL, &maker->bound);

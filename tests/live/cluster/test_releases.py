@@ -86,12 +86,18 @@ def test_a_directory_of_a_release_opens(archive):
         assert session.answer(f"CREATE TABLE shop.earlier {SWEDISH}") == []
         assert session.answer("CREATE TABLE shop.codes (c CHAR CHARSET gb18030)") == []
         assert session.answer("INSERT INTO shop.codes VALUES (_gb18030 X'FD308130')") == ["ERROR 1366"] * (level == 17)
+        assert session.answer("CREATE TABLE shop.bays (id INT PRIMARY KEY) SELECT 1 AS id, 'wik' AS name") == []
+        assert session.answer("ALTER TABLE shop.bays ADD is_vik INT AS (name COLLATE utf8mb4_sv_0900_ai_ci = 'vik') STORED") == []
+        assert session.answer("SELECT is_vik FROM shop.bays") == [str(int(level == 17))]
         cluster.tool("upgrade", "--finish")
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
         assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
         assert [session.answer(text) for text in NEW_SPATIAL] == [[]] * len(NEW_SPATIAL)
         if level == 17:
             check_collation_versions(session.answer)
+            assert "outdated" in session.answer("CHECK TABLE shop.bays FOR UPGRADE")[0]
+            assert session.answer("REPAIR TABLE shop.bays EXTENDED") == ["shop.bays|repair|status|OK"]
+            assert session.answer("SELECT is_vik FROM shop.bays") == ["0"]
 
 
 @each_archive
