@@ -42,17 +42,14 @@ static int32_t find_row_id(const struct table_definition *definition) {
     return column_kind_is_integer(definition->columns[column].type.kind) ? (int32_t)column : -1;
 }
 
-static int32_t find_base_column(const struct bound_table *table, struct slice name) {
-    const struct table_definition *definition = table->base->definition;
+static int32_t find_base_column(const struct table_definition *definition, struct slice name) {
     const int32_t column = table_find_column(definition, name);
-    if (table->column_count == definition->column_count && slice_equal(name, BIND_ROW_ID_NAME))
-        return table_row_id_column(definition);
     bool is_row_id = column < 0 && slice_equal_nocase(name, SLICE_LITERAL("_rowid"));
     return is_row_id ? find_row_id(definition) : column;
 }
 
 int32_t bound_find_column(const struct bound_table *table, struct slice name) {
-    if (table->kind == BOUND_BASE) return find_base_column(table, name);
+    if (table->kind == BOUND_BASE) return find_base_column(table->base->definition, name);
     if (table->kind == BOUND_VIRTUAL) {
         return table_find_column(table->virtual_table->definition, name);
     }
@@ -252,12 +249,17 @@ bool scope_is_merged_away(const struct scope *scope, const struct bound_table *t
     return false;
 }
 
-static void lookup_in(const struct scope *scope, struct lookup *lookup) {
+static void lookup_in(const struct binder *binder, const struct scope *scope,
+                      struct lookup *lookup) {
+    const bool is_row_id =
+        binder->input->shows_row_id && slice_equal(lookup->column, BIND_ROW_ID_NAME);
     bool is_qualified = lookup->table.size > 0;
     for (uint32_t i = 0; i < scope->table_count; i++) {
         struct bound_table *table = scope->tables[i];
         if (is_qualified && !bind_table_is(table, lookup->schema, lookup->table)) continue;
-        int32_t column = bound_find_column(table, lookup->column);
+        int32_t column = is_row_id && table->kind == BOUND_BASE
+                             ? table_row_id_column(table->base->definition)
+                             : bound_find_column(table, lookup->column);
         if (column < 0) continue;
         if (!is_qualified && scope_is_merged_away(scope, table, (uint32_t)column)) continue;
         if (lookup->count++ > 0) continue;
@@ -690,7 +692,7 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
         }
     }
     lookup->count = 0;
-    lookup_in(scope, lookup);
+    lookup_in(binder, scope, lookup);
     bool is_of_source =
         scope->insert != NULL && lookup->count > 0 && lookup->found != scope->insert->named;
     if (is_of_source) scope->insert->reads_source_columns = 1;
