@@ -17,6 +17,7 @@
 #include "io/log.h"
 #include "io/rsa.h"
 #include "protocol/mysql/lenenc.h"
+#include "row/text/collation.h"
 #include "server/front/login.h"
 #include "server/front/password.h"
 
@@ -185,7 +186,9 @@ void credential_log_in(struct connection *connection, const struct login *login,
         return;
     }
     password_cache_put(connection->front, &connection->account, login->cache_digest);
-    connection->collation_id = login->collation_id;
+    /* Parameters and query attributes get this collation, and a client can send any number. */
+    connection->collation_id =
+        collation_find(login->collation_id) != NULL ? login->collation_id : COLLATION_DEFAULT;
     protocol_set_packet_bytes_max(
         protocol, (uint32_t)MIN(session_packet_bytes_max(connection->session), PACKET_BYTES_MAX));
     if (!credential_prepare_session(connection, login, arena)) return;

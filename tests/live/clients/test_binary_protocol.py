@@ -78,6 +78,14 @@ def test_a_statement_reads_its_own_query_attributes(cluster):
         assert client.execute(statement, [Parameter(wire.BLOB), text(b"short"), *attributes]) == [(b"long", b"short", *expected)]
 
 
+def test_a_login_with_an_unknown_collation_can_send_strings(cluster):
+    attribute = wire.encode([text(b"t-17")._replace(name=b"trace")], named=True)
+    with contextlib.closing(RawClient(cluster.port, QUERY_ATTRIBUTES, collation=253)) as client:
+        assert client.query("SELECT mysql_query_attribute_string('trace')", b"\1\1" + attribute) == [(b"t-17",)]
+        client.query("SET NAMES binary")
+        assert client.execute(client.prepare("SELECT ?"), [text(b"plain")]) == [(b"plain",)]
+
+
 def test_pipelined_reads_do_not_share_query_attributes(cluster):
     cluster.mysql("CREATE DATABASE traced; CREATE TABLE traced.t (k VARCHAR(5) PRIMARY KEY); INSERT INTO traced.t VALUES ('a'), ('b')")
     sql, keys = b"SELECT k FROM traced.t WHERE k = mysql_query_attribute_string('key')", [b"a", b"b"] * 3

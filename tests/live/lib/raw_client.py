@@ -76,7 +76,7 @@ class Packet:
 
 
 class RawClient:
-    def __init__(self, port, capabilities=0):
+    def __init__(self, port, capabilities=0, collation=255):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.socket.makefile("rb")
@@ -84,7 +84,7 @@ class RawClient:
         low, high = struct.unpack_from("<H3xH", greeting, greeting.index(0, 1) + 14)
         self.capabilities = (USUAL_CAPABILITIES | capabilities) & (high << 16 | low)
         self.columns, self.parameter_types, self.status, self.warning_count = [], [], 0, 0
-        self.write(struct.pack("<IIB23x", self.capabilities, 1 << 24, 255) + b"root\0\0caching_sha2_password\0", 1)
+        self.write(struct.pack("<IIB23x", self.capabilities, 1 << 24, collation) + b"root\0\0caching_sha2_password\0", 1)
         if self.read()[0] == 0xFE:  # The account uses another authentication plugin.
             self.write(b"", 3)
             self.read()
