@@ -25,6 +25,12 @@
 #include "sql/session/session.h"
 #include "sql/session/switch.h"
 
+struct program_zone {
+    struct slice name;
+    const struct time_zone *zone;
+    struct program_zone *next;
+};
+
 struct settings_store {
     struct settings settings;
     struct variable_store variables;
@@ -32,6 +38,7 @@ struct settings_store {
      * changes nothing. */
     struct arena zone_arenas[2];
     uint8_t zone_place;
+    struct program_zone *program_zones; /* Stored programs have added these to the current arena. */
 };
 
 static struct settings_store *store_of(const struct session *session) {
@@ -409,20 +416,50 @@ enum status settings_zone(const struct sql_server *server, struct slice name, st
     return time_zone_open(tzif, arena, zone_out);
 }
 
-static enum status put_zone(struct session *session, const struct value *value) {
+static enum status replace_zone(struct session *session, struct slice name) {
+    struct settings_store *store = store_of(session);
+    struct arena *arena = &store->zone_arenas[store->zone_place ^ 1];
     const struct time_zone *zone;
+    if (arena->used_bytes > 0) arena_reset(arena);
+    const enum status status = settings_zone(session->server, name, arena, &zone);
+    if (status != STATUS_OK) return status;
+    store->zone_place ^= 1;
+    store->program_zones = NULL;
+    store->settings.zone = zone;
+    return STATUS_OK;
+}
+
+/* A stored program frees no zone, because the statements that have called it still use theirs. It
+ * loads each zone only once, so that a loop needs no more memory. */
+static enum status add_zone(struct session *session, struct slice name) {
+    struct settings_store *store = store_of(session);
+    struct program_zone *known = store->program_zones;
+    while (known != NULL && !slice_equal_nocase(known->name, name)) known = known->next;
+    if (known == NULL) {
+        struct arena *arena = &store->zone_arenas[store->zone_place];
+        const struct time_zone *zone;
+        const struct arena_mark mark = arena_mark(arena);
+        const enum status status = settings_zone(session->server, name, arena, &zone);
+        if (status != STATUS_OK) {
+            arena_release(arena, &mark);
+            return status;
+        }
+        known = arena_new(arena, struct program_zone);
+        *known = (struct program_zone){arena_copy(arena, name), zone, store->program_zones};
+        store->program_zones = known;
+    }
+    store->settings.zone = known->zone;
+    return STATUS_OK;
+}
+
+static enum status put_zone(struct session *session, const struct value *value) {
     struct slice name = value_is_null(value) ? SLICE_EMPTY : value_slice(value);
     struct value before = setting(session, VARIABLE_time_zone);
     bool is_same = !value_is_null(&before) && slice_equal(value_slice(&before), name);
     if (is_same) return STATUS_OK;
-    struct settings_store *store = store_of(session);
-    struct arena *arena = &store->zone_arenas[store->zone_place ^ 1];
-    if (arena->used_bytes > 0) arena_reset(arena);
-    if (settings_zone(session->server, name, arena, &zone) != STATUS_OK)
+    if ((session->run != NULL ? add_zone(session, name) : replace_zone(session, name)) != STATUS_OK)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TIME_ZONE,
                                  arena_text(session->frame->arena, name));
-    store->zone_place ^= 1;
-    store->settings.zone = zone;
     return STATUS_OK;
 }
 
