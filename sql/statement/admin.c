@@ -462,8 +462,9 @@ static enum status salvage_table(struct session *session, const struct ast_name 
 }
 
 /* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
- * REPAIR .. EXTENDED also does so if it has expressions, and OPTIMIZE if it has used row versions, which a rebuild makes available again. Other
- * tables have nothing to gain, because the shards reclaim space continuously. */
+ * REPAIR .. EXTENDED also does so if it has expressions, and OPTIMIZE if it has used row versions,
+ * which a rebuild makes available again. Other tables have nothing to gain, because the shards
+ * reclaim space continuously. */
 static enum status rebuild_table(struct session *session, struct maintenance *what,
                                  const struct ast_name *name) {
     struct slice database;
