@@ -265,13 +265,6 @@ static uint32_t code_of_point(uint8_t charset, uint32_t point) {
     return point < 0x10000 ? number_at(tables[charset].codes, point) : 0;
 }
 
-/* Returns the code point of a native code, or 0. MySQL reads the wide backslash of ujis as a narrow
- * one. The tables keep U+FF3C for it, because release 0.9 has stored that. */
-static uint32_t point_of_code(uint8_t charset, uint32_t code) {
-    if (charset == CHARSET_UJIS && code == 0xa1c0) return '\\';
-    return number_at(tables[charset].points, code);
-}
-
 uint32_t native_code_of(uint8_t charset, uint32_t internal) {
     return internal >= INTERNAL_CODE_BASE && internal < INTERNAL_CODE_BASE + 0x10000 &&
                    charset != CHARSET_GB18030
@@ -294,7 +287,7 @@ uint32_t native_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end,
     }
     uint32_t code = code_at(charset, at, end, size_out);
     if (code == 0) return INTERNAL_STRAY_BASE + *at;
-    uint32_t point = point_of_code(charset, code);
+    uint32_t point = number_at(tables[charset].points, code);
     bool round_trips = point >= 0x80 && code_of_point(charset, point) == code;
     return round_trips ? point : INTERNAL_CODE_BASE + code;
 }
@@ -327,8 +320,9 @@ static bool is_code(uint8_t charset, uint32_t internal) {
 uint32_t point_of_internal(uint8_t charset, uint32_t internal) {
     if (is_stray(internal) || internal > UTF8_CODE_MAX) return POINT_NONE;
     if (!is_code(charset, internal)) return internal;
-    uint32_t point =
-        charset == CHARSET_UCS2 ? 0 : point_of_code(charset, internal - INTERNAL_CODE_BASE);
+    uint32_t point = charset == CHARSET_UCS2
+                         ? 0
+                         : number_at(tables[charset].points, internal - INTERNAL_CODE_BASE);
     return point == 0 ? POINT_NONE : point;
 }
 
@@ -341,5 +335,5 @@ bool charset_has(uint8_t charset, uint32_t internal) {
     if (charset == CHARSET_SWE7) return swedish_byte(internal) != POINT_NONE;
     if (charset == CHARSET_UCS2) return internal < 0x10000;
     if (internal < 0x80 || charset_unit(charset) > 1 || charset == CHARSET_GB18030) return true;
-    return code_of_point(charset, internal) != 0 && (charset != CHARSET_UJIS || internal != 0xff3c);
+    return code_of_point(charset, internal) != 0;
 }
