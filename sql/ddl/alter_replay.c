@@ -266,10 +266,10 @@ enum status alter_replay_run(struct session *session, const struct alter_replay 
     alter.order = replay->details.order.count > 0 ? &replay->details.order : NULL;
     alter.needs_copy = (flags & ALTER_DETAIL_REBUILDS) != 0; /* ALTER-REPLAY-2 */
     alter.lowers_counter = (flags & ALTER_DETAIL_LOWERS_COUNTER) != 0;
-    alter.table.recomputes = (flags & ALTER_DETAIL_RECOMPUTES) != 0;
     alter.is_in_place_in_mysql = (flags & ALTER_DETAIL_TESTS_ROWS) == 0;
     alter.only_drops_keys = (flags & ALTER_DETAIL_ONLY_DROPS_KEYS) != 0;
     struct table_definition wanted = wanted_of(&alter, replay);
+    alter.table.recomputes = (flags & ALTER_DETAIL_RECOMPUTES) != 0;
     status = alter_inherit_slots(&alter, &clauses, &wanted);
     if (status != STATUS_OK) return status;
     const struct table_definition pending = with_trusted_keys(&alter, &wanted);
