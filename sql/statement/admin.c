@@ -10,6 +10,7 @@
 #include "cluster/statistics.h"
 #include "row/table/partition.h"
 #include "row/text/collation.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
@@ -17,7 +18,7 @@
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/replica_state.h"
 #include "sql/common/quote.h"
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 #include "sql/dml/recompute.h"
 #include "sql/function/function.h"
 #include "sql/query/read_only.h"
@@ -424,14 +425,37 @@ static bool has_option(const struct ast_maintain *maintain, const char *word) {
     return false;
 }
 
+static struct slice force_text(const struct ast_name *name, struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    buffer_append_text(&text, "ALTER TABLE ");
+    if (name->schema.size > 0) {
+        quote_name(&text, name->schema);
+        buffer_append_byte(&text, '.');
+    }
+    quote_name(&text, name->object);
+    buffer_append_text(&text, " FORCE");
+    return buffer_slice(&text);
+}
+
+/* The binlog omits REPAIR and OPTIMIZE. A rebuild that computes new values therefore becomes the
+ * frame's statement, so that a standby and a point-in-time restore repeat it. */
 static enum status force_run(struct session *session, struct ast_alter_table alter) {
+    struct frame *frame = session->frame;
+    const struct ast_statement *outer = frame->statement;
     struct ast_alter force = {.kind = AST_ALTER_FORCE};
     alter.actions = (struct ast_alters){.items = &force, .count = 1};
-    const struct ast_statement statement = {.kind = AST_ALTER_TABLE, .alter_table = &alter};
+    const struct ast_statement statement = {.kind = AST_ALTER_TABLE,
+                                            .source = force_text(&alter.table, frame->arena),
+                                            .alter_table = &alter};
     enum status status = read_only_check(session);
+    if (status == STATUS_OK && alter.recomputes) {
+        frame->statement = &statement;
+        status = binlog_admit_write(session);
+    }
     if (status == STATUS_OK) status = table_lock_pass_ddl(session, &statement);
     if (status == STATUS_OK) status = ddl_alter_table_run(session, &statement);
-    session->frame->answer->info = SLICE_EMPTY;
+    frame->statement = outer;
+    frame->answer->info = SLICE_EMPTY;
     return status;
 }
 
@@ -473,7 +497,9 @@ static enum status rebuild_table(struct session *session, struct maintenance *wh
     const struct table *table = catalog_find(session, database, name->object);
     if (table == NULL) return STATUS_OK;
     if (what->salvages) return salvage_table(session, name, table, &what->has_lost);
-    const bool recomputes = what->recomputes && table_has_expressions(table->definition);
+    /* A REPAIR in a binlog comes from MySQL, where it has changed no value. */
+    const bool recomputes =
+        what->recomputes && !ddl_is_replicated(session) && table_has_expressions(table->definition);
     if (!recomputes && !cluster_has_lost_entries(session_cluster(session), table) &&
         (what->checks || table_row_version(table->definition) == 0))
         return STATUS_OK;

@@ -6,11 +6,12 @@ import pymysql
 import pytest
 
 from live import Cluster
+from replica import catch_up, connect, expect_equal, run_all
 
 
 @pytest.fixture(scope="module")
 def shards():
-    with Cluster("--shards", "4") as cluster:
+    with Cluster("--shards", "4", "--binlog") as cluster:
         yield cluster
 
 
@@ -31,6 +32,16 @@ def fill(ask, definition, options=""):
     ask("INSERT INTO t (id, at, body) VALUES (1, '2020-01-01 01:00', REPEAT('x', 3000000)), (2, '2020-01-01 02:00', ''), (3, NULL, '')")
     assert ask("CHECK TABLE t FOR UPGRADE") == "OK"
     ask("SET time_zone = '+05:00'")
+
+
+def test_a_standby_repeats_the_repair(shards, ask):
+    fill(ask, "h INT AS (HOUR(at)) STORED")
+    assert ask("REPAIR TABLE t EXTENDED") == "OK" and ask("SELECT h FROM t WHERE id = 1") == 6
+    with Cluster() as standby, connect(shards.port) as source, connect(standby.port) as replica:
+        run_all(replica, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {shards.port}, SOURCE_USER = 'root'\n"
+                         "START REPLICA")
+        catch_up(source, replica)
+        expect_equal(source, replica, "d")
 
 
 @pytest.mark.parametrize("options", ["", "PARTITION BY HASH (id) PARTITIONS 2"])
