@@ -9,7 +9,9 @@
  */
 #include "sql/ddl/install.h"
 
+#include "base/format_level.h"
 #include "base/hash.h"
+#include "cluster/cluster.h"
 #include "row/table/dictionary_table.h"
 #include "row/table/table_settle.h"
 #include "sql/catalog/account.h"
@@ -59,6 +61,35 @@ static bool has_comment(struct slice text) {
     struct lexer lexer = lexer_of(text, 0, 0);
     while (lexer.at < lexer.end && lexer_next(&lexer).size > 0) continue;
     return lexer.saw_comment || lexer.saw_executable;
+}
+
+/* ---- format levels ---- */
+
+static bool is_new_collation(uint16_t id) {
+    const struct collation *collation = collation_find(id);
+    return collation != NULL && collation_format_level(collation) >= FORMAT_LEVEL_0_10;
+}
+
+/* Returns whether release 0.9 could not load the table, or would not find its rows. */
+static bool is_new_table(const struct table_definition *table) {
+    bool is_new = is_new_collation(table->collation);
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
+        struct full_text_rules rules;
+        is_new |= is_new_collation(column->type.collation);
+        is_new |= ddl_is_word_list(column) && full_text_rules_of(column->default_text, &rules) &&
+                  rules.is_revised;
+    }
+    for (const struct partitioning *level = table->partitioning; level != NULL; level = level->sub)
+        is_new |= (level->flags & PARTITIONING_NULL_IS_LEAST) != 0;
+    return is_new;
+}
+
+/* The source may have finished its upgrade while this cluster can still go back. */
+static enum status require_upgrade(struct session *session) {
+    if (cluster_format_level(session_cluster(session)) >= FORMAT_LEVEL_0_10) return STATUS_OK;
+    return diagnostics_unsupported(session->frame->diagnostics,
+                                   "this definition before the upgrade is finished");
 }
 
 /* ---- tables ---- */
@@ -163,8 +194,9 @@ enum status install_table(struct session *session, struct slice bytes,
     if (table_decode(bytes, arena, &table) != STATUS_OK) return install_refuse(session);
     *definition_out = table = table_settle(table, arena, &sources);
     table_rename(table, target, arena);
-    const bool is_sound = table_check(table) == STATUS_OK && table_is_sound(session, table);
-    return is_sound ? STATUS_OK : install_refuse(session);
+    if (table_check(table) != STATUS_OK || !table_is_sound(session, table))
+        return install_refuse(session);
+    return is_new_table(table) ? require_upgrade(session) : STATUS_OK;
 }
 
 /* ---- views and stored programs ---- */
@@ -308,5 +340,8 @@ enum status install_object(struct session *session, const struct install_target 
     change_io->database = database;
     if (kind == ITEM_TRIGGERS && target->table.size > 0)
         change_io->name = routine_key(session->frame->arena, AST_TRIGGER, target->table);
+    if (kind == ITEM_DATABASE &&
+        is_new_collation(database_options_decode(change_io->object).collation))
+        return require_upgrade(session);
     return STATUS_OK;
 }
