@@ -16,6 +16,7 @@
  * the daemon's plan cache, keyed by their text, and do not point into the program.
  */
 #include "base/slice_map.h"
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "row/text/collation.h"
@@ -97,13 +98,19 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     cache->bytes += routine->cached_bytes;
 }
 
+static struct compiled_routine *find_at_level(struct session *session, struct slice key) {
+    struct compiled_routine *routine = slice_map_find(&session->server->routines->by_key, key);
+    const uint8_t level = cluster_format_level(session_cluster(session));
+    return routine != NULL && routine->format_level == level ? routine : NULL;
+}
+
 /* Returns the cached program if it is valid in the session's dictionary version, or else NULL. It
  * stays valid while its stored bytes are unchanged, except that a trigger is compiled again for
  * each dictionary version (ROUTINE-COMPILE-1). */
 static struct compiled_routine *find(struct session *session, struct slice key,
                                      struct slice bytes) {
     struct routine_cache *cache = session->server->routines;
-    struct compiled_routine *routine = slice_map_find(&cache->by_key, key);
+    struct compiled_routine *routine = find_at_level(session, key);
     if (routine == NULL) return NULL;
     uint32_t version = schema_version(session->schema);
     bool is_same = routine->schema_version == version ||
@@ -116,7 +123,7 @@ static struct compiled_routine *find(struct session *session, struct slice key,
 }
 
 struct compiled_routine *routine_acquire_cached(struct session *session, struct slice key) {
-    struct compiled_routine *routine = slice_map_find(&session->server->routines->by_key, key);
+    struct compiled_routine *routine = find_at_level(session, key);
     if (routine == NULL || routine->schema_version != schema_version(session->schema)) return NULL;
     routine->use_count++;
     return routine;
@@ -267,6 +274,7 @@ enum status routine_acquire(struct session *session, struct slice database,
         routine->bytes = arena_copy(&routine->arena, bytes);
         routine->database = arena_copy(&routine->arena, database);
         routine->schema_version = schema_version(session->schema);
+        routine->format_level = cluster_format_level(session_cluster(session));
         enum status status = compile(session, routine);
         if (status != STATUS_OK) {
             routine_free(session->server->routines, routine);
