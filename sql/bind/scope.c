@@ -312,6 +312,11 @@ int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice
             return (int32_t)i;
         }
         if (found >= 0 && expr_equal(select->items[found].expr, item->expr)) continue;
+        /* A table of release 0.9 may have columns that differ only in a case outside ASCII. */
+        if (found >= 0 && !slice_equal_nocase(select->items[found].name, item->name)) {
+            if (slice_equal_nocase(item->name, name)) found = (int32_t)i;
+            continue;
+        }
         found = (int32_t)i;
         (*count_out)++;
     }

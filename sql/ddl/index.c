@@ -302,7 +302,8 @@ static bool name_is_taken(const struct ddl_table *table, uint32_t place, struct 
 /* Names an unnamed key after its first column. The suffixes are _2, _3 and so on, as in MySQL. */
 static enum status name_finish(struct ddl_table *table, uint32_t place) {
     struct index_definition *index = &table->indexes[place];
-    if (index->is_implicit && ddl_index_check_name(table, index->name) != STATUS_OK)
+    if (index->is_implicit && index->id == 0 &&
+        ddl_index_check_name(table, index->name) != STATUS_OK)
         return STATUS_INVALID;
     if (index->name.size > 0 && name_is_taken(table, place, index->name))
         return diagnostics_error(table->diagnostics, ER_DUP_KEYNAME, ddl_text(table, index->name));
