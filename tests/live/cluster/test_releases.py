@@ -10,7 +10,9 @@ import tarfile
 import pytest
 
 from live import Cluster, import_from, wait_until
+from queries import run
 from releases import FORMAT_LEVEL
+from replica import connect
 
 [fixtures] = import_from("releases", "fixtures")
 ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
@@ -35,12 +37,24 @@ def unpack(archive, directory):
             path.chmod(0o600)
 
 
+def start(cluster, archive, stack):
+    """Starts the archive's directory, and returns the format level that it had before."""
+    stack.push(cluster)
+    Cluster.running.append(cluster)
+    unpack(archive, cluster.directory)
+    level = int(pathlib.Path(cluster.data, "sql1/format-level").read_text().split()[0])
+    cluster.tool("up", "--background", "--no-console", "--port", str(cluster.port), "--redis-port", str(fixtures.redis_port(cluster)),
+                 *fixtures.key_options(cluster.directory))
+    return level
+
+
 def check_collation_versions(answer):
     """Release 0.9 takes w for v in Swedish, and MySQL does not."""
     def found(table):
         return answer(f"SELECT name FROM shop.{table} WHERE name = 'vasa'")
 
     assert answer(f"CREATE TABLE shop.newer {SWEDISH}") == []
+    assert answer("SELECT shop.is_v('w')") == ["0"]
     assert (found("earlier"), found("newer")) == (["wasa"], [])
     assert answer("UPDATE shop.newer SET name = 'vasa' WHERE name = 'wasa'") == []
     for tables in "shop.earlier STRAIGHT_JOIN shop.newer", "shop.newer STRAIGHT_JOIN shop.earlier":
@@ -62,12 +76,7 @@ def check_collation_versions(answer):
 def test_a_directory_of_a_release_opens(archive):
     cluster = Cluster()
     with contextlib.ExitStack() as stack:
-        stack.push(cluster)
-        Cluster.running.append(cluster)
-        unpack(archive, cluster.directory)
-        level = int(pathlib.Path(cluster.data, "sql1/format-level").read_text().split()[0])
-        cluster.tool("up", "--background", "--no-console", "--port", str(cluster.port), "--redis-port", str(fixtures.redis_port(cluster)),
-                     *fixtures.key_options(cluster.directory))
+        level = start(cluster, archive, stack)
         session = stack.enter_context(fixtures.Session(cluster))
         session.check(archive.parent / "answers.txt")
         assert session.answer("XA RECOVER") == ["1|9|0|undecided"]
@@ -84,6 +93,8 @@ def test_a_directory_of_a_release_opens(archive):
         assert session.answer("CREATE TABLE shop.drinks (name TEXT, FULLTEXT (name)) SELECT 'thé' AS name") == []
         assert session.answer("SELECT name FROM shop.drinks WHERE MATCH (name) AGAINST ('thé')") == ["thé"] * (level > 17)
         assert session.answer(f"CREATE TABLE shop.earlier {SWEDISH}") == []
+        assert session.answer("CREATE FUNCTION shop.is_v(c CHAR CHARSET utf8mb4 COLLATE utf8mb4_sv_0900_ai_ci) RETURNS INT NO SQL RETURN c = 'v'") == []
+        assert session.answer("SELECT shop.is_v('w')") == ["1" if level == 17 else "0"]
         assert session.answer("CREATE TABLE shop.codes (c CHAR CHARSET gb18030)") == []
         assert session.answer("INSERT INTO shop.codes VALUES (_gb18030 X'FD308130')") == ["ERROR 1366"] * (level == 17)
         assert session.answer("CREATE TABLE shop.bays (id INT PRIMARY KEY) SELECT 1 AS id, 'wik' AS name") == []
@@ -110,6 +121,37 @@ def test_a_backup_of_a_release_is_restored_to_a_moment(archive, tmp_path):
         with fixtures.Session(cluster) as session:
             session.check(archive.parent / "answers.txt")
             assert session.answer("SELECT * FROM shop.latest") == [f"ERROR {ER_NO_SUCH_TABLE}"]
+
+
+def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
+    newer = {"sorted": "CREATE TABLE t (a TEXT COLLATE utf8mb4_0900_as_cs)", "hashed": "CREATE TABLE t (a INT) PARTITION BY HASH (a)",
+             "searched": "CREATE TABLE t (a TEXT, FULLTEXT (a))", "swedish": "ALTER DATABASE COLLATE utf8mb4_sv_0900_ai_ci"}
+    with Cluster() as source:
+        for name, text in {**newer, "plain": "CREATE TABLE t (a TEXT)"}.items():
+            source.mysql(f"CREATE DATABASE {name}; USE {name}; {text}")
+        source.tool("backup", str(tmp_path))
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster()
+        start(cluster, fixtures.FOLDER / "0.9.0/encrypted.tar.xz", stack)
+        restore = ("restore", str(tmp_path), "--master-key", "none", "--database")
+        cluster.tool(*restore, "plain")
+        for name in newer:
+            assert "before the upgrade is finished" in cluster.tool(*restore, name, check=False)
+        cluster.tool("upgrade", "--finish")
+        session = stack.enter_context(fixtures.Session(cluster))
+        assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
+        for name in newer:
+            cluster.tool(*restore, name)
+
+
+def test_tables_with_names_that_only_0_9_accepts_stay_usable():
+    """A statement with a GTID of another server may still create them."""
+    with Cluster() as cluster, connect(cluster.port) as connection:
+        for text in ("CREATE DATABASE d", "SET gtid_next = '3e11fa47-71ca-11e1-9e33-c80aa9429562:1'",
+                     "CREATE TABLE d.t (é INT PRIMARY KEY, É INT, up INT, CONSTRAINT gen_clust_index FOREIGN KEY (up) REFERENCES t (é))",
+                     "SET gtid_next = AUTOMATIC", "INSERT INTO d.t VALUES (1, 2, NULL), (2, 1, NULL)", "ALTER TABLE d.t ADD n INT"):
+            run(connection, text)
+        assert [run(connection, f"SELECT é, É FROM d.t ORDER BY {name} LIMIT 1") for name in "éÉ"] == [((1, 2),), ((2, 1),)]
 
 
 def test_the_first_release_has_its_fixtures():
