@@ -322,6 +322,7 @@ static enum status plan_subqueries(struct planner *planner, struct bound_subquer
         enum status status = plan_apply_item(planner, apply->input, have, item);
         if (status != STATUS_OK) return status;
         slots_of_result(subqueries[i], defined);
+        slots_of_result(subqueries[i], have); /* A later subquery may read it by its alias. */
     }
     node_set_slots(planner, apply, defined);
     *node = apply;
