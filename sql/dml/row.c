@@ -350,7 +350,8 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     if (needs_json_cast(column, given))
         return report_conversion(execution, column, given, STATUS_INVALID);
     const struct zoned_conversion conversion = timezone_conversion_of(execution->eval);
-    enum status status = timezone_convert(&conversion, given, &column->type, out);
+    const struct value stored = operand_as_stored(given, &column->type);
+    enum status status = timezone_convert(&conversion, &stored, &column->type, out);
     if (status == STATUS_OK && is_unfit_json(column, given)) status = STATUS_INVALID;
     if (status != STATUS_OK && arena_over_budget(execution->eval->arena))
         return diagnostics_over_budget(execution->eval->diagnostics);

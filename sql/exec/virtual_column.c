@@ -9,6 +9,7 @@
 
 #include "row/json/json.h"
 #include "row/type/convert.h"
+#include "sql/expr/operand.h"
 #include "sql/expr/timezone.h"
 
 static enum status report_json(struct eval_context *eval, const struct column_definition *column,
@@ -27,6 +28,7 @@ static enum status report_json(struct eval_context *eval, const struct column_de
 static enum status convert(struct eval_context *eval, const struct column_definition *column,
                            struct value given, struct value *out) {
     const struct zoned_conversion conversion = timezone_conversion_of(eval);
+    given = operand_as_stored(&given, &column->type);
     enum status status = timezone_convert(&conversion, &given, &column->type, out);
     if (arena_over_budget(eval->arena)) return diagnostics_over_budget(eval->diagnostics);
     return status != STATUS_OK && column->type.kind == COLUMN_JSON

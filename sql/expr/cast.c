@@ -403,6 +403,8 @@ struct column_type expr_cast_target(const struct expr *cast) {
 static enum status cast_to_other(const struct expr *expr, struct eval_context *context,
                                  const struct value *value, struct value *out) {
     struct value source = operand_as_time(expr->args[0], value);
+    /* ADDTIME('2024-01-31', ..) gives a time, which must not be compared as one of today. */
+    if (source.kind == VALUE_TIME && mode_of(expr) != CAST_EXPLICIT) source = *value;
     bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
     if (is_named && column_kind_is_temporal(expr->type.kind) && expr->type.kind != COLUMN_YEAR) {
         source = value_of_string(text_of(expr, context, value), COLLATION_UTF8MB4_BIN);
@@ -463,8 +465,9 @@ static enum status cast_as_stored(const struct expr *expr, struct eval_context *
                                   const struct value *value, struct value *out) {
     if (column_type_is_spatial(&expr->type) && value->kind != VALUE_STRING)
         return diagnostics_error(context->diagnostics, ER_CANT_CREATE_GEOMETRY_OBJECT);
+    const struct value stored = operand_as_stored(value, &expr->type);
     const struct value given =
-        value_for_column(value, &expr->args[0]->type, &expr->type, context->arena);
+        value_for_column(&stored, &expr->args[0]->type, &expr->type, context->arena);
     enum status status = convert(expr, context, &given, out);
     bool is_strict = mode_of(expr) == CAST_STORED_STRICT && (context->mode & EVAL_IGNORE) == 0;
     return status == STATUS_OK || !is_strict ? STATUS_OK

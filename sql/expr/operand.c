@@ -15,6 +15,7 @@
 #include "row/type/temporal.h"
 #include "sql/expr/function.h"
 #include "sql/expr/node.h"
+#include "sql/expr/timezone.h"
 
 /* ---- reports ---- */
 
@@ -79,6 +80,12 @@ struct value operand_as_time(const struct expr *source, const struct value *valu
     if (temporal_parse_date_time(text, FSP_MAX, TEMPORAL_ALLOW_INVALID, &date) != STATUS_OK)
         return *value;
     return value_of_temporal(date.has_time ? VALUE_DATETIME : VALUE_DATE, date.packed, date.fsp);
+}
+
+struct value operand_as_stored(const struct value *value, const struct column_type *type) {
+    if (value->kind != VALUE_JSON || !column_kind_is_temporal(type->kind)) return *value;
+    const struct value text = value_of_string(value_scalar_text(value), COLLATION_UTF8MB4_BIN);
+    return timezone_has_offset(&text) ? text : *value;
 }
 
 /* ---- integers ---- */

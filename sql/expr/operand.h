@@ -25,6 +25,9 @@ static inline bool operand_is_parsed(const struct expr *source) {
 #define OPERAND_TIME_TEXT UINT16_MAX
 /* Returns the date or time that such a call has computed, and any other value unchanged. */
 struct value operand_as_time(const struct expr *source, const struct value *value);
+/* Returns a JSON string with a UTC offset as a plain string if `type` is temporal, and any other
+ * value unchanged. MySQL applies the offset when it stores the value, but not when it casts it. */
+struct value operand_as_stored(const struct value *value, const struct column_type *type);
 
 /* These three convert a non-NULL value. An integer that does not fit is clamped. */
 MUST_USE enum status operand_to_int(const struct expr *source, struct eval_context *context,
