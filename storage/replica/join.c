@@ -192,9 +192,17 @@ void replica_on_release(struct shard *shard, struct effects *out) {
         replica_promote(shard, &replication->peers[i], out);
 }
 
+/* A failover that needs a damaged file may never end. A learner must then be able to enter the
+ * in-sync set, because only such a replica can take over (R13). Its log is safe to compare once the
+ * term's first record is confirmed (R4). */
+static bool shard_admits_learners(const struct shard *shard) {
+    return shard_is_primary(shard) || (shard_leads(shard) && shard->store->disks.own.is_damaged &&
+                                       shard->log.confirmed >= shard->term_position);
+}
+
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     CHECK(peer->confirmed <= shard->log.appended);
-    if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
+    if (peer->machine.state != REPLICA_CATCHING || !shard_admits_learners(shard)) return;
     /* The peer has received a full copy of the shard, but has not made it durable yet. */
     if (peer->confirmed < peer->base) return;
     if (!replica_comes_near(shard, peer)) return;
@@ -326,7 +334,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     const struct join *join = &message->join;
     uint16_t node = message->header.from_node;
     uint32_t incarnation = message->header.from_incarnation;
-    if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
+    if (!shard_admits_learners(shard) || !shard_log_is_history(join->term_history)) return;
     /* An ignored node retries, in case our configuration is old or changes. */
     if (node_is_outsider(shard, node)) return;
     replica_leave_older(shard, node, incarnation, out);
@@ -346,6 +354,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     bool needs_copy = join->last_position == JOIN_NOTHING || !join_finds_log(shard, peer, common);
     bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
+    is_too_early |= needs_copy && !shard_is_primary(shard);
     /* The learner would discard its rows, which may be the only intact copy of some (R13). */
     if (needs_copy && join->last_position != JOIN_NOTHING && common > 0 &&
         lsm_may_repair(shard->store->lsm))
