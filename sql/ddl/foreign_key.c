@@ -48,6 +48,7 @@ static struct slice ndb_name(const struct ddl_table *table) {
 static enum status name_foreign_key(struct ddl_table *table, struct slice given,
                                     struct foreign_key_definition *out) {
     if (given.size == 0 && table->definition.is_ndb) given = ndb_name(table);
+    waiter_count(table->session->waiter, table->foreign_key_count * COMPARE_WORK);
     uint32_t largest = 0;
     /* A declared name looks generated once RENAME TABLE has given the table its prefix. */
     for (uint32_t i = 0; i < table->foreign_key_count; i++)

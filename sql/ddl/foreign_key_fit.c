@@ -428,6 +428,7 @@ enum status ddl_foreign_keys_finish(struct ddl_table *table, struct table_defini
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < table->foreign_key_count && status == STATUS_OK; i++) {
         const struct slice name = table->foreign_keys[i].name;
+        waiter_count(table->session->waiter, i * name.size);
         if (ddl_foreign_key_find(table, name) != (int32_t)i)
             return diagnostics_error(table->diagnostics, ER_FK_DUP_NAME, ddl_text(table, name));
         status = check_child_columns(table, definition, i);
