@@ -80,6 +80,8 @@ def test_statements_that_would_end_or_forge_the_binlog_are_refused(client):
     run(client, "CREATE TABLE documents (id INT PRIMARY KEY, t LONGTEXT, j JSON)")
     run(client, f"INSERT INTO documents VALUES (1, '{document}', '1')")
     run(client, "CREATE PROCEDURE ansi() BEGIN SET sql_mode = ANSI_QUOTES; DROP TABLE documents; END")
+    assert error_of(client, f"UPDATE documents SET j = '{document}'") == 3151
+    run(client, "SET sql_mode = ''")  # Now only the binlog refuses the long key.
     for sql in ("CREATE TABLE copied SELECT CAST(t AS JSON) AS j FROM documents",
                 "ALTER TABLE documents MODIFY t JSON",
                 "ALTER TABLE documents MODIFY t JSON, ALGORITHM=COPY",
