@@ -128,15 +128,17 @@ static const struct key_operation *add_writes(struct group_batch *own, int64_t v
     return duplicate;
 }
 
-/* Runs the writes and commits them. A full disk may refuse single writes, so a batch that is not
- * atomic keeps its transaction until the writer has seen that none was refused. */
+/* Runs the writes and commits them. A full disk or a damaged block may refuse single writes, so a
+ * batch that is not atomic keeps its transaction until the writer has seen that none was. */
 static bool commit_writes(struct group_batch *own) {
     own->batch.keeps_transaction = !own->batch.is_atomic;
     if (!batch_run(own)) return false;
     if (own->batch.is_atomic) return true;
     for (uint32_t i = 0; i < own->batch.count; i++) {
         const struct key_error *error = own->operations[i].error;
-        if (error == NULL || error->number != ER_RECORD_FILE_FULL) continue;
+        if (error == NULL ||
+            (error->number != ER_RECORD_FILE_FULL && error->number != ER_ERROR_ON_READ))
+            continue;
         session_roll_back_keys(own->client->session);
         return false;
     }
