@@ -399,9 +399,7 @@ static enum status relation_rows(const struct joining *joining,
     return status;
 }
 
-/* Returns whether the hint NO_BNL forbids a hash join with this relation. It does not for a
- * materialized table, because the hash table stands for the index that MySQL would build on it. */
-static bool takes_no_hash(const struct join_relation *relation) {
+bool join_relation_forbids_hash(const struct join_relation *relation) {
     const struct bound_table *table = join_relation_table(relation);
     return table != NULL && (table->rules_off & HINT_RULE_HASH_TABLES) != 0;
 }
@@ -431,7 +429,7 @@ static enum status join_read(struct joining *joining, const struct join_relation
     join_conditions(joining, inner, conditions, join);
     joining->node = reads_outer_row ? join_lateral(planner, joining->node, inner, join)
                                     : join_kept(planner, joining->node, inner, join, NULL);
-    if (joining->node->kind == PLAN_HASH && takes_no_hash(relation))
+    if (joining->node->kind == PLAN_HASH && join_relation_forbids_hash(relation))
         joining->node->kind = PLAN_LOOP;
     return STATUS_OK;
 }

@@ -193,6 +193,9 @@ struct plan_node *join_lateral(struct planner *planner, struct plan_node *outer,
 /* Returns the relation's table if it is a base table, which can be looked up by key. Otherwise
  * returns NULL. */
 struct bound_table *join_relation_table(const struct join_relation *relation);
+/* Returns whether the hint NO_BNL forbids a hash join with this relation. It does not for a
+ * materialized table, because the hash table stands for the index that MySQL would build on it. */
+bool join_relation_forbids_hash(const struct join_relation *relation);
 /* Returns the best access path to a table. It uses the conditions that read only this table and
  * `known`, the set of values that are available before the table is read. */
 struct access_path *join_access_path(struct planner *planner, const struct conditions *conditions,

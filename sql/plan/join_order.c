@@ -499,6 +499,8 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     double outer_rows = is_late ? MIN(ROWS_FIRST, join_path->rows) : join_path->rows;
     next.rows = MAX(1.0, outer_rows * facts->rows * pairing.selectivity);
     next.rows = rows_left(search->relations->items[relation].kind, outer_rows, next.rows);
+    pairing.has_key &= rule_is_on(search->planner, RULE_HASH_TABLES) &&
+                       !join_relation_forbids_hash(&search->relations->items[relation]);
     double cost = pairing.has_key ? cost_hash(outer_rows, facts->rows, facts->cost)
                                   : cost_loop(outer_rows, facts->rows, facts->cost);
     const struct found_lookup *lookup = lookup_find(search, relation, set);
@@ -545,6 +547,7 @@ static struct join_path join_path_begin(const struct search *search, uint32_t re
 
 /* Returns the relations that may be part of the inner side of a bushy join. */
 static uint64_t relations_for_bushy_join(const struct search *search) {
+    if (!rule_is_on(search->planner, RULE_HASH_TABLES)) return 0;
     uint64_t apart = 0;
     for (uint32_t i = 0; i < search->relations->count; i++) {
         const struct join_relation *relation = &search->relations->items[i];
