@@ -484,7 +484,8 @@ static struct expr *year_and_day(struct arena *arena, struct expr *number, uint8
 static bool is_year_beside_constants(struct expr *const *args, uint32_t count) {
     bool has_year = false;
     for (uint32_t i = 0; i < count; i++) {
-        bool is_year = args[i]->kind == EXPR_COLUMN && args[i]->type.kind == COLUMN_YEAR;
+        const bool is_column = args[i]->kind == EXPR_COLUMN || args[i]->kind == EXPR_VALUES;
+        bool is_year = is_column && args[i]->type.kind == COLUMN_YEAR;
         if (!is_year && !is_constant(args[i])) return false;
         has_year |= is_year;
     }
