@@ -206,12 +206,20 @@ static void part_fill_lock(const struct scan_part *part, struct read *read) {
     if (part->scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, read);
 }
 
+/* The replies of all shards may arrive in one turn, where short work waits until they are copied.
+ * In a contended daemon, they therefore share the size of one large reply. */
+static size_t scan_answer_bytes(const struct scan *scan) {
+    if (!txn_sends_small(scan->txn)) return ANSWER_BYTES;
+    const size_t share = ANSWER_BYTES_MAX / MAX(scan->part_count, 1u);
+    return MAX((size_t)ANSWER_BYTES / 4, MIN(share, (size_t)ANSWER_BYTES));
+}
+
 /* Every request repeats the keys and the Bloom filters, so large ones get larger replies. */
 static uint32_t part_byte_limit(const struct scan_part *part) {
     const struct scan_spec *spec = &part->scan->spec;
     const size_t repeated = spec->has_long_reads ? part->positions.size + spec->parameters.size : 0;
     const uint32_t bytes =
-        (uint32_t)MAX((size_t)ANSWER_BYTES, MIN(4 * repeated, (size_t)ANSWER_BYTES_MAX));
+        (uint32_t)MAX(scan_answer_bytes(part->scan), MIN(4 * repeated, (size_t)ANSWER_BYTES_MAX));
     return SHORT_ROW_BYTES * cluster_batch_rows(part->scan->txn->cluster, bytes / SHORT_ROW_BYTES);
 }
 

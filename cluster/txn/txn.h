@@ -344,7 +344,7 @@ static inline void txn_classify(const struct txn *txn, uint32_t count, uint32_t 
 }
 /* The limits of one request, and of all unanswered ones, while txn_sends_small holds. */
 enum { SMALL_REQUEST_OPS = 64, SMALL_REQUEST_BYTES = 32 * KIB, SMALL_WINDOW_BYTES = 128 * KIB };
-/* Returns whether the transaction's writes are long work that could delay clients (WRITE-16). */
+/* Returns whether the statement is long work that could delay clients (WRITE-16). */
 static inline bool txn_sends_small(const struct txn *txn) {
     return waiter_is_long(txn->waiter) && scheduler_is_contended(&txn->waiter->queue->scheduler);
 }
