@@ -450,7 +450,7 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
 }
 
 static void on_beat(struct cluster *cluster, const struct message *message) {
-    if (message->header.from_node == cluster->leader.node) reach_on_controller_beat(cluster);
+    reach_on_heartbeat(cluster, message->header.from_node);
     if (message->beat.answer) return;
     node_clock_on_beat(&cluster->expiry.clock, &message->beat, cluster->now_us);
     struct message *beat = cluster_message(cluster, MESSAGE_BEAT, message->header.from_node);

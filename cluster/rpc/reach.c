@@ -183,13 +183,18 @@ bool cluster_explain(const struct cluster *cluster, enum status status,
 static void reach_update_cut_off(struct cluster *cluster) {
     struct reach *reach = &cluster->reach;
     const struct route_shard *system = route_shard_find(&cluster->route, SHARD_SYSTEM);
-    bool is_cut_off = system != NULL && !cluster_has_controller(cluster) &&
-                      reach->closed_ticks >= CLOSED_TICKS &&
-                      (cluster->incarnation == 0 || shard_is_blocked(cluster, system));
-    bool was_cut_off = reach->cut_off_since_us != UINT64_MAX;
+    const bool may_be_dead =
+        system != NULL && (cluster->incarnation == 0 || shard_is_blocked(cluster, system));
+    const bool was_cut_off = reach->cut_off_since_us != UINT64_MAX;
+    reach->awaits_heartbeat |= may_be_dead;
     /* An open connection is not enough to end it, because the dictionary may still be outdated. */
-    if (was_cut_off && cluster_has_controller(cluster))
-        is_cut_off = reach->awaits_registration || schema_current(cluster) == NULL;
+    bool is_cut_off;
+    if (cluster_has_controller(cluster))
+        is_cut_off = was_cut_off && (reach->awaits_registration || schema_current(cluster) == NULL);
+    else if (was_cut_off)
+        is_cut_off = reach->awaits_heartbeat;
+    else
+        is_cut_off = may_be_dead && reach->closed_ticks >= CLOSED_TICKS;
     if (is_cut_off == was_cut_off) return;
     reach->cut_off_since_us = is_cut_off ? cluster->now_us : UINT64_MAX;
     struct cluster_reason reason;
@@ -207,8 +212,7 @@ static void reach_beat_system_shard(struct cluster *cluster) {
     if (system == NULL || cluster->incarnation == 0) return;
     for (uint32_t i = 0; i < system->configured->replica_count; i++) {
         uint16_t node = system->configured->replicas[i].node;
-        if (route_is_open(&cluster->route, node))
-            cluster_message(cluster, MESSAGE_BEAT, node)->beat.answer = 1;
+        if (route_is_open(&cluster->route, node)) cluster_message(cluster, MESSAGE_BEAT, node);
     }
 }
 
@@ -281,7 +285,13 @@ void reach_watch(struct cluster *cluster) {
     effects_deadline(cluster->out, cluster->reach.tick_us);
 }
 
-void reach_on_controller_beat(struct cluster *cluster) {
+void reach_on_heartbeat(struct cluster *cluster, uint16_t node) {
+    const struct route_shard *system = route_shard_find(&cluster->route, SHARD_SYSTEM);
+    if (system != NULL && node == system->node) {
+        cluster->reach.awaits_heartbeat = false;
+        reach_update_cut_off(cluster);
+    }
+    if (node != cluster->leader.node) return;
     bool was_mute = reach_is_controller_mute(&cluster->reach);
     cluster->reach.mute_ticks = 0;
     if (was_mute) cluster_report_schema(cluster);

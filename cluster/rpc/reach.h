@@ -7,9 +7,11 @@
  *       those to a controller that has sent no heartbeat for that long. A request to a healthy node
  *       has no such deadline, because it may wait for a lock.
  *   (REACH-2) A daemon without a controller sends heartbeats to the system shard's replicas. If it
- *       was declared dead, they answer with the configuration that says so.
+ *       was declared dead, they send the configuration that says so before their answer.
  *   (REACH-3) A daemon without a controller is cut off if it was declared dead, or if the system
  *       shard is blocked. Otherwise no schema change can have passed it (V5), and it keeps serving.
+ *       It stays cut off until the controller or the system shard's primary has answered, because
+ *       it may have been declared dead meanwhile.
  *   (REACH-4) Time is counted in ticks that this daemon has executed. There are none while all
  *       nodes are reachable and no request waits for the controller.
  */
@@ -29,6 +31,8 @@ struct reach {
     uint8_t closed_ticks, mute_ticks;
     /* The controller has not confirmed the registration since its connection has opened. */
     bool awaits_registration;
+    /* The system shard's primary has answered no heartbeat since the shard was last blocked. */
+    bool awaits_heartbeat;
     uint8_t blocked_ticks[SHARDS_TOTAL_MAX + 1];
 };
 
@@ -38,7 +42,7 @@ void reach_on_peer(struct cluster *cluster, const struct peer *peer);
 void reach_on_configuration(struct cluster *cluster);
 /* Call it when the leading controller has changed or resigned. */
 void reach_on_leader(struct cluster *cluster);
-void reach_on_controller_beat(struct cluster *cluster);
+void reach_on_heartbeat(struct cluster *cluster, uint16_t node);
 /* Schedules a tick, which watches the controller while a request waits for it. */
 void reach_watch(struct cluster *cluster);
 static inline uint64_t reach_due_us(const struct reach *reach) {

@@ -77,3 +77,52 @@ Test(reach, no_write_is_sent_to_a_primary_that_has_long_waited_for_its_backup) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_unsent_write, NULL);
     test_cluster_close(test_cluster);
 }
+
+static bool drops_sql_and_controller(struct test_cluster *test_cluster,
+                                     const struct message *message) {
+    (void)test_cluster;
+    const uint16_t from = message->header.from_node, to = message->header.to_node;
+    return message->header.kind != MESSAGE_PEER && MIN(from, to) == NODE_META_FIRST &&
+           node_is_sql(MAX(from, to));
+}
+
+static void tell_sql_daemon(struct test_cluster *test_cluster, uint16_t peer,
+                            enum peer_state state) {
+    const struct message message = {.header = {.kind = MESSAGE_PEER,
+                                               .wire_version = WIRE_VERSION,
+                                               .from_node = peer,
+                                               .to_node = NODE_SQL_FIRST},
+                                    .peer = {.node = peer, .peer_state = (uint8_t)state}};
+    test_cluster_post(test_cluster, &message);
+}
+
+/* Cuts the SQL daemon off from all nodes, and then opens its connection to the storage daemon.
+ * Returns whether it stops being cut off at any moment of the next second. */
+static bool serves_after_isolation(bool is_declared_dead) {
+    struct cluster_reason reason;
+    struct test_cluster *test_cluster = test_cluster_open(&single);
+    const struct cluster *cluster = test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster;
+    test_cluster->drops = drops_sql_and_controller;
+    tell_sql_daemon(test_cluster, NODE_STORAGE_FIRST, PEER_CLOSED);
+    if (is_declared_dead)
+        tell_sql_daemon(test_cluster, NODE_META_FIRST, PEER_CLOSED);
+    else
+        test_cluster_kill(test_cluster, NODE_META_FIRST);
+    test_cluster_run_for(test_cluster, 2 * REQUEST_TIMEOUT_US);
+    cr_assert(cluster_is_cut_off(cluster, &reason));
+
+    tell_sql_daemon(test_cluster, NODE_STORAGE_FIRST, PEER_OPEN);
+    bool serves = false;
+    for (uint32_t ms = 0; ms < 1000; ms++) {
+        test_cluster_run_for(test_cluster, 1000);
+        serves |= !cluster_is_cut_off(cluster, &reason);
+    }
+    cr_assert_eq(cluster->incarnation == 0, is_declared_dead);
+    test_cluster_close(test_cluster);
+    return serves;
+}
+
+Test(reach, a_daemon_that_was_cut_off_serves_only_when_it_knows_that_it_is_alive) {
+    cr_assert(serves_after_isolation(false));
+    cr_assert_not(serves_after_isolation(true));
+}
