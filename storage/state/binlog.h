@@ -27,6 +27,9 @@ struct binlog_release {
     uint16_t node;
     uint64_t binlog_id;
     uint64_t position; /* The first position that the node may still fetch. */
+    /* The lowest position of all stream nodes when that message arrived. The node may since have
+     * lost its files, and be copying a checkpoint of the other node that is this old (S6a). */
+    uint64_t fallback_position;
 };
 
 struct shard_binlog {

@@ -325,11 +325,27 @@ Test(feed, the_log_is_kept_across_restarts_until_both_stream_nodes_release_it) {
     cr_assert_gt(follow(world, 2).count, 3 * 180);
     release(world, FIRST, middle);
     release(world, SECOND, middle + 100);
+    release(world, FIRST, middle);
     fill_log(world);
     restart(world);
     cr_assert_eq(fetch(world, 2, 0).status, STATUS_NOT_FOUND);
     const struct log_records kept = fetch(world, 2, middle);
     cr_assert(kept.status == STATUS_OK && kept.first_position == middle && kept.record_count > 0);
+    world_close(world);
+}
+
+Test(feed, the_log_is_kept_for_a_stream_node_that_copies_an_older_checkpoint) {
+    struct shard_world *world = world_with_binlog(1);
+    const uint64_t copied = primary_of(world, 2)->log.appended;
+    fill_log(world);
+    release(world, SECOND, copied);
+    release(world, FIRST, primary_of(world, 2)->log.appended);
+    /* The first node now loses its disk, and the second moves on while the first copies. */
+    release(world, SECOND, primary_of(world, 2)->log.appended);
+    cr_assert_eq(shard_binlog_needed_position(primary_of(world, 2)), copied);
+    fill_log(world);
+    restart(world);
+    cr_assert_eq(fetch(world, 2, copied).status, STATUS_OK);
     world_close(world);
 }
 
