@@ -183,15 +183,16 @@ enum status chain_apply_part(struct shard *shard, const struct record *record, s
         chain_free(chain);
         return STATUS_OK;
     }
+    /* Any part may begin a spill, except while items are loaded. A primary has waited before it
+     * appended the record, which delays no other commit. */
+    if (shard->restored_files == NULL && !shard_is_primary(shard) &&
+        fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK)
+        return STATUS_NOT_CACHED;
     if (part->first_position == 0) chain = chain_begin(shard, record->position);
     /* The transaction's first part is unknown, which means that a loaded checkpoint or copy already
      * contains its changes (CHAIN-3). */
     if (chain == NULL) return STATUS_OK;
     if (chain->space != 0 && shard->restored_files != NULL) return STATUS_CORRUPT;
-    /* A primary has waited before it appended the record, which delays no other commit. */
-    if (chain->space != 0 && !shard_is_primary(shard) &&
-        fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK)
-        return STATUS_NOT_CACHED;
     chain_add(chain, bytes);
     chain->last = record->position;
     chain->is_closed = part->state == PART_LAST;

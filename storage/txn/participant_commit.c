@@ -83,11 +83,14 @@ size_t txn_op_bytes_max(const struct shard *shard) {
     return redo_record_bytes_max(shard->store->redo) - 4 * KIB;
 }
 
+static size_t part_bytes_max(const struct shard *shard) {
+    const uint32_t part_bytes = shard->store->options.part_bytes;
+    return MIN(part_bytes == 0 ? CHAIN_PART_BYTES : part_bytes, txn_op_bytes_max(shard));
+}
+
 static struct part_ops part_ops_open(const struct shard *shard, struct arena *arena) {
-    size_t record_max = txn_op_bytes_max(shard);
-    uint32_t part_bytes = shard->store->options.part_bytes;
-    size_t bytes_max = MIN(part_bytes == 0 ? CHAIN_PART_BYTES : part_bytes, record_max);
-    return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max, CHAIN_PART_OPS};
+    return (struct part_ops){buffer_of(arena), 0, part_bytes_max(shard), txn_op_bytes_max(shard),
+                             CHAIN_PART_OPS};
 }
 
 /* Limits a further part of a long transaction to a quantum. Returns false if it must wait for
@@ -409,7 +412,11 @@ static bool txn_outruns_backups(struct shard *shard, const struct shard_txn *txn
 /* Returns whether a long transaction must wait, because its parts may go to a full write buffer. If
  * the disk has no room for the flush, txn_check_disks refuses the transaction instead. */
 static bool txn_awaits_flush(struct shard *shard, const struct shard_txn *txn) {
-    if (txn->chain_first == 0 || lsm_disk_usage(shard->store->lsm).is_flush_failing) return false;
+    /* The first part must wait too. Collecting it cannot be undone, so its size is estimated. */
+    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
+    const bool has_parts = txn->chain_first != 0 || writer->spilled_count > 0 ||
+                           writer->bytes + writer->replaced_bytes > part_bytes_max(shard) / 2;
+    if (!has_parts || lsm_disk_usage(shard->store->lsm).is_flush_failing) return false;
     /* Spilled parts leave the last of the buffers to the small commits of clients. */
     const struct chain *chain = chain_find(shard->chains, txn->chain_first);
     const bool yields =

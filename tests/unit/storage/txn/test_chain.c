@@ -214,6 +214,38 @@ Test(chain, spilled_parts_leave_room_in_the_write_buffers_for_clients) {
     world_close(world);
 }
 
+/* Commits a long transaction while the write buffers of one replica are full (L9). */
+static void commit_at_full_buffers(uint32_t node) {
+    struct shard_world *world = world_open(2, 2);
+    world_create_table(world);
+    write_rows(world, 1, 100, 5);
+    struct shard *shard = world_shard(world, node, 1);
+    world->nodes[node].disk->holds_flushes = true;
+    static const uint8_t filler[KIB];
+    struct lsm_entry entry = {{lsm_space_create(shard->tree), slice_of(filler, 8), 8},
+                              {.timestamp = 1, .value = slice_of(filler, sizeof filler)}};
+    while (lsm_pressure(shard->store->lsm) != LSM_STALLED) {
+        entry.version.position++;
+        lsm_append(shard->tree, &entry);
+    }
+    world->drops = drops_inquiries;
+    struct message *request = prepare_message(world, 1);
+    world_send(world, request);
+    world_run_for(world, 300000);
+    cr_assert(list_is_empty(&shard->chains->all));
+    world->nodes[node].disk->holds_flushes = false;
+    world_run_for(world, 1000000);
+    cr_assert_not_null(world_answer(world, request));
+    complete(world, 1, world_answer(world, request)->prepared.timestamp);
+    world_run_for(world, 500000);
+    expect_rows(world, 100, 5);
+    cr_assert_eq(digest(world, 0), digest(world, 1));
+    world_close(world);
+}
+
+Test(chain, a_primary_with_full_write_buffers_logs_no_first_part) { commit_at_full_buffers(0); }
+Test(chain, a_backup_with_full_write_buffers_applies_no_first_part) { commit_at_full_buffers(1); }
+
 /* CHAIN-5 */
 Test(chain, a_named_key_space_stays_until_the_manifest_is_captured) {
     struct shard_world *world = world_open(1, 2);
