@@ -15,7 +15,7 @@
 #define SETTLE_US     30000000
 #define CALM_BEGIN_US 300000
 
-#define CALM_BUFFER_BYTES_MIN 4096u
+#define BUFFER_BYTES_MIN 4096u
 
 /* ---- Drawing ---- */
 
@@ -23,10 +23,6 @@
 static void buckets_draw_calm(struct sim_cluster_options *options) {
     options->dictionary_part_bytes = 0;
     options->log_held_bytes = 0;
-    /* The block cache shrinks with the write buffers. One that is too small for the blocks of all
-     * clients serves a single request at a time (LSM-CURSOR-2), with or without a move. */
-    if (options->write_buffer_bytes != 0)
-        options->write_buffer_bytes = MAX(options->write_buffer_bytes, CALM_BUFFER_BYTES_MIN);
     options->faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = 300,
@@ -42,6 +38,12 @@ void buckets_draw(struct sim_cluster_options *options) {
     options->memory_bytes = MAX(options->memory_bytes, (size_t)4 * MIB);
     if (options->bulk_client_count > 0 && options->part_bytes != 0)
         options->part_bytes = MAX(options->part_bytes, (uint32_t)(options->memory_bytes / 1024));
+    /* The block cache shrinks with the write buffers. One that is too small for the blocks of all
+     * clients serves a single request at a time (LSM-CURSOR-2). That delays the probes of a calm
+     * seed. It also lets a join keep its snapshot for minutes, for which a move waits (E4). */
+    const bool needs_cache = options->has[FEATURE_CALM] || options->has[FEATURE_JOINS];
+    if (needs_cache && options->write_buffer_bytes != 0)
+        options->write_buffer_bytes = MAX(options->write_buffer_bytes, BUFFER_BYTES_MIN);
     if (options->has[FEATURE_CALM]) buckets_draw_calm(options);
 }
 
@@ -283,9 +285,13 @@ void buckets_calm_end(struct buckets *buckets) {
 void buckets_await_cut_overs(struct buckets *buckets, uint32_t count) {
     if (!buckets->gives_orders) return;
     const uint64_t first = checker_of(buckets)->cut_over_count;
-    const uint64_t end_us = sim_now(buckets->sim) + CUT_OVER_US;
-    while (checker_of(buckets)->cut_over_count < first + count && sim_now(buckets->sim) < end_us)
+    const uint64_t began_us = sim_now(buckets->sim), end_us = began_us + CUT_OVER_US;
+    while (checker_of(buckets)->cut_over_count < first + count && sim_now(buckets->sim) < end_us) {
+        /* A new order may cancel a slow move, so the present one now stands until it is done. */
+        if (sim_now(buckets->sim) > began_us + ORDER_US_MAX)
+            buckets->replace_us = sim_now(buckets->sim) + 2 * POLL_US;
         outage_wait(buckets->sim_cluster, POLL_US);
+    }
     if (checker_of(buckets)->cut_over_count == 0) /* BUCKETS-1 */
         history_violation(history_of(buckets), FOUND_PROGRESS,
                           "no bucket has moved while the clients worked");
