@@ -77,6 +77,9 @@ struct scheduler {
     uint64_t since_us[WORK_CLASS_COUNT]; /* The entries of each class have waited since then. */
     uint64_t quantum_us; /* The length of the latest quantum, or its rest if it is owed. */
     bool is_share_owed;  /* Whether long work goes first in that quantum (SCHEDULER-4). */
+    /* Whether the loop has lately waited long after it yielded its processor. It yields only after
+     * contended quanta, so the driver updates this only then. */
+    bool is_core_crowded;
     /* The quota of the latest work, which is only compared, and until when that work and the work
      * of all other quotas count as recent (SCHEDULER-6). */
     const struct cpu_quota *latest_quota;

@@ -49,6 +49,10 @@
 /* Long work pauses for this long if another thread has wanted the processor. The kernel lets a loop
  * that sleeps run soon after a request, but lets one that is always ready wait for its turn. */
 #define SHARED_CORE_PAUSE_US 150
+/* After a yield that lasts this long, the processor counts as crowded for CROWDED_FOR_US. Shorter
+ * yields cannot explain the average wait of 10 ms that makes a store slow (DISK-WATCH-8). */
+#define CROWDED_YIELD_US 5000
+#define CROWDED_FOR_US   1000000
 
 enum { MACHINES_MAX = 8 };
 
@@ -90,6 +94,7 @@ struct driver {
     enum stop_kind stop_kind;
     bool is_asked_to_restart, is_removed;
     uint64_t prepares_until_us;
+    uint64_t crowded_until_us;
     struct slow_steps slow_steps;
 };
 
@@ -613,6 +618,21 @@ static bool driver_run_quantum(struct driver *driver, struct driven *driven) {
     return scheduler_is_contended(scheduler);
 }
 
+/* Lets other threads run, and tells the schedulers how much those have wanted the processor. */
+static void driver_yield(struct driver *driver, uint64_t work_us) {
+    const bool is_shared = loop_yield(driver->options.loop, work_us);
+    const uint64_t now_us = is_shared ? clock_monotonic_us() : driver->now_us;
+    if (now_us >= driver->now_us + CROWDED_YIELD_US)
+        driver->crowded_until_us = now_us + CROWDED_FOR_US;
+    for (uint32_t i = 0; i <= driver->machine_count; i++) {
+        struct scheduler *scheduler =
+            i < driver->machine_count ? driver->machines[i].scheduler : driver->guest.scheduler;
+        if (scheduler == NULL) continue;
+        scheduler->is_core_crowded = now_us < driver->crowded_until_us;
+        if (is_shared) scheduler_pause(scheduler, now_us + SHARED_CORE_PAUSE_US);
+    }
+}
+
 /* DRIVER-7 */
 static void driver_run_quanta(struct driver *driver) {
     const uint64_t begin_us = driver->now_us = clock_monotonic_us();
@@ -620,12 +640,7 @@ static void driver_run_quanta(struct driver *driver) {
     for (uint32_t i = 0; i < driver->machine_count; i++)
         is_contended |= driver_run_quantum(driver, &driver->machines[i]);
     driver_flush(driver);
-    if (!is_contended || !loop_yield(driver->options.loop, driver->now_us - begin_us)) return;
-    const uint64_t until_us = clock_monotonic_us() + SHARED_CORE_PAUSE_US;
-    if (driver->guest.scheduler != NULL) scheduler_pause(driver->guest.scheduler, until_us);
-    for (uint32_t i = 0; i < driver->machine_count; i++)
-        if (driver->machines[i].scheduler != NULL)
-            scheduler_pause(driver->machines[i].scheduler, until_us);
+    if (is_contended) driver_yield(driver, driver->now_us - begin_us);
 }
 
 void driver_turn(struct driver *driver, uint64_t until_us) {

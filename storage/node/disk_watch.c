@@ -24,9 +24,10 @@
  *       a timer, and measures the time from then to its next step of any kind. A record that had
  *       arrived at that moment would have waited as long. Neither the network, nor a slow peer, nor
  *       a queue of the store's own work adds to this time.
- *   (DISK-WATCH-8) A wait cannot raise the average while the store has long work, because the store
- *       then yields its processor after each quantum. On equally busy hosts, a primary that scans
- *       would otherwise seem five times as slow as its backup.
+ *   (DISK-WATCH-8) A wait cannot raise the average if the store's long work may have caused it, by
+ *       competing with other threads. On equally busy hosts, a primary that scans would otherwise
+ *       seem five times as slow as its backup. Yields that return promptly rule that cause out. The
+ *       long work alone is no excuse, because a store that seldom runs never finishes it.
  */
 #include "storage/node/disk_watch.h"
 
@@ -211,11 +212,16 @@ static uint64_t next_cpu_sample_us(const struct store *store) {
     return (now_us / CPU_SAMPLE_US + 1) * CPU_SAMPLE_US;
 }
 
+/* DISK-WATCH-8. A loop that is not contended never yields, so it must assume competition. */
+static bool long_work_may_compete(const struct scheduler *scheduler) {
+    return scheduler->ready[WORK_LONG].count > 0 &&
+           (scheduler->is_core_crowded || !scheduler_is_contended(scheduler));
+}
+
 void disk_watch_sample_cpu(struct store *store) {
     struct disk_watch *watch = &store->disk_watch;
-    const bool has_long_work = store->common.scheduler.ready[WORK_LONG].count > 0;
     const uint64_t wait_us_max =
-        has_long_work ? watch->cpu_wait_us : CPU_WAIT_US_MAX; /* DISK-WATCH-8 */
+        long_work_may_compete(&store->common.scheduler) ? watch->cpu_wait_us : CPU_WAIT_US_MAX;
     const uint64_t wait_us = MIN(store->common.now_us - watch->cpu_sample_at_us, wait_us_max);
     watch->cpu_wait_us = ((CPU_SAMPLES - 1) * watch->cpu_wait_us + wait_us) / CPU_SAMPLES;
     watch->cpu_sample_at_us = next_cpu_sample_us(store);

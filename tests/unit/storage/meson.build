@@ -44,6 +44,7 @@ shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: s
 shard_tests = {
     'feed/feed': 'feed/test_feed.c',
     'shard/hand_over': 'shard/test_hand_over.c',
+    'node/disk_watch': 'node/test_disk_watch.c',
     'node/evict': 'node/test_evict.c',
     'node/restart': 'node/test_restart.c',
     'move/retirement': 'move/test_retirement.c',
