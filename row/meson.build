@@ -43,6 +43,7 @@ row_sources = files(
     'table/table_physical.c',
     'type/temporal.c',
     'type/temporal_text.c',
+    'text/backslash.c',
     'text/charset.c',
     'text/charset_codes.c',
     'text/collation.c',

@@ -18,6 +18,7 @@
  *       join view, the column list decides which table that is.
  */
 #include "cluster/table.h"
+#include "row/text/backslash.h"
 #include "sql/bind/private.h"
 #include "sql/parse/packed_rows.h"
 #include "sql/parse/parse.h"
@@ -93,11 +94,33 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     return is_real && is_blob ? coerce_cast(binder->arena, value, &real) : value;
 }
 
+/* The virtual table of LOAD DATA does not count, because it holds a client's text. */
+static bool reads_stored(const struct expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (reads_stored(expr->args[i])) return true;
+    if (expr->kind == EXPR_COLUMN) return expr->table == NULL || expr->table->kind != BOUND_VIRTUAL;
+    return expr->kind == EXPR_SLOT || expr->kind == EXPR_VALUES;
+}
+
+/* Makes a copy between columns lose the full-width backslash of ujis (row/text/README.md). */
+static enum status mark_copy(struct binder *binder, const struct bound_table *table,
+                             uint32_t column, struct expr **value_io) {
+    const struct column_type *from = &(*value_io)->type;
+    const struct column_type *to = &table->base->definition->columns[column].type;
+    if (!column_kind_is_text(from->kind) || !column_kind_is_text(to->kind)) return STATUS_OK;
+    const uint8_t substitute = backslash_substitute(from->collation, to->collation);
+    if (substitute == 0 || !reads_stored(*value_io)) return STATUS_OK;
+    const enum status status = bind_function(binder, "COPIED TEXT", value_io, 1, value_io);
+    if (status == STATUS_OK) (*value_io)->operation = substitute;
+    return status;
+}
+
 /* Binds the value for a column. A long hexadecimal literal overflows an integer (LITERAL-1). */
 static enum status bind_written(struct binder *binder, const struct bound_table *table,
                                 uint32_t column, const struct ast_expr *ast, struct expr **out) {
     derive_stored(binder, ast, table, column);
     enum status status = bind_value(binder, ast, out);
+    if (status == STATUS_OK) status = mark_copy(binder, table, column, out);
     if (status != STATUS_OK) return status;
     *out = written_form(binder, table, column, *out);
     if (ast->kind != AST_EXPR_LITERAL || ast->literal.kind != AST_LITERAL_HEX ||
@@ -315,6 +338,23 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
     }
 }
 
+static enum status mark_selected_copies(struct binder *binder, const struct bound_insert *insert,
+                                        const struct bound_query *query) {
+    enum status status = STATUS_OK;
+    for (uint32_t a = 0; a < query->arm_count && status == STATUS_OK; a++) {
+        const struct bound_arm *arm = &query->arms[a];
+        if (arm->query != NULL) status = mark_selected_copies(binder, insert, arm->query);
+        if (arm->select == NULL) continue;
+        for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++) {
+            struct bound_item *item = &arm->select->items[i];
+            struct expr *value = item->expr;
+            status = mark_copy(binder, insert->table, insert->columns[i], &value);
+            if (status == STATUS_OK && value != item->expr) bind_replace_item(binder, item, value);
+        }
+    }
+    return status;
+}
+
 /* Gives the placeholders in the select list of INSERT .. SELECT the types of their columns. After a
  * star, the column of an item is not known yet. */
 static void derive_selected(struct binder *binder, const struct ast_body *body,
@@ -337,6 +377,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     keep_utc_timestamps(binder, insert);
     if (ast->copies_generated) return STATUS_OK;
     select_written_forms(binder, insert);
+    status = mark_selected_copies(binder, insert, insert->query);
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);

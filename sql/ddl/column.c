@@ -232,6 +232,7 @@ enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place) {
 bool ddl_sorts_unlike_mysql(const struct column_type *type) {
     if (!column_kind_is_text(type->kind)) return false;
     const struct collation *collation = collation_find(type->collation);
+    if (collation->charset == CHARSET_UJIS) return false; /* Its versions have the same weights. */
     return collation->codes == CODES_PINYIN || collation_refusal(collation, UINT8_MAX) != NULL ||
            collation_newest(collation->id, UINT8_MAX) != collation->id;
 }

@@ -28,6 +28,7 @@
 #include "base/codec/hex.h"
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
+#include "row/text/backslash.h"
 #include "row/type/temporal.h"
 #include "sql/expr/function_read.h"
 #include "sql/expr/timezone.h"
@@ -144,6 +145,10 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
     bool is_checked = from == CHARSET_BINARY && (is_explicit || is_charset_cast || is_recoded);
     enum status status = STATUS_OK;
     struct slice given = text_of(expr, context, value);
+    if (is_explicit && value->kind == VALUE_STRING)
+        given =
+            backslash_replace(given, backslash_substitute(value->collation, expr->type.collation),
+                              (struct charset_work){context->arena, context->waiter});
     struct slice text =
         is_checked && !is_recoded ? given : converted(context, from, to->id, given, &status);
     if (status == STATUS_TOO_LARGE)

@@ -4,6 +4,7 @@
  * operator node, such as EXPR_CASE. Later stages therefore evaluate, compare and print them like
  * the operators, and never see a call with one of these names.
  */
+#include "row/text/backslash.h"
 #include "row/type/temporal.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
@@ -153,6 +154,19 @@ static enum status eval_buffered(const struct expr *expr, struct eval_context *c
                                  value_text(out, memory));
 }
 
+/* Evaluates the internal function COPIED TEXT, which marks a string that goes from one column into
+ * another. `operation` is its backslash_substitute. */
+static enum status eval_copied(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    const enum status status = expr_eval(expr->args[0], context, out);
+    if (status != STATUS_OK || out->kind != VALUE_STRING) return status;
+    const struct slice text = value_slice(out);
+    const struct charset_work work = {context->arena, context->waiter};
+    *out = value_of_string(backslash_replace(text, (uint8_t)expr->operation, work), out->collation);
+    if (expr->operation != '?' || out->size == text.size) return STATUS_OK;
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, "string", text);
+}
+
 /* Evaluates GROUPING(a, ...). The result has one bit per argument, with the last argument lowest,
  * and a bit is set if ROLLUP has aggregated over that key. The binder has replaced the arguments by
  * the row's rollup level and the positions of the keys (sql/bind/group.c). If it has not, the call
@@ -177,6 +191,7 @@ static const struct function functions[] = {
      0},
     {"COALESCE", FUNCTION_SCALAR, 1, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL, resolve_coalesce, NULL,
      0},
+    {"COPIED TEXT", FUNCTION_SCALAR, 1, 1, FUNCTION_INTERNAL, resolve_any_value, eval_copied, 0},
     {"GROUPING", FUNCTION_SCALAR, 1, 63, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
      function_resolve_int, eval_grouping, 0},
     {"IF", FUNCTION_SCALAR, 3, 3, FUNCTION_TAKES_NULL, resolve_if, NULL, 0},

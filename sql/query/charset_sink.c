@@ -7,6 +7,7 @@
  * binary, strings are sent in their own character sets. Rows are not copied if no column needs
  * conversion.
  */
+#include "row/text/backslash.h"
 #include "row/text/collation.h"
 #include "sql/query/answer.h"
 
@@ -111,7 +112,11 @@ static struct value converted(struct charset_sink *self, const struct value *val
     switch ((int)value->kind) {
     case VALUE_STRING: {
         uint8_t from = collation_charset(value->collation)->id;
-        struct slice text = text_for_client(self->session, from, value_slice(value), arena);
+        const uint16_t to = charset_find(results_charset(self->session))->collation_default;
+        struct slice text =
+            backslash_replace(value_slice(value), backslash_substitute(value->collation, to),
+                              (struct charset_work){arena, self->session->waiter});
+        text = text_for_client(self->session, from, text, arena);
         return value_of_string(text, value->collation);
     }
     case VALUE_JSON: {

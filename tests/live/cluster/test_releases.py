@@ -144,6 +144,22 @@ def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
             cluster.tool(*restore, name)
 
 
+def test_only_new_ujis_columns_lose_the_full_width_backslash():
+    columns = "(code CHAR(1) PRIMARY KEY, member ENUM('＼')) CHARSET ujis SELECT '＼' AS code, '＼' AS member"
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster()
+        start(cluster, fixtures.FOLDER / "0.9.0/encrypted.tar.xz", stack)
+        connection = stack.enter_context(connect(cluster.port))
+        run(connection, f"CREATE TABLE shop.early {columns}")
+        cluster.tool("upgrade", "--finish")
+        assert wait_until(lambda: run(connection, "SELECT HEX(CONVERT('＼' USING ujis))") == (("3F",),))
+        run(connection, f"CREATE TABLE shop.late {columns}")
+        for table, shown in (("early", "＼"), ("late", "\\")):
+            rows = run(connection, f"SELECT code, CAST(code AS CHAR), HEX(code), member FROM shop.{table} WHERE code = '＼'")
+            assert rows == ((shown, shown, "A1C0", "＼"),)
+        assert run(connection, "SELECT COUNT(*) FROM shop.early JOIN shop.late USING (code)") == ((1,),)
+
+
 def test_tables_with_names_that_only_0_9_accepts_stay_usable():
     """A statement with a GTID of another server may still create them."""
     with Cluster() as cluster, connect(cluster.port) as connection:

@@ -52,5 +52,5 @@ static void check_collations(uint8_t format_level, uint64_t expected) {
 
 Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
     check_collations(FORMAT_LEVEL, 0x555c224330d93016);
-    check_collations(FORMAT_LEVEL_0_10, 0x6b98972774cff430);
+    check_collations(FORMAT_LEVEL_0_10, 0x73665902b1d707e9);
 }
