@@ -451,7 +451,24 @@ struct case_rules {
     int version;     /* of Unicode */
 };
 
+/* The letters whose case MySQL changes unlike Unicode in a single-byte set. UPPER turns each of
+ * `small` into the same place of `capital`, and no function changes those of `caseless`. */
+static const struct case_exceptions {
+    const uint16_t *small, *capital, *caseless;
+} case_exceptions[CHARSET_COUNT] = {
+    [CHARSET_CP850] = {u"âàêëèïîìôòûùÿáíóú", u"AAEEEIIIOOUUYAIOU",
+                       u"øãðıõþýØÁÂÀÃÐÊËÈÍÎÏÌÓÔÒÕÞÚÛÙÝ"},
+    [CHARSET_DEC8] = {u"", u"", u"œŒ"},
+    [CHARSET_GREEK] = {u"ΐάέήίΰόύώ", u"ΪΑΕΗΙΫΟΥΩ", u""},
+    [CHARSET_MACROMAN] = {u"", u"", u"œŒı"},
+};
+
 static uint32_t char_change_case(struct case_rules rules, uint32_t c, enum letter_case to) {
+    const struct case_exceptions *own = &case_exceptions[rules.charset];
+    for (size_t i = 0; own->small != NULL && to == LETTER_UPPER && own->small[i] != 0; i++)
+        if (own->small[i] == c) return own->capital[i];
+    for (size_t i = 0; own->caseless != NULL && own->caseless[i] != 0; i++)
+        if (own->caseless[i] == c) return c;
     if (rules.is_turkish && c == (to == LETTER_UPPER ? 'i' : 'I')) return c == 'i' ? 0x130 : 0x131;
     /* The lunate sigma had no capital of its own before Unicode 4. */
     if (c == 0x3f2 && to == LETTER_UPPER && rules.version < 400) return 0x3a3;
