@@ -130,6 +130,27 @@ static enum status check_names(const struct condition_check *check, const struct
     return status;
 }
 
+static bool is_lower_case_literal(const struct ast_expr *expr) {
+    if (expr->kind != AST_EXPR_LITERAL || expr->literal.kind != AST_LITERAL_STRING) return false;
+    const struct slice text = slice_part(expr->literal.text, 0, sizeof "UNSIGNED INTEGER");
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] >= 'a' && text.data[i] <= 'z') return true;
+    return false;
+}
+
+/* Finds JSON_TYPE(j) = 'object'. That never holds in MySQL, but it must hold in the constraints of
+ * release 0.9 (sql/bind/check.c), so a new constraint may not have it. */
+static bool misspells_json_type(const struct ast_expr *expr) {
+    bool has_call = false, has_name = false;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        const struct ast_expr *arg = expr->args[i];
+        if (misspells_json_type(arg)) return true;
+        has_call |= arg->kind == AST_EXPR_CALL && slice_is_word(arg->call.name, "JSON_TYPE");
+        has_name |= is_lower_case_literal(arg);
+    }
+    return has_call && has_name && (expr->kind == AST_EXPR_EQUAL || expr->kind == AST_EXPR_IN_LIST);
+}
+
 /* ---- new constraints ---- */
 
 /* Adds the introducer _utf8mb4 to plain string literals, as MySQL does. The stored text then means
@@ -157,6 +178,9 @@ enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,
     if (ast->expr->kind == AST_EXPR_ROW) return refuse(&check, ER_CHECK_CONSTRAINT_ROW_VALUE);
     status = check_names(&check, ast->expr);
     if (status != STATUS_OK) return status;
+    if (misspells_json_type(ast->expr) && !ddl_was_accepted(table))
+        return diagnostics_unsupported(
+            table->diagnostics, "a lower-case JSON_TYPE in a CHECK; write the type in capitals");
     name_charsets(table, ast->expr);
     made.text = ddl_expression_text(table, ast->expr);
     table->checks = array_grow(table->arena, table->checks, table->check_count,

@@ -43,6 +43,12 @@ bool ddl_is_replicated(const struct session *session) {
     return session->is_applier || session->binlog_input != NULL || session->gtid_next != NULL;
 }
 
+bool ddl_is_repeated(struct session *session) {
+    return ddl_is_replicated(session) || session->history_tag.size > 0 ||
+           (!session->settings->checks_foreign_keys &&
+            settings_read(session, AST_SCOPE_SESSION, VARIABLE_unique_checks).i == 0);
+}
+
 void ddl_note_obstacle(struct session *session, const char *obstacle) {
     if (session->frame->replica_obstacle == NULL) session->frame->replica_obstacle = obstacle;
 }

@@ -24,9 +24,7 @@ const char *ddl_text(const struct ddl_table *table, struct slice text) {
     return arena_text(table->arena, text);
 }
 
-bool ddl_was_accepted(const struct ddl_table *table) {
-    return ddl_is_replicated(table->session) || table->session->history_tag.size > 0;
-}
+bool ddl_was_accepted(const struct ddl_table *table) { return ddl_is_repeated(table->session); }
 
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,
                     struct slice name) {

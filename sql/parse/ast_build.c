@@ -65,7 +65,9 @@ void build_syntax_error(struct parser *p, const struct token *token) {
 
 void build_check_collation(struct parser *p, struct slice name) {
     const struct collation *found = p->format_level == 0 ? NULL : collation_find_name(name);
-    const char *refusal = found == NULL ? NULL : collation_refusal(found, p->format_level);
+    if (found == NULL || (p->was_accepted && collation_format_level(found) <= p->format_level))
+        return;
+    const char *refusal = collation_refusal(found, p->format_level);
     if (refusal != NULL) build_mysql_error(p, ER_NOT_SUPPORTED_YET, refusal);
 }
 

@@ -246,6 +246,7 @@ static void parser_open(struct parser *p, struct arena *arena, const struct pars
     memset(p, 0, sizeof(*p));
     p->waiter = input->waiter;
     p->format_level = input->format_level;
+    p->was_accepted = input->was_accepted;
     /* If literals become parameters of a cached plan, each needs a syntax node that holds its
      * ordinal. The rows of VALUES must then not be packed, because packed rows have no nodes. */
     if (input->mode & PARSE_LIFT_LITERALS) p->packed_walk.place = PACKED_NOWHERE;
@@ -303,6 +304,7 @@ void parse_part(struct parser *part, const struct parser *outer, const struct pa
         *part = (struct parser){.arena = outer->arena,
                                 .waiter = outer->waiter,
                                 .format_level = outer->format_level,
+                                .was_accepted = outer->was_accepted,
                                 .text = outer->text,
                                 .offset = outer->offset,
                                 .result = result,

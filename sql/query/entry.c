@@ -176,6 +176,7 @@ static enum status entry_parse(struct session *session, const struct query *quer
         .text = arena_copy(&entry->arena, query->text),
         .mode = query->parse_mode | lift,
         .format_level = session->run != NULL ? 0 : cluster_format_level(session_cluster(session)),
+        .was_accepted = query->purpose == QUERY_TO_DEFINE_VIEW, /* as a part of CREATE VIEW */
         .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_statement(&entry->arena, &input, &result);

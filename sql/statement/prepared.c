@@ -21,6 +21,7 @@
 #include "sql/bind/placeholder_place.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
+#include "sql/ddl/replica.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/cursor.h"
 #include "sql/query/read_group.h"
@@ -119,6 +120,7 @@ static enum status prepared_parse(struct session *session, struct prepared_state
     struct parse_input input = {.text = prepared->text,
                                 .mode = session->settings->parse_mode,
                                 .format_level = cluster_format_level(session_cluster(session)),
+                                .was_accepted = ddl_is_repeated(session),
                                 .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_single_statement(&prepared->arena, &input, &result);

@@ -19,6 +19,7 @@
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
+#include "sql/ddl/replica.h"
 #include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_group.h"
@@ -257,6 +258,7 @@ static enum status run_parsed(struct session *session, struct slice text, size_t
     struct parse_input input = {.text = text,
                                 .offset = *offset,
                                 .format_level = cluster_format_level(session_cluster(session)),
+                                .was_accepted = ddl_is_repeated(session),
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};
     struct parse_result result;

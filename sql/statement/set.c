@@ -14,6 +14,7 @@
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_only.h"
 #include "sql/query/transaction.h"
@@ -102,7 +103,8 @@ static enum status check_mandatory_roles(struct session *session, const struct v
 static enum status check_collation(struct session *session, const struct value *value) {
     const struct collation *found =
         value->kind == VALUE_STRING ? collation_find_name(value_slice(value)) : NULL;
-    const char *refusal = found == NULL ? NULL : collation_refusal(found, UINT8_MAX);
+    if (found == NULL || ddl_is_repeated(session)) return STATUS_OK;
+    const char *refusal = collation_refusal(found, UINT8_MAX);
     return refusal == NULL ? STATUS_OK
                            : diagnostics_unsupported(session->frame->diagnostics, refusal);
 }

@@ -117,6 +117,7 @@ static enum status parse(struct session *session, struct slice text,
                                       .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                       .format_level =
                                           cluster_format_level(session_cluster(session)),
+                                      .was_accepted = true,
                                       .waiter = session->waiter};
     struct parse_result result;
     enum status status = parse_single_statement(session->frame->arena, &input, &result);
