@@ -11,6 +11,8 @@
  */
 #include "sql/expr/node.h"
 
+#include <math.h>
+
 #include "base/grow.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function.h"
@@ -216,9 +218,63 @@ static bool may_divide_by_zero(const struct expr *expr, const struct expr_progra
 
 /* ---- other operations ---- */
 
-/* Returns whether comparing the operand may need a tolerance, which shards lack (COERCE-4). */
+/* Returns whether comparing the operand may need a tolerance (COERCE-4). */
 static bool needs_tolerance(const struct expr *arg, const struct expr_program *program) {
     return coerce_is_fixed_real(arg) && arg->kind != EXPR_COLUMN && !is_parameter(arg, program);
+}
+
+/* Evaluates to half a unit of the last decimal of the node's type or of its argument, or to NULL if
+ * the argument has no fixed scale. */
+static enum status eval_tolerance(const struct expr *expr, struct eval_context *context,
+                                  struct value *out) {
+    const enum status status = expr_eval(expr->args[0], context, out);
+    if (status != STATUS_OK) return status;
+    const uint8_t scale = MAX(expr->type.scale, out->scale);
+    *out = scale < SCALE_NOT_FIXED ? value_of_double(0.5 / pow(10, scale)) : value_null();
+    return STATUS_OK;
+}
+
+/* Returns the tolerance for comparing arithmetic with a constant. Returns NULL for other operands,
+ * whose scale may depend on the row. */
+static struct expr *tolerance_of(const struct expr *compare, const struct expr_program *program) {
+    const uint32_t place = is_known_early(compare->args[0], program) ? 0 : 1;
+    struct expr *constant = compare->args[place], *computed = compare->args[1 - place];
+    if (computed->kind != EXPR_ARITHMETIC || computed->type.scale >= DECIMAL_SCALE_MAX ||
+        !is_known_early(constant, program) || !column_kind_is_numeric(constant->type.kind))
+        return NULL;
+    struct expr *tolerance = expr_new(program->arena, EXPR_CAST, 1);
+    tolerance->args[0] = constant;
+    tolerance->type = computed->type;
+    tolerance->eval = eval_tolerance;
+    tolerance->flags = constant->flags | EXPR_NOT_DETERMINISTIC; /* It equals no other parameter. */
+    return tolerance;
+}
+
+/* Compiles `a op b` as `a op IF(ABS(a - b) < tolerance, a, b)`, because shards compare exactly. */
+static enum status emit_tolerant(const struct expr *expr, struct expr_program *program,
+                                 program_operand *operand_out) {
+    struct program_builder *builder = program->builder;
+    struct expr *tolerance = tolerance_of(expr, program);
+    program_operand operands[2];
+    const enum status status =
+        tolerance == NULL ? STATUS_UNSUPPORTED : emit_two(expr, program, operands);
+    if (status != STATUS_OK) return status;
+    const program_operand limit = parameter_of(tolerance, program);
+    const program_operand right = program_new_register(builder);
+    program_emit_move(builder, right, operands[1]);
+    uint32_t jumps[3] = {program_emit_jump(builder, PROGRAM_JUMP_UNLESS_TRUE, limit)};
+    for (uint32_t i = 0; i < 2; i++) {
+        const program_operand gap =
+            program_emit_arithmetic(builder, ARITHMETIC_SUB, operands[i], operands[1 - i]);
+        const program_operand is_near =
+            program_emit_compare(builder, PROGRAM_LT, gap, limit, expr->collation);
+        jumps[i + 1] = program_emit_jump(builder, PROGRAM_JUMP_UNLESS_TRUE, is_near);
+    }
+    program_emit_move(builder, right, operands[0]);
+    for (uint32_t i = 0; i < ARRAY_COUNT(jumps); i++) program_patch_jump(builder, jumps[i]);
+    *operand_out = program_emit_compare(builder, (enum program_op)expr->operation, operands[0],
+                                        right, expr->collation);
+    return STATUS_OK;
 }
 
 static enum status emit_binary(const struct expr *expr, struct expr_program *program,
@@ -228,7 +284,7 @@ static enum status emit_binary(const struct expr *expr, struct expr_program *pro
     if (may_divide_by_zero(expr, program)) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_COMPARE &&
         (needs_tolerance(expr->args[0], program) || needs_tolerance(expr->args[1], program)))
-        return STATUS_UNSUPPORTED;
+        return emit_tolerant(expr, program, operand_out);
     /* Shards need the escape character as a constant. */
     if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_LIKE && !is_like_pushed(expr, program)) return STATUS_UNSUPPORTED;
