@@ -153,6 +153,8 @@ bool bind_is_merged_in_mysql(const struct binder *binder, const struct bound_tab
     const struct bound_select *select = query->arms[0].select;
     if (query->arm_count != 1 || query->limit != NULL || select == NULL) return false;
     bind_count(binder, select->item_count);
+    for (uint32_t i = 0; binder->statement->assigns_variables && i < select->item_count; i++)
+        if (expr_assigns_variable(select->items[i].expr)) return false;
     return select->table_count > 0 && !select->is_grouped && !select->is_distinct &&
            select->having_count == 0 && select->window_call_count == 0 &&
            !has_dependent_item(select);
