@@ -195,6 +195,7 @@ struct function_call bind_call_of(struct binder *binder, struct expr *expr) {
                                   .is_in_definition =
                                       bind_is_in_view(binder) || binder->is_stored_text,
                                   .is_of_table = binder->is_stored_text,
+                                  .compares_item = binder->compares_item,
                                   .quotient_places = bind_quotient_places(binder)};
 }
 

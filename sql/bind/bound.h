@@ -224,11 +224,10 @@ struct bound_subquery {
     uint8_t is_volatile;
     uint32_t *outer_slots; /* slots of enclosing query blocks that the subquery reads */
     uint32_t outer_slot_count;
-    /* The outer slots that the subquery reads only through aliases of the outer select list.
-     * ONLY_FULL_GROUP_BY does not check these reads, because it checks the aliased select items
-     * themselves. */
-    uint32_t *alias_slots;
-    uint32_t alias_slot_count;
+    /* The outer slots that the subquery reads only inside ANY_VALUE, or through aliases of the
+     * outer select list, whose items are checked themselves. ONLY_FULL_GROUP_BY exempts them. */
+    uint32_t *exempt_slots;
+    uint32_t exempt_slot_count;
 };
 
 /* ---- query blocks ---- */

@@ -427,7 +427,10 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
         if (ast->args[i]->kind == AST_EXPR_COLUMN)
             return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, function->name);
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
+    const bool is_any_value = strcmp(function->name, "ANY_VALUE") == 0;
+    binder->scope->any_value_depth += is_any_value;
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
+    binder->scope->any_value_depth -= is_any_value;
     return status == STATUS_OK ? call_scalar(binder, function, args, ast->arg_count, out) : status;
 }
 

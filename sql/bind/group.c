@@ -520,12 +520,8 @@ static enum status lift_operands(const struct lift_context *context,
 static enum status lift_subquery(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++) {
-        /* A subquery that names an alias of the select list computes that item again, from the
-         * columns of any row of the group, so it may read ungrouped columns. With ROLLUP it may
-         * not: in a super-aggregate row a key is NULL although the key's columns are not. */
         struct lift_context reading = *context;
-        if (!context->select->has_rollup && bind_reads_by_alias(subquery, subquery->outer_slots[i]))
-            reading.is_any = true;
+        reading.is_any |= bind_read_is_exempt(subquery, subquery->outer_slots[i]);
         for (uint32_t t = 0; t < context->select->table_count; t++) {
             struct bound_table *table = context->select->tables[t];
             bind_count(context->binder, table->column_count / 4);

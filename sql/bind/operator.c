@@ -256,6 +256,15 @@ static void accept_invalid_dates(struct expr *equality) {
     }
 }
 
+static enum status compare_item(struct binder *binder, struct expr *operand, struct expr *item,
+                                struct expr **out) {
+    binder->compares_item = true;
+    const enum status status = bind_compare(binder, PROGRAM_EQ, operand, item, out);
+    binder->compares_item = false;
+    if (status == STATUS_OK) accept_invalid_dates(*out);
+    return status;
+}
+
 /* Expands IN into an OR of equalities. This serves rows, and lists whose items need different
  * comparison types. */
 static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
@@ -268,9 +277,11 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
         const bool is_year = count > 1 && args[0]->type.kind == COLUMN_YEAR &&
                              !column_kind_is_temporal(args[i + 1]->type.kind);
         struct expr *left = is_year ? coerce_cast(binder->arena, args[0], &number) : args[0];
-        enum status status = bind_compare(binder, PROGRAM_EQ, left, args[i + 1], &any->args[i]);
+        enum status status =
+            count > 1 || left->kind == EXPR_ROW
+                ? compare_item(binder, left, args[i + 1], &any->args[i])
+                : bind_compare(binder, PROGRAM_EQ, left, args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
-        if (count > 1) accept_invalid_dates(any->args[i]);
     }
     bind_set_boolean(any);
     *out = negate_if(binder, ast, count == 1 ? any->args[0] : any);
@@ -313,6 +324,7 @@ static enum status bind_in_rows(struct binder *binder, const struct ast_expr *as
         struct expr *column = column_of_rows(binder, in->args, count, i);
         if (!coerce_is_uniform(column->args + 1, count - 1)) return STATUS_OK;
         struct function_call call = bind_call_of(binder, column);
+        call.compares_item = true;
         enum status status = coerce_comparison(&call, 0, count);
         if (status != STATUS_OK) return status;
         bind_set_boolean(column);
@@ -670,12 +682,8 @@ static enum status bind_when(struct binder *binder, const struct ast_expr *when,
     struct expr *value;
     enum status status = bind_expr(binder, when, &value);
     if (status != STATUS_OK) return status;
-    if (operand != NULL) {
-        struct expr *left = when_operand(binder, operand, value);
-        status = bind_compare(binder, PROGRAM_EQ, left, value, out);
-        if (status == STATUS_OK) accept_invalid_dates(*out);
-        return status;
-    }
+    if (operand != NULL)
+        return compare_item(binder, when_operand(binder, operand, value), value, out);
     *out = coerce_branch_condition(binder->arena, value);
     return STATUS_OK;
 }

@@ -62,6 +62,7 @@ struct scope {
     enum clause clause;
     uint32_t level; /* the number of query blocks up to and including this one, below 64 */
     uint32_t aggregate_depth;    /* nonzero while the arguments of an aggregate are bound */
+    uint32_t any_value_depth;    /* nonzero while the argument of ANY_VALUE is bound */
     uint8_t allows_aggregates;   /* The current clause may contain aggregates. */
     uint8_t are_aliases_visible; /* The select list is bound, so names may refer to its aliases. */
     /* the syntax tree of `select`, set when binding reaches the select list */
@@ -172,6 +173,7 @@ struct binder {
     /* The node that is about to be bound, if only AND, OR and NOT are above it in a condition. */
     const struct ast_expr *predicate;
     bool is_predicate_negated; /* An odd number of NOTs is above it. */
+    bool compares_item;        /* See struct function_call. */
     /* Names are resolved as targets of a write, so they need no SELECT privilege. */
     uint8_t names_a_target;
     uint8_t target_privileges; /* needed on a table that is named while names_a_target is set */
@@ -530,8 +532,8 @@ MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *selec
 /* A subquery can read the result of a select-list subquery through its alias. If that select-list
  * subquery runs before grouping, this function makes its result available after grouping too. */
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
-/* Returns true if the subquery reads the outer slot only through aliases of the select list. */
-bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
+/* Returns true if the subquery reads the outer slot only by an alias or inside ANY_VALUE. */
+bool bind_read_is_exempt(const struct bound_subquery *subquery, uint32_t slot);
 /* Returns whether a select item is known to have the same value in all rows of its block. */
 bool bind_has_one_value(struct binder *binder, const struct bound_select *select,
                         const struct expr *item);

@@ -177,24 +177,24 @@ static void list_slot(struct binder *binder, uint32_t **slots, uint32_t *count, 
     if (find_slot(*slots, *count, slot) == *count) *BIND_PUSH(binder->arena, slots, count) = slot;
 }
 
-bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot) {
-    return find_slot(subquery->alias_slots, subquery->alias_slot_count, slot) <
-           subquery->alias_slot_count;
+bool bind_read_is_exempt(const struct bound_subquery *subquery, uint32_t slot) {
+    return find_slot(subquery->exempt_slots, subquery->exempt_slot_count, slot) <
+           subquery->exempt_slot_count;
 }
 
-enum outer_read { READ_BY_NAME, READ_BY_ALIAS };
+enum outer_read { READ_CHECKED, READ_EXEMPT };
 
 static void note_subquery_read(struct binder *binder, struct bound_subquery *subquery,
                                uint32_t slot, enum outer_read read) {
     uint32_t count_before = subquery->outer_slot_count;
     subquery->is_correlated = 1;
     list_slot(binder, &subquery->outer_slots, &subquery->outer_slot_count, slot);
-    if (read == READ_BY_ALIAS && subquery->outer_slot_count > count_before)
-        list_slot(binder, &subquery->alias_slots, &subquery->alias_slot_count, slot);
-    if (read == READ_BY_ALIAS) return;
-    uint32_t at = find_slot(subquery->alias_slots, subquery->alias_slot_count, slot);
-    if (at < subquery->alias_slot_count)
-        subquery->alias_slots[at] = subquery->alias_slots[--subquery->alias_slot_count];
+    if (read == READ_EXEMPT && subquery->outer_slot_count > count_before)
+        list_slot(binder, &subquery->exempt_slots, &subquery->exempt_slot_count, slot);
+    if (read == READ_EXEMPT) return;
+    uint32_t at = find_slot(subquery->exempt_slots, subquery->exempt_slot_count, slot);
+    if (at < subquery->exempt_slot_count)
+        subquery->exempt_slots[at] = subquery->exempt_slots[--subquery->exempt_slot_count];
 }
 
 static void note_outer(struct binder *binder, const struct scope *found, uint32_t slot,
@@ -208,12 +208,13 @@ static void note_outer(struct binder *binder, const struct scope *found, uint32_
             query->is_correlated = 1;
             list_slot(binder, &query->outer_slots, &query->outer_slot_count, slot);
         }
+        if (scope->any_value_depth > 0) read = READ_EXEMPT;
         if (subquery != NULL) note_subquery_read(binder, subquery, slot, read);
     }
 }
 
 void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot) {
-    note_outer(binder, found, slot, READ_BY_NAME);
+    note_outer(binder, found, slot, READ_CHECKED);
 }
 
 void bind_inherit_outer(struct binder *binder, struct bound_query *query,
@@ -477,13 +478,18 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     copy->flags &= (uint8_t) ~(EXPR_HAS_SUBQUERY | EXPR_HAS_AGGREGATE);
     if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {
-        note_outer(binder, found, item->slot, READ_BY_ALIAS);
+        /* In a super-aggregate row of ROLLUP, a key is NULL although its columns are not. */
+        const bool is_checked =
+            item->kind == EXPR_COLUMN && found->ast != NULL && found->ast->has_rollup;
+        note_outer(binder, found, item->slot, is_checked ? READ_CHECKED : READ_EXEMPT);
     }
     if (item->kind == EXPR_SLOT && item->subquery != NULL)
         *BIND_PUSH(binder->arena, &found->chained, &found->chained_count) = item;
-    for (uint32_t i = 0; i < item->arg_count; i++) {
+    const bool is_any_value = expr_is_call_of(item, "ANY_VALUE");
+    binder->scope->any_value_depth += is_any_value;
+    for (uint32_t i = 0; i < item->arg_count; i++)
         copy->args[i] = copy_for_inner(binder, found, item->args[i]);
-    }
+    binder->scope->any_value_depth -= is_any_value;
     return copy;
 }
 

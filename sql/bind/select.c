@@ -534,7 +534,7 @@ static const struct expr *find_unselected(struct binder *binder, const struct ex
     for (uint32_t i = 0; subquery != NULL && i < subquery->outer_slot_count; i++) {
         uint32_t slot = subquery->outer_slots[i];
         bind_count(binder, select->item_count / 4);
-        if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return expr;
+        if (!is_item_slot(select, slot) && !bind_read_is_exempt(subquery, slot)) return expr;
     }
     const bool has_operands =
         subquery != NULL && subquery->operands != NULL && !bind_is_in_view(binder);

@@ -552,14 +552,18 @@ static bool is_of_literals(const struct expr *arg) {
 }
 
 /* Converts literal strings and numbers beside a TIME column as storing them would. A client thus
- * finds a row by the text that it has inserted, although the column has rounded the fraction. */
+ * finds a row by the text that it has inserted, although the column has rounded the fraction. As in
+ * MySQL, CASE does not round, and IN only if its list has constants of one kind. */
 static void literals_to_times(struct function_call *call, struct expr **args, uint32_t count) {
     const struct expr *column = args[count == 2 && is_constant(args[0]) ? 1 : 0];
-    if (column->kind != EXPR_COLUMN || column->type.kind != COLUMN_TIME) return;
+    if (column->kind != EXPR_COLUMN || column->type.kind != COLUMN_TIME || call->compares_item)
+        return;
     uint32_t converted = FAMILY_BIT(FAMILY_TEXT) | FAMILY_BIT(FAMILY_NUMBER);
     for (uint32_t i = 0; i < count; i++) {
         if (family_of(args[i]) == FAMILY_DATE) converted = FAMILY_BIT(FAMILY_NUMBER);
         if (family_of(args[i]) == FAMILY_NUMBER && !is_constant(args[i])) return;
+        const bool is_item = i > 0 && call->expr->kind == EXPR_IN;
+        if (is_item && (!is_constant(args[i]) || family_of(args[i]) == FAMILY_NULL)) return;
     }
     for (uint32_t i = 0; i < count; i++)
         if ((converted & FAMILY_BIT(family_of(args[i]))) != 0 && is_constant(args[i]) &&

@@ -36,6 +36,7 @@ struct function_call {
     bool is_in_definition; /* The call belongs to a view or a table, possibly of release 0.9.0. */
     uint32_t quotient_places; /* div_precision_increment */
     bool is_of_table;         /* The call is part of a table's definition. */
+    bool compares_item; /* The comparison stands for a part of an IN list or of a simple CASE. */
 };
 
 struct function {
