@@ -4,15 +4,18 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from live import Cluster, wait_until
+from live import Cluster, free_port, wait_until
 from queries import error_of, run
+from resp import Client
 
 ER_DUP_ENTRY, ER_QUERY_INTERRUPTED = 1062, 1317
 
 
 @pytest.fixture(scope="module", params=[("--embedded",), ("--storage", "2", "--shards", "4")], ids=["one", "four"])
 def cluster(request):
-    with Cluster(*request.param) as cluster:
+    port = free_port()
+    with Cluster(*request.param, "--redis-port", str(port)) as cluster:
+        cluster.redis = port
         cluster.mysql("CREATE DATABASE d")
         yield cluster
 
@@ -55,6 +58,17 @@ def test_an_insert_with_a_unique_key_commits_with_its_writes(cluster, sessions):
     run(ann, rows(range(20, 100)))
     assert growth_of(cluster, before) == (21, 0)
     assert run(bob, "SELECT COUNT(*), (SELECT id FROM t WHERE code = 99) FROM t") == ((100, 99),)
+
+
+def test_a_redis_batch_overwrites_its_keys_and_commits_in_one_round_trip(cluster):
+    """That needs an upsert that neither reads nor counts the old rows (X23)."""
+    keys = [f"k{i}" for i in range(32)]
+    with Client(cluster.redis) as redis:
+        assert redis("SET", keys[0], "old") == "OK"
+        before = counts_of(cluster)
+        assert redis("MSET", *(word for key in keys for word in (key, "new"))) == "OK"
+        assert growth_of(cluster, before) == (1, 0)
+        assert redis("MGET", *keys) == [b"new"] * len(keys)
 
 
 @pytest.mark.parametrize("row, key", [("(1, 200)", "PRIMARY"), ("(200, 1)", "code")])

@@ -27,6 +27,7 @@ cluster_tests = [
     'scan/overflow',
     'scan/scan_divide',
     'txn/reroute',
+    'txn/round_trips',
     'txn/row_cache',
     'rpc/reach',
     'rpc/refusal',
