@@ -393,8 +393,7 @@ enum status config_store_open(struct loop *loop, const char *path,
     }
     mailbox_open(&store->requests);
     mailbox_open(&store->finished);
-    loop_watch_open(&store->watch, loop, mailbox_fd(&store->finished), config_on_finished);
-    loop_watch_want(&store->watch, LOOP_READ);
+    loop_doorbell_open(&store->watch, loop, mailbox_fd(&store->finished), config_on_finished);
     if (pthread_create(&store->thread, NULL, config_main, store) != 0)
         die_no_thread("the configuration store");
     store->interface = (struct config_store){config_submit, config_close};

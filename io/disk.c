@@ -539,8 +539,7 @@ struct disk *disk_open(struct loop *loop, const char *directory,
     disk->inline_writes.fd = -1;
     mailbox_open(&disk->requests);
     mailbox_open(&disk->finished);
-    loop_watch_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
-    loop_watch_want(&disk->watch, LOOP_READ);
+    loop_doorbell_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
     if (pthread_create(&disk->thread, NULL, disk_main, disk) != 0) die_no_thread("disk I/O");
     return disk;
 }

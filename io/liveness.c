@@ -207,8 +207,7 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
     watcher->context = context;
     watcher->on_dead = on_dead;
     mailbox_open(&watcher->box);
-    loop_watch_open(&watcher->watch, loop, mailbox_fd(&watcher->box), watcher_on_mail);
-    loop_watch_want(&watcher->watch, LOOP_READ);
+    loop_doorbell_open(&watcher->watch, loop, mailbox_fd(&watcher->box), watcher_on_mail);
     return watcher;
 }
 

@@ -6,13 +6,13 @@
  *
  *   (MAILBOX-1) Only a sender that finds the mailbox empty writes the eventfd, so a whole batch
  *       costs one system call.
- *   (MAILBOX-2) The receiver resets the eventfd before it takes the items. An item that is posted
- *       in between is therefore taken or signalled again.
+ *   (MAILBOX-2) The receiver consumes the wakeup before it takes the items. An item that is posted
+ *       in between is therefore taken or signalled again. A thread consumes it by a blocking read,
+ *       and an event loop by its poll (LOOP-4), so neither needs a second system call.
  */
 #include "io/mailbox.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -20,7 +20,7 @@
 
 void mailbox_open(struct mailbox *box) {
     atomic_init(&box->newest, NULL);
-    box->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    box->fd = eventfd(0, EFD_CLOEXEC);
     if (box->fd < 0) die_errno("cannot create an eventfd");
 }
 
@@ -55,19 +55,15 @@ static struct mail *mail_reverse(struct mail *mail) {
 }
 
 struct mail *mailbox_take(struct mailbox *box) {
-    uint64_t count;
-    /* Reset the eventfd before taking the items, so that an item posted in between is either taken
-     * or signalled again (MAILBOX-2). */
-    ssize_t got = read(box->fd, &count, sizeof count);
-    if (got < 0 && errno != EAGAIN && errno != EINTR) die_errno("cannot read from an eventfd");
     return mail_reverse(atomic_exchange_explicit(&box->newest, NULL, memory_order_acquire));
 }
 
 struct mail *mailbox_wait(struct mailbox *box) {
     struct mail *mail = NULL;
     while (mail == NULL) {
-        struct pollfd poll_fd = {.fd = box->fd, .events = POLLIN};
-        poll(&poll_fd, 1, -1);
+        eventfd_t count; /* MAILBOX-2 */
+        if (eventfd_read(box->fd, &count) != 0 && errno != EINTR)
+            die_errno("cannot read from an eventfd");
         mail = mailbox_take(box);
     }
     return mail;

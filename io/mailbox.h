@@ -1,8 +1,8 @@
 /* io/mailbox.h: a lock-free queue from any number of threads to one receiver.
  *
  * The queue is intrusive. Any struct that embeds a struct mail can be posted, and the mailbox owns
- * no memory. The receiver either blocks in mailbox_wait, or watches mailbox_fd in its event loop
- * and then calls mailbox_take.
+ * no memory. The receiver either blocks in mailbox_wait, or watches mailbox_fd with
+ * loop_doorbell_open and calls mailbox_take in each callback.
  */
 #ifndef IO_MAILBOX_H
 #define IO_MAILBOX_H

@@ -81,8 +81,7 @@ struct worker *worker_open_pool(struct loop *loop, uint32_t thread_count_max,
     pthread_mutex_init(&worker->mutex, NULL);
     pthread_cond_init(&worker->has_work, NULL);
     mailbox_open(&worker->finished);
-    loop_watch_open(&worker->watch, loop, mailbox_fd(&worker->finished), worker_on_finished);
-    loop_watch_want(&worker->watch, LOOP_READ);
+    loop_doorbell_open(&worker->watch, loop, mailbox_fd(&worker->finished), worker_on_finished);
     return worker;
 }
 

@@ -16,7 +16,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PRIMITIVES = """getaddrinfo getnameinfo gethostbyname getpwnam getpwuid getgrgid fsync fdatasync sync syncfs msync
     sync_file_range fallocate posix_fallocate nftw sleep usleep nanosleep clock_nanosleep poll ppoll select flock waitpid
-    system popen pthread_join pthread_cond_wait pthread_cond_timedwait sem_wait sqlite3_step sqlite3_exec""".split()
+    eventfd_read system popen pthread_join pthread_cond_wait pthread_cond_timedwait sem_wait sqlite3_step sqlite3_exec""".split()
 LOOPS = {"loop_turn", "driver_turn"}
 COMMENT_OR_TEXT = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])'|PRINTF_LIKE\(.*?\)""", re.S)
 FUNCTION = re.compile(r"^(?=\w)(static )?[^;{}()=#]*?(\w+)\([^;{}]*\) \{([^\n]*\}$|.*?^\})", re.S | re.M)

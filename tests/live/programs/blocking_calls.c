@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define NEXT(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
@@ -62,6 +63,11 @@ int nanosleep(const struct timespec *time, struct timespec *left_out) {
 int poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
     if (timeout_ms != 0) blocked_in = __func__;
     return NEXT(poll)(fds, count, timeout_ms);
+}
+
+int eventfd_read(int fd, eventfd_t *count_out) {
+    blocked_in = __func__;
+    return NEXT(eventfd_read)(fd, count_out);
 }
 
 int pthread_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex) {
