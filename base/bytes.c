@@ -40,6 +40,9 @@ void writer_varint(struct writer *writer, uint64_t value) {
 }
 
 void writer_slice(struct writer *writer, struct slice slice) {
-    writer_varint(writer, slice.size);
-    writer_bytes(writer, slice);
+    const size_t prefix_size = slice.size < 0x80 ? 1 : varint_size(slice.size);
+    uint8_t *at = writer_take(writer, prefix_size + slice.size);
+    if (at == NULL) return;
+    at = varint_write(at, slice.size);
+    if (slice.size > 0) memcpy(at, slice.data, slice.size);
 }

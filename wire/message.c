@@ -17,6 +17,14 @@
 
 static_assert(MESSAGE_FRAME_BYTES == 8, "wire format");
 
+/* With so many codecs the compiler stops inlining, and each field would cost a call. With a
+ * sanitizer, inlining would only triple the time to compile this file. */
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define FLATTEN
+#else
+#define FLATTEN __attribute__((flatten))
+#endif
+
 void message_print_number(struct buffer *buffer, const char *name, uint64_t value) {
     buffer_printf(buffer, " %s=%" PRIu64, name, value);
 }
@@ -73,18 +81,18 @@ size_t message_size(const struct message *message) {
     return MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES + message_body_size(message);
 }
 
-void message_encode(struct writer *writer, const struct message *message) {
-    size_t size = message_size(message);
-    CHECK(size <= MESSAGE_BYTES_MAX);
-    uint8_t *frame = writer_take(writer, size);
+FLATTEN void message_encode(struct writer *writer, const struct message *message) {
+    uint8_t *frame = writer_take(writer, MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES);
     CHECK(frame != NULL);
-    struct writer body = writer_of(frame + MESSAGE_FRAME_BYTES, size - MESSAGE_FRAME_BYTES);
-    message_header_encode(&body, &message->header);
-    CHECK(writer_written(&body).size == MESSAGE_HEADER_BYTES);
-    message_body_encode(&body, message);
-    CHECK(!body.failed && body.at == body.end);
+    /* With a writer of a constant size, the compiler checks the bounds of the header's fields. */
+    struct writer header = writer_of(frame + MESSAGE_FRAME_BYTES, MESSAGE_HEADER_BYTES);
+    message_header_encode(&header, &message->header);
+    CHECK(!header.failed && header.at == header.end);
+    message_body_encode(writer, message);
+    const size_t size = (size_t)(writer->at - frame);
+    CHECK(!writer->failed && size <= MESSAGE_BYTES_MAX);
     store_le32(frame, (uint32_t)size);
-    store_le32(frame + 4, crc32c(0, writer_written(&body)));
+    store_le32(frame + 4, crc32c(0, slice_of(header.start, size - MESSAGE_FRAME_BYTES)));
 }
 
 enum status message_frame(struct slice stream, size_t *size_out) {
@@ -97,15 +105,16 @@ enum status message_frame(struct slice stream, size_t *size_out) {
     return STATUS_OK;
 }
 
-enum status message_decode(struct slice frame, struct message *message_out) {
+FLATTEN enum status message_decode(struct slice frame, struct message *message_out) {
     size_t size;
     enum status status = message_frame(frame, &size);
     if (status != STATUS_OK) return status;
-    if (size != frame.size) return STATUS_CORRUPT;
+    if (size == 0 || size != frame.size) return STATUS_CORRUPT;
     struct slice body = slice_part(frame, MESSAGE_FRAME_BYTES, frame.size);
     if (crc32c(0, body) != load_le32(frame.data + 4)) return STATUS_CORRUPT;
-    struct reader reader = reader_of(body);
-    message_header_decode(&reader, &message_out->header);
+    struct reader header = reader_of(slice_of(body.data, MESSAGE_HEADER_BYTES));
+    struct reader reader = reader_of(slice_part(body, MESSAGE_HEADER_BYTES, body.size));
+    message_header_decode(&header, &message_out->header);
     if (message_out->header.wire_version != WIRE_VERSION) return STATUS_CORRUPT;
     if (!message_body_decode(&reader, message_out)) return STATUS_UNSUPPORTED;
     if (reader.failed) return STATUS_CORRUPT;
@@ -175,7 +184,7 @@ static inline void slice_keep(struct arena *arena, struct slice *field) {
         struct name *body = &message->name;                                                        \
         NAME##_FIELDS(KEEP_FIELD) break;                                                           \
     }
-void message_keep_slices(struct arena *arena, struct message *message) {
+FLATTEN void message_keep_slices(struct arena *arena, struct message *message) {
     switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_KEEP) }
 }
 

@@ -16,11 +16,15 @@ enum { CRC32C_SHORT_BYTES_MAX = 255 };
 static bool crc32c_has_instruction(void) { return __builtin_cpu_supports("sse4.2"); }
 
 static __attribute__((target("sse4.2"))) uint32_t crc32c_short(uint32_t state, struct slice bytes) {
-    const uint8_t *at = bytes.data, *end = bytes_after(at, bytes.size);
+    const uint8_t *at = bytes.data;
     uint64_t wide = state;
-    for (; end - at >= 8; at += 8) wide = _mm_crc32_u64(wide, load_le64(at));
+#pragma GCC unroll 8
+    for (size_t left = bytes.size / 8; left > 0; left--, at += 8)
+        wide = _mm_crc32_u64(wide, load_le64(at));
     state = (uint32_t)wide;
-    for (; at < end; at++) state = _mm_crc32_u8(state, *at);
+    if (bytes.size & 4) state = _mm_crc32_u32(state, load_le32(at));
+    if (bytes.size & 2) state = _mm_crc32_u16(state, load_le16(at + (bytes.size & 4)));
+    if (bytes.size & 1) state = _mm_crc32_u8(state, at[bytes.size & 6]);
     return state;
 }
 #else
@@ -33,8 +37,8 @@ static uint32_t crc32c_short(uint32_t state, struct slice bytes) {
 #endif
 
 /* Calls ISA-L in parts, because its length is an int. It does not write to its input, so casting
- * const away is safe. */
-static uint32_t crc32c_long(uint32_t state, struct slice bytes) {
+ * const away is safe. It is not inlined, so that short inputs do not pay for its frame. */
+__attribute__((noinline)) static uint32_t crc32c_long(uint32_t state, struct slice bytes) {
     while (bytes.size > 0) {
         struct slice part = slice_part(bytes, 0, (size_t)1 << 30);
         state = crc32_iscsi((unsigned char *)(uintptr_t)part.data, (int)part.size, state);
