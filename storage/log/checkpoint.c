@@ -230,14 +230,12 @@ static bool is_settled(const struct checkpoint *checkpoint) {
 }
 
 uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint) {
-    bool has_slot = false;
-    for (uint32_t i = 0; i < CHECKPOINT_BLOCKS_MAX; i++) {
-        has_slot = has_slot || !checkpoint->slots[i].is_writing;
-    }
-    if (!has_slot) return UINT64_MAX;
-    if (checkpoint->machine.state == SETTLING && is_settled(checkpoint)) return 0;
-    bool is_waiting = checkpoint->source_status == STATUS_NOT_CACHED;
-    return checkpoint->machine.state == SCANNING && !is_waiting ? 0 : UINT64_MAX;
+    const bool has_work = checkpoint->machine.state == SCANNING
+                              ? checkpoint->source_status != STATUS_NOT_CACHED
+                              : checkpoint->machine.state == SETTLING && is_settled(checkpoint);
+    for (uint32_t i = 0; has_work && i < CHECKPOINT_BLOCKS_MAX; i++)
+        if (!checkpoint->slots[i].is_writing) return 0;
+    return UINT64_MAX;
 }
 
 /* ---- writing ---- */
