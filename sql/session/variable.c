@@ -69,9 +69,10 @@ struct slice variable_word_at(const char *words, uint32_t place) {
 int32_t variable_word_find(const char *words, struct slice word) {
     if (word.size == 0) return -1;
     for (uint32_t i = 0;; i++) {
-        struct slice listed = variable_word_at(words, i);
+        struct slice listed = variable_word_at(words, 0);
         if (listed.size == 0) return -1;
         if (slice_equal_nocase(listed, word)) return (int32_t)i;
+        words += listed.size + (words[listed.size] == ',');
     }
 }
 
