@@ -192,9 +192,30 @@ static void index_remove(struct fragment *fragment, uint32_t index, struct slice
     if (must_be_there && key.size <= ORDERED_KEY_BYTES_MAX) CHECK(status == STATUS_OK);
 }
 
+/* Returns whether two rows store the same bytes in all columns of a key. Their keys can be equal
+ * without that, as under a collation that ignores case. */
+static bool key_columns_are_identical(const struct key_layout *key, struct slice a,
+                                      struct slice b) {
+    for (uint32_t i = 0; i < key->part_count; i++) {
+        const uint32_t column = key->parts[i].column;
+        struct slice of_a, of_b;
+        if (row_stored_bytes(key->row, a, column, &of_a) !=
+                row_stored_bytes(key->row, b, column, &of_b) ||
+            !slice_equal(of_a, of_b))
+            return false;
+        if (of_a.size == 0 && row_is_null(key->row, a, column) != row_is_null(key->row, b, column))
+            return false;
+    }
+    return true;
+}
+
 bool index_keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
                       const struct version *b) {
     if (index_is_inverted(fragment, index)) return inverted_is_same(fragment, index, a, b);
+    /* Most updates change no indexed column, which is cheaper to see than to build both keys. */
+    if (!version_is_tombstone(a) && !version_is_tombstone(b) &&
+        key_columns_are_identical(fragment->schema->entries[index], version_row(a), version_row(b)))
+        return true;
     struct buffer *key_a = &fragment->owner->key, *key_b = &fragment->owner->other_key;
     if (!version_key(fragment, index, a, key_a)) return false;
     if (!version_key(fragment, index, b, key_b)) return false;
