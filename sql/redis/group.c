@@ -4,7 +4,7 @@
  *
  *   (REDIS-GROUP-1) No reply is sent before the commit. A failed attempt has therefore shown
  *       nothing, and may be repeated.
- *   (REDIS-GROUP-2) A group that writes locks all its keys in one step, including those that it
+ *   (REDIS-GROUP-2) A group that writes locks all its keys in key order, including those that it
  *       only reads and those that are absent. Groups are therefore serializable. A group that only
  *       reads uses one snapshot, which includes every acknowledged commit.
  *   (REDIS-GROUP-3) The commands of a pipeline fail separately. If one of them may have caused the
@@ -17,13 +17,12 @@
  *       is an empty one. A read thus works on a standby, and puts no table in the way of a restore.
  *       The system shard must confirm the absence, because another daemon may have the table first.
  */
+#include "base/yielding_sort.h"
 #include "sql/query/query.h"
 #include "sql/redis/private.h"
 #include "sql/statement/statement.h"
 
 #define ATTEMPTS_MAX 20
-/* More keys than this take several statements to write, which could lock them in any order. */
-#define UNLOCKED_KEYS_MAX 128
 
 #define NO_ROOM_ERROR                                                                              \
     "ERR the command needs more memory than one statement or the account may use; ask for less "   \
@@ -142,13 +141,34 @@ static void attempt_open(struct redis_group *group) {
 
 /* Returns whether the group can write its keys without reading them, which saves a round trip. */
 static bool only_overwrites(const struct redis_group *group) {
-    if (!group->locks || group->is_exec || group->entry_count > UNLOCKED_KEYS_MAX) return false;
+    if (!group->locks || group->is_exec) return false;
     for (uint32_t i = 0; i < group->call_count; i++) {
         const struct redis_call *call = &group->calls[i];
         if ((call->definition->flags & REDIS_OVERWRITES) == 0 || !redis_only_overwrites(call))
             return false;
     }
     return true;
+}
+
+static int entry_compare(const void *a, const void *b, void *of) {
+    (void)of;
+    return slice_compare(((const struct redis_entry *)a)->name,
+                         ((const struct redis_entry *)b)->name);
+}
+
+/* Writes lock in the order of their rows, and a read in that of the keys (X15). The entries of a
+ * group that only overwrites are in one database, so this gives both the same order. */
+static void sort_entries(struct redis_group *group) {
+    struct yielding_sort sort = {.items =
+                                     arena_array(group->arena, const void *, group->entry_count),
+                                 .count = group->entry_count,
+                                 .compare = entry_compare,
+                                 .arena = group->arena,
+                                 .waiter = group->waiter};
+    for (uint32_t i = 0; i < sort.count; i++) sort.items[i] = group->entries[i];
+    if (yielding_sort(&sort) != STATUS_OK) return; /* The next batch reports the cancellation. */
+    for (uint32_t i = 0; i < sort.count; i++)
+        group->entries[i] = (struct redis_entry *)(uintptr_t)sort.items[i];
 }
 
 static const struct key_error *first_error(struct redis_entry *const *entries, uint32_t count) {
@@ -206,6 +226,7 @@ void redis_run_calls(struct redis_group *group) {
 static void attempt_pipeline(struct redis_group *group) {
     redis_find_keys(group);
     const bool reads = redis_has_followers(group) || !only_overwrites(group);
+    if (!reads && group->entry_count > 1) sort_entries(group);
     redis_load(group, group->entries, reads ? group->entry_count : 0);
     /* Only the lock may have been refused, which a command that reads does not need alone. */
     if (group->error == NULL && group->locks && group->call_count > 1)

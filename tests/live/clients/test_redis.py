@@ -61,6 +61,22 @@ def test_keys_are_rows_of_a_table(redis, root):
     assert codes(redis.pipeline(["INCR c", "HGET bad f", "DEL bad"])) == [42, "ERR", 1]
 
 
+@pytest.mark.parametrize("count", [20, 300])
+def test_overwrites_lock_in_key_order(cluster, redis, root, count):
+    """Two clients that name the same keys in different orders would otherwise deadlock. 300 keys take three statements."""
+    keys = [f"k{i:03}" for i in range(count)]
+    unlocked = (f"SELECT name FROM redis.keyspace FORCE INDEX (PRIMARY) WHERE db = 0 AND name IN {tuple(keys)} "
+                "ORDER BY name FOR UPDATE SKIP LOCKED")
+    assert redis("MSET", *(word for key in keys for word in (key, "old"))) == "OK"
+    run(root, "BEGIN")
+    run(root, f"SELECT 1 FROM redis.keyspace WHERE db = 0 AND name = '{keys[count // 2]}' FOR UPDATE")
+    redis.send(["MSET " + " ".join(f"{key} new" for key in reversed(keys))])
+    assert wait_until(lambda: cluster.mysql(unlocked, "-N").split() == keys[count // 2 + 1:])
+    run(root, "ROLLBACK")
+    assert redis.read() == "OK"
+    assert redis("MGET", *keys) == [b"new"] * count
+
+
 def test_only_a_write_creates_the_keyspace(redis, root):
     run(root, "DROP DATABASE redis")
     run(root, "INSERT d.t (id, n) VALUES (1, 5)")
