@@ -14,7 +14,8 @@
  *   (LOOP-4) Doorbells are edge-triggered, so the woken thread needs no extra system call to read
  *       the eventfd.
  *   (LOOP-5) While rings have work, descriptors are polled only once in LOOK_US. The turns in
- *       between make no system call.
+ *       between make no system call. That time is longer than a round trip to another daemon of the
+ *       host, and shorter than a quantum of long work.
  */
 #include "io/loop.h"
 
@@ -28,13 +29,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/cgroup.h"
 #include "io/file.h"
 #include "io/spin.h"
 
 #define WARM_US    2000  /* How long the loop keeps polling an idle ring (LOOP-3). */
-#define LOOK_US    30    /* The interval for polling descriptors while rings have work (LOOP-5). */
+#define LOOK_US    100   /* The interval for polling descriptors while rings have work (LOOP-5). */
 #define BUSY_US    10000 /* The period over which busy_percent is measured. */
-#define YIELDED_US 30    /* A yield that takes this long has let another thread run. */
+#define YIELDED_US 30    /* A yield or a poll that takes this long has left the processor. */
 
 enum loop_phase { PHASE_WORKING, PHASE_LOOKING, PHASE_SLEEPING };
 
@@ -221,14 +223,15 @@ static void loop_look(struct loop *loop) {
     event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK); /* Poll only once (LOOP-2). */
 }
 
-/* Polls without sleeping. Returns true if work arrived before `until_us`. */
+/* Polls without sleeping (SPIN-2). Returns true if work arrived before `until_us`. */
 static bool loop_spin(struct loop *loop, uint64_t until_us) {
     loop->phase = PHASE_LOOKING;
-    do {
+    for (;;) {
         loop_look(loop);
         if (loop->phase == PHASE_WORKING || rings_have_work(loop)) return true;
-    } while (clock_monotonic_us() < until_us);
-    return false;
+        if (clock_monotonic_us() >= until_us) return false;
+        sched_yield();
+    }
 }
 
 static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
@@ -246,16 +249,20 @@ static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
 }
 
 static void loop_wait(struct loop *loop, uint64_t now_us, uint64_t until_us) {
-    uint64_t spin_us = loop->may_spin ? MIN(spin_allowed_us(&loop->spin), until_us - now_us) : 0;
-    bool has_come = spin_us > 0 && loop_spin(loop, now_us + spin_us);
-    if (!has_come) loop_sleep(loop, now_us + spin_us, until_us);
-    loop_end_wait(loop);
-    uint64_t waited_us = loop->woken_us - now_us;
-    loop->idle_us += waited_us;
-    if (has_come)
-        spin_account(&loop->spin, waited_us, 0);
-    else
-        spin_account(&loop->spin, spin_us, MAX(waited_us - spin_us, (uint64_t)1));
+    /* A precise wait is a pause of long work, which is meant to free the processor. */
+    const bool may_spin = loop->may_spin && !loop->wants_precision;
+    const uint64_t spin_us = may_spin ? spin_allowed_us(&loop->spin, now_us) : 0;
+    if (spin_us > 0 && loop_spin(loop, MIN(now_us + spin_us, until_us))) {
+        loop_end_wait(loop);
+        spin_account(&loop->spin, now_us, loop->woken_us - now_us, 0);
+    } else {
+        const uint64_t asleep_us = spin_us > 0 ? clock_monotonic_us() : now_us;
+        loop_sleep(loop, asleep_us, until_us);
+        loop_end_wait(loop);
+        spin_account(&loop->spin, now_us, asleep_us - now_us,
+                     MAX(loop->woken_us - asleep_us, (uint64_t)1));
+    }
+    loop->idle_us += loop->woken_us - now_us;
 }
 
 static void loop_count_busy(struct loop *loop) {
@@ -285,7 +292,7 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
 }
 
 uint64_t loop_input_since_us(const struct loop *loop) {
-    const bool has_waited = loop->woken_us > loop->entered_us + LOOK_US;
+    const bool has_waited = loop->woken_us > loop->entered_us + YIELDED_US;
     return has_waited ? loop->woken_us : loop->last_woken_us;
 }
 
@@ -320,7 +327,15 @@ uint8_t loop_busy_percent(const struct loop *loop) { return loop->busy_percent; 
 struct event_base *loop_event_base(struct loop *loop) {
     return loop->base;
 }
-void loop_allow_spinning(struct loop *loop) { loop->may_spin = true; }
+
+void loop_allow_spinning(struct loop *loop) {
+    struct cgroup_bounds bounds;
+    cpu_set_t allowed[8]; /* Linux supports 8,192 processors. */
+    cgroup_read("", &bounds);
+    loop->may_spin =
+        sched_getaffinity(0, sizeof allowed, allowed) == 0 &&
+        spin_is_affordable((uint32_t)CPU_COUNT_S(sizeof allowed, allowed), bounds.processors_milli);
+}
 
 /* ---- descriptors ---- */
 

@@ -68,8 +68,8 @@ uint8_t loop_busy_percent(const struct loop *loop);
 /* Returns since when the input of this turn may have waited for the loop. That is the end of the
  * loop's wait, or the previous poll if the input was there at once. */
 uint64_t loop_input_since_us(const struct loop *loop);
-/* Lets the loop spin before it sleeps (io/spin.h). Call it only if the thread has a processor to
- * itself. */
+/* Lets the loop spin before it sleeps (io/spin.h), unless the process has only one processor or a
+ * CPU quota. Call it before the thread is pinned. */
 void loop_allow_spinning(struct loop *loop);
 
 /* Returns libevent's event_base, for the code in io/ that uses other parts of that library. */

@@ -10,7 +10,7 @@
  *       tested (Candea and Fox, "Crash-Only Software", HotOS 2003).
  *   (DAEMON-3) Only the event loop's thread is pinned to processors. Threads inherit the affinity
  *       of their creator, so the loop is pinned after the other threads exist, and before it
- *       touches much memory. Only a pinned loop may spin, because it has a core to itself.
+ *       touches much memory.
  *   (DAEMON-4) After SIGTERM or a RESTART message, a daemon first drains, which means that it lets
  *       others take over its work. SIGINT makes it exit at once, even while it drains.
  *   (DAEMON-5) A SQL daemon that is told to prepare drains without a time limit. It then waits for
@@ -364,6 +364,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
     loop_request_time_slice(SCHEDULER_QUANTUM_US);
+    if (role == ROLE_SQL || role == ROLE_STORAGE) loop_allow_spinning(daemon->loop);
     heap_open(&daemon->heap);
     struct slice secret = daemon_secret(daemon);
     daemon_choose_address(daemon);
@@ -407,9 +408,7 @@ static void daemon_bind(const struct daemon *daemon) {
     enum status status = processors_bind(options->processors);
     if (status == STATUS_INVALID)
         die("--processors must be a list of numbers such as 3,67, not %s", options->processors);
-    if (status == STATUS_OK)
-        loop_allow_spinning(daemon->loop);
-    else
+    if (status != STATUS_OK)
         log_warning("the event loop is not pinned, because this process may not run on processors "
                     "%s. Check --processors against its CPU affinity and cgroup.",
                     options->processors);

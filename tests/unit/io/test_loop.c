@@ -3,6 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/scheduler.h"
 #include "io/loop.h"
 #include "io/spin.h"
 
@@ -48,8 +49,8 @@ Test(loop, a_turn_calls_an_always_ready_watch_once) {
 static uint64_t spin_through(struct spin *spin, uint32_t count, uint64_t wait_us) {
     uint64_t all_us = 0;
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t spun_us = MIN(wait_us, spin_allowed_us(spin));
-        spin_account(spin, spun_us, wait_us - spun_us);
+        uint64_t spun_us = MIN(wait_us, spin_allowed_us(spin, 0));
+        spin_account(spin, 0, spun_us, wait_us - spun_us);
         all_us += spun_us;
     }
     return all_us;
@@ -62,6 +63,37 @@ Test(loop, spinning_lasts_as_long_as_it_pays) {
     cr_assert_leq(spin_through(&spin, 1000, 1000), SPIN_CREDIT_US_MAX, "long waits again");
     cr_assert_leq(spin_through(&spin, 1000, 2 * SPIN_GAIN_US), 1000 * 2,
                   "spinning costs more than waking");
+}
+
+/* Every tenth yield gives the processor to other work for `away_us` (SPIN-2). */
+static uint64_t percent_lost_in_yields(uint64_t away_us) {
+    struct spin spin = {0};
+    uint64_t now_us = 0, lost_us = 0;
+    for (uint32_t spin_count = 0; now_us < 2000000; now_us += 10) {
+        if (spin_allowed_us(&spin, now_us) == 0) {
+            spin_account(&spin, now_us, 0, 10);
+        } else if (++spin_count % 10 != 0) {
+            spin_account(&spin, now_us, 10, 0);
+        } else {
+            spin_account(&spin, now_us, away_us, 0);
+            now_us += away_us;
+            lost_us += away_us;
+        }
+    }
+    cr_assert_gt(lost_us, 2 * away_us, "the loop tries again");
+    return 100 * lost_us / now_us;
+}
+
+Test(loop, spinning_backs_off_from_a_processor_that_has_other_work) {
+    cr_assert_leq(percent_lost_in_yields(SCHEDULER_QUANTUM_US), 2, "long work of another daemon");
+    cr_assert_leq(percent_lost_in_yields(3000), 2, "a time slice of another program");
+}
+
+Test(loop, spinning_needs_a_second_processor_and_no_quota) {
+    cr_assert(spin_is_affordable(2, UINT32_MAX));
+    cr_assert(spin_is_affordable(4, 4000), "a quota that cannot be reached");
+    cr_assert_not(spin_is_affordable(1, UINT32_MAX));
+    cr_assert_not(spin_is_affordable(4, 3999));
 }
 
 Test(loop, the_loop_measures_its_load) {
