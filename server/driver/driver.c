@@ -784,6 +784,8 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     struct peers_count peers = peers_connected(driver->peers);
     json_add_number(json, "peers", peers.all);
     json_add_number(json, "shared_memory_peers", peers.by_rings);
+    json_add_number(json, "sent_messages", peers.sent_count);
+    json_add_number(json, "sent_bytes", peers.sent_bytes);
     json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
     json_add_number(json, "published_term_reads", driver->published_count);
     slow_steps_describe(&driver->slow_steps, json);

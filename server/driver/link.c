@@ -34,16 +34,21 @@ static void link_mark_dirty(struct link *link) {
     if (!list_holds(&link->dirty)) list_push_last(&link->peers->dirty, &link->dirty);
 }
 
-void message_append(struct stream_bytes *bytes, const struct message *message) {
+void message_append(struct peers *peers, struct stream_bytes *bytes,
+                    const struct message *message) {
     size_t size = message_size(message);
     struct writer writer = writer_of(stream_bytes_room(bytes, size), size);
     message_encode(&writer, message);
     CHECK(!writer.failed && writer_written(&writer).size == size);
     bytes->end += size;
+    if (message->header.kind == MESSAGE_KEEPALIVE || message->header.kind == MESSAGE_STATUS_REPLY)
+        return;
+    peers->sent_count++;
+    peers->sent_bytes += size;
 }
 
 void link_encode(struct link *link, const struct message *message) {
-    message_append(&link->stream.out, message);
+    message_append(link->peers, &link->stream.out, message);
     /* A deferred write shares the system call and the wake-up of the next message. */
     if (message_can_wait(message) && stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX)
         return;

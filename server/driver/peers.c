@@ -288,7 +288,7 @@ static void peer_queue(struct peers *peers, struct neighbour *peer, const struct
             clock_monotonic_us() + timeout_scaled(peers->options.timeout_scale, DEMAND_US);
         peer->retry_at_us = peers->deadline_us = 0;
     }
-    message_append(&peer->queued, message);
+    message_append(peers, &peer->queued, message);
 }
 
 static void peer_drop_queued(struct peers *peers, struct neighbour *peer) {
@@ -419,7 +419,7 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
 }
 
 struct peers_count peers_connected(const struct peers *peers) {
-    struct peers_count count = {0};
+    struct peers_count count = {.sent_count = peers->sent_count, .sent_bytes = peers->sent_bytes};
     LIST_EACH(place, &peers->links) {
         const struct link *link = CONTAINER_OF(place, struct link, all);
         if (link->peer == NULL || link->machine.state != OPEN) continue;

@@ -78,6 +78,8 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us);
 /* The number of open connections to nodes, and how many of them use shared memory. */
 struct peers_count {
     uint32_t all, by_rings;
+    /* The messages since the start. KEEPALIVE and the replies that report this do not count. */
+    uint64_t sent_count, sent_bytes;
 };
 struct peers_count peers_connected(const struct peers *peers);
 

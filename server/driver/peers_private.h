@@ -79,8 +79,9 @@ struct peers {
     struct list strangers; /* The accepted links that belong to no node, oldest first (PEERS-1). */
     uint32_t stranger_count, stranger_count_max;
     struct link_log stranger_log;
-    uint32_t tool_count; /* The tools that have been given a number (PEERS-10). */
-    uint64_t tick_us;    /* When to examine the TCP links next, or UINT64_MAX if there are none. */
+    uint64_t sent_count, sent_bytes; /* See struct peers_count. */
+    uint32_t tool_count;             /* The tools that have been given a number (PEERS-10). */
+    uint64_t tick_us; /* When to examine the TCP links next, or UINT64_MAX if there are none. */
     uint32_t tick_count, resting_count; /* The resting links of the last tick (LINK-HEALTH-5). */
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBER_END];
@@ -114,7 +115,7 @@ void listeners_close(struct peers *peers);
 
 /* ---- link.c ---- */
 
-void message_append(struct stream_bytes *bytes, const struct message *message);
+void message_append(struct peers *peers, struct stream_bytes *bytes, const struct message *message);
 void link_encode(struct link *link, const struct message *message);
 /* Moves the messages that have waited for this link into it. */
 void link_take_queued(struct link *link);
