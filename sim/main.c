@@ -377,14 +377,6 @@ static int run_one(struct run_options options) {
     return first.found != FOUND_NOTHING || first.trace_hash != second.trace_hash;
 }
 
-static int run_census(uint64_t store_count) {
-    if (store_count >= 2 && store_count <= SIM_CLUSTER_STORES_MAX && store_count % 2 == 0)
-        return census_run(1, (uint16_t)store_count) ? 0 : 1;
-    fprintf(stderr, "tessera-sim: --census needs an even number from 2 to %d.\n",
-            SIM_CLUSTER_STORES_MAX);
-    return 2;
-}
-
 /* ---- Options ---- */
 
 static int no_such(const char *kind, const char *name) {
@@ -430,7 +422,7 @@ static void print_worlds(void) {
 static const char usage[] =
     "Usage: tessera-sim [--seeds N] [--from SEED] [options]\n"
     "       tessera-sim --seed SEED [--trace] [options]\n"
-    "       tessera-sim --census NODES\n"
+    "       tessera-sim --census HOSTS ROWS_PER_HOST NAME:RATE:MILLISECONDS...\n"
     "\n"
     "Simulates a whole cluster in one thread, injects failures, and checks its guarantees.\n"
     "A seed determines a run completely. The exit status is 1 if a guarantee is violated.\n"
@@ -448,8 +440,8 @@ static const char usage[] =
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --recorded FILE With --fault, first try the seed in this file's line \"NAME SEED\".\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
-    "  --census NODES  Count the messages of 8 and of so many storage nodes, each with as many\n"
-    "                  SQL daemons. The exit status is 1 if they grow with the cluster.\n"
+    "  --census HOSTS  Print as JSON what each daemon of so many hosts does for transactions and\n"
+    "                  events, such as read_write:100:200. sim/census.h lists them.\n"
     "  --version       Print the version and exit.\n"
     "  -h, --help      Print this help and exit.\n";
 
@@ -512,7 +504,7 @@ int main(int argc, char **argv) {
         case 'i': pins_add(pins, optarg); break;
         case 'l': print_worlds(); return 0;
         case 't': options.prints_events = true; break;
-        case 'c': return run_census(strtoull(optarg, NULL, 10));
+        case 'c': return census_run(strtoull(optarg, NULL, 10), argv + optind);
         case 'h': print_help(); return 0;
         case 'v': puts("tessera-sim " TESSERA_VERSION); return 0;
         default: fputs(usage, stderr); return 2;

@@ -57,6 +57,7 @@ sim_sources = files(
     'workload/bucket_client.c',
     'workload/bulk_client.c',
     'workload/cache_client.c',
+    'workload/census_client.c',
     'workload/column_client.c',
     'workload/cycle_client.c',
     'workload/quota_client.c',

@@ -238,7 +238,8 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
         node_name(&sim_cluster->stores[i], sim_cluster, "store", i);
         sim_cluster->stores[i].node = (uint16_t)(NODE_STORAGE_FIRST + i);
         sim_add_node(sim_cluster->sim, sim_cluster->stores[i].node,
-                     sim_cluster_process_of_store(sim_cluster, i), &sim_store_machine,
+                     sim_cluster_process_of_store(sim_cluster, i),
+                     options->census != NULL ? &sim_census_store_machine : &sim_store_machine,
                      &sim_cluster->stores[i]);
     }
     for (uint32_t i = 0; i < options->sql_node_count; i++) {
@@ -432,9 +433,6 @@ void sim_cluster_time_clients(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_TIMED);
 }
 
-void sim_cluster_spread(struct sim_cluster *sim_cluster) {
-    sim_cluster_set_phase(sim_cluster, WORKLOAD_SPREAD);
-}
 void sim_cluster_quiet(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_QUIET);
 }

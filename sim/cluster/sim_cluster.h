@@ -99,6 +99,8 @@ struct sim_cluster_options {
     /* The next fields are passed to the bulk clients. See struct bulk_options. */
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;
+    /* The clients of a census (sim/census.h), or NULL. Its nodes do no work for tests. */
+    struct census_load *census;
 };
 
 struct sim_cluster;
@@ -207,8 +209,6 @@ void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t sql_node);
 /* Lets the clients of a SQL daemon finish. Once they have, the daemon announces its exit, and the
  * result is true. */
 bool sim_cluster_drain_sql_node(struct sim_cluster *sim_cluster, uint32_t sql_node);
-/* Gives all SQL daemons a light load without hot rows or scans. The tables must exist. */
-void sim_cluster_spread(struct sim_cluster *sim_cluster);
 /* Makes the key-value clients time their actions in history.probes. The tables must exist. */
 void sim_cluster_time_clients(struct sim_cluster *sim_cluster);
 /* Tells all clients to finish their transactions and to start no new ones. */

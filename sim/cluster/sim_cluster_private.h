@@ -79,8 +79,8 @@ struct sim_cluster {
 };
 
 /* The context of each of these machines is a struct sim_cluster_node. */
-extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_sql_node_machine,
-    sim_stream_machine;
+extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_census_store_machine,
+    sim_sql_node_machine, sim_stream_machine;
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);

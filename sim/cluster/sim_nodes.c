@@ -22,8 +22,8 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .replica_count = sim_cluster->replica_count,
         .shards_per_group = sim_cluster->shards_per_group,
         .durability = sim_cluster->durability,
-        .never_rebalances =
-            !sim_cluster->has[FEATURE_ELASTIC] && !sim_cluster->has[FEATURE_UNEQUAL],
+        .never_rebalances = !sim_cluster->has[FEATURE_ELASTIC] &&
+                            !sim_cluster->has[FEATURE_UNEQUAL] && sim_cluster->census == NULL,
         .is_recovering = node->sim_cluster->is_recovering,
         .recover_plan_id = node->sim_cluster->recover_plan_id,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
@@ -61,8 +61,8 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
     size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
-    const bool is_throttled =
-        !sim_cluster->has[FEATURE_MIXED] && seed_chance(sim_cluster->seed, "throttled", 0.3);
+    const bool is_measured = sim_cluster->has[FEATURE_MIXED] || sim_cluster->census != NULL;
+    const bool is_throttled = !is_measured && seed_chance(sim_cluster->seed, "throttled", 0.3);
     struct store_options options = {
         .node = node->node,
         .node_name = slice_of_text(node->name),
@@ -71,13 +71,13 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .timeout_scale = sim_cluster->timeout_scale,
         .directory = SLICE_LITERAL("/data"),
         .disk_reserve_bytes = 4 * (uint64_t)sim_cluster->log_segment_bytes,
-        .compare_pause_us = 1,
+        .compare_pause_us = sim_cluster->census != NULL ? 0 : 1,
         .registration_nonce = sim_cluster_start_seed(node),
         .memory = row_memory(source, sim_cluster->memory_bytes + spare_bytes),
         .memory_bytes = sim_cluster->memory_bytes,
         .memory_spare_bytes = spare_bytes,
         .source = source,
-        .transaction_count = 64,
+        .transaction_count = sim_cluster->census != NULL ? 0 : 64,
         .log_segment_bytes = sim_cluster->log_segment_bytes,
         .table_count = sim_cluster->table_count,
         .tail_bytes = sim_cluster->tail_bytes,
@@ -92,8 +92,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .eviction_mode = eviction_mode_of(sim_cluster->has),
         .spills_only_large =
             sim_cluster->has[FEATURE_LOCK_ORDER] && !sim_cluster->has[FEATURE_ORDER_SPILLS],
-        .compacts_always = !sim_cluster->has[FEATURE_MIXED] &&
-                           seed_chance(sim_cluster->seed, "compacts always", 0.4),
+        .compacts_always = !is_measured && seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .waiting_ops_bytes = is_throttled ? 32 : 0,
         .unsent_bytes = is_throttled ? unsent_bytes_at_times : NULL,
         .links = node,
@@ -120,6 +119,10 @@ static void store_machine_step(void *machine, const struct event *event, struct 
     if (event->kind == EVENT_MESSAGE && store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, event->message->header.to_node * 1000000ull);
     store_step(machine, &told, out);
+}
+
+static void census_store_step(void *machine, const struct event *event, struct effects *out) {
+    store_step(machine, event, out);
 }
 
 static struct scheduler *store_machine_scheduler(void *machine) { return store_scheduler(machine); }
@@ -181,3 +184,7 @@ const struct sim_machine sim_store_machine = {.open = store_machine_open,
                                               .step = store_machine_step,
                                               .scheduler = store_machine_scheduler,
                                               .charge = store_machine_charge};
+const struct sim_machine sim_census_store_machine = {.open = store_machine_open,
+                                                     .step = census_store_step,
+                                                     .scheduler = store_machine_scheduler,
+                                                     .charge = store_machine_charge};

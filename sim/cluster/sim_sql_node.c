@@ -15,6 +15,7 @@
 #include "sim/workload/applier_client.h"
 #include "sim/workload/atomicity_client.h"
 #include "sim/workload/cache_client.h"
+#include "sim/workload/census_client.h"
 #include "sim/workload/expiry_client.h"
 #include "sim/workload/join_client.h"
 #include "sim/workload/lookup_client.h"
@@ -342,6 +343,19 @@ struct mixed_client *sim_cluster_mixed_client(struct sim_cluster *sim_cluster, u
     return &sim_cluster->mixed_clients[number];
 }
 
+static void sql_node_open_census_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    struct census_load *load = sql_node->node->sim_cluster->options.census;
+    const uint32_t host = sql_node->node->index;
+    for (uint32_t i = 0; i < load->clients_per_host; i++) {
+        struct census_client *client = &load->clients[host * load->clients_per_host + i];
+        const struct sql_client_options options = sql_client_options(sql_node, common, i);
+        *client = (struct census_client){.load = load, .host = host};
+        census_client_open(client, &options);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 /* Returns the daemon's wall clock less the simulator's time. */
 static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node, uint64_t now_us) {
     const bool is_wrong = node->sim_cluster->options.has[FEATURE_EXPIRY] && node->index == 1;
@@ -394,7 +408,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
-    if (features_count_sql(options->has) == 0) return;
+    if (features_count_sql(options->has) == 0 && options->census == NULL) return;
     sql_node_open_server(sql_node, common);
     sql_client_open_peer_server(
         &sql_node->peer_server,
@@ -456,6 +470,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
     if (options->has[FEATURE_VARIANTS]) sql_node_open_variant_client(sql_node, common);
     if (options->has[FEATURE_MIXED]) sql_node_open_mixed_clients(sql_node, common);
+    if (options->census != NULL) sql_node_open_census_clients(sql_node, common);
     if (options->has[FEATURE_LOST_GROUP]) sql_node_open_survivor_client(sql_node, common);
 }
 

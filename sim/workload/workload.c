@@ -19,7 +19,7 @@
 #include "cluster/write.h"
 
 #define PAUSE_US_MAX    4000
-#define SPREAD_PAUSE_US 20000
+#define TIMED_PAUSE_US  20000
 #define RETRY_US        1000
 #define READY_US        200000
 #define LOCK_WAIT_MS    1000
@@ -743,7 +743,7 @@ static void run_timed_action(struct workload_client *client) {
         rest(client, RETRY_US);
     }
     probe_note_time(client, action, began_us);
-    rest(client, random_below(&client->random, SPREAD_PAUSE_US));
+    rest(client, random_below(&client->random, TIMED_PAUSE_US));
 }
 
 /* ---- The client ---- */
@@ -755,24 +755,6 @@ static void run_random_action(struct workload_client *client) {
         read_ledger,   sum_accounts,  read_counters_late, upsert_ledger, read_ledger_early,
     };
     actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
-}
-
-/* Reads two ledger rows at one snapshot. */
-static void read_ledger_pair(struct workload_client *client) {
-    struct kv_txn kv;
-    if (!kv_open(&kv, client, &repeatable)) return;
-    for (uint32_t i = 0; i < 2; i++) {
-        uint64_t id = random_below(&client->random, client->options.history->ledger_count + 1);
-        (void)kv_read(&kv, LEDGER, (int64_t)id, LOCK_NONE, SCAN_PART);
-    }
-    kv_close(&kv);
-}
-
-static void run_spread_action(struct workload_client *client) {
-    static void (*const actions[])(struct workload_client * client) = {insert_ledger, read_ledger,
-                                                                       read_ledger_pair};
-    actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
-    rest(client, SPREAD_PAUSE_US);
 }
 
 static void client_turn(struct workload_client *client) {
@@ -792,8 +774,6 @@ static void client_turn(struct workload_client *client) {
         audit(client);
     } else if (*options->phase == WORKLOAD_WATCH && tables_exist(client)) {
         watch_counter(client);
-    } else if (*options->phase == WORKLOAD_SPREAD) {
-        run_spread_action(client);
     } else if (*options->phase != WORKLOAD_BUSY) {
         rest(client, 50000);
     } else if (!tables_exist(client)) {

@@ -12,9 +12,8 @@ struct cluster;
 
 enum workload_phase {
     WORKLOAD_BUSY,
-    WORKLOAD_WATCH,  /* Each key-value client keeps reading one counter, and SQL clients wait. */
-    WORKLOAD_SPREAD, /* The key-value clients slowly use rows by key, and none is hot. */
-    WORKLOAD_TIMED,  /* The key-value clients measure how long each action takes to succeed. */
+    WORKLOAD_WATCH, /* Each key-value client keeps reading one counter, and SQL clients wait. */
+    WORKLOAD_TIMED, /* The key-value clients measure how long each action takes to succeed. */
     WORKLOAD_QUIET,
     WORKLOAD_AUDIT,
 };

@@ -86,7 +86,7 @@ foreach row : [
     endif
 endforeach
 
-test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
+test('census', python, args: [files('level_cost.py'), sim_executable], suite: ['simulator', 'seeds'], timeout: 600)
 
 # A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
 # checker for that rule detects it. It searches only if the recorded seed does not find the fault.
