@@ -8,8 +8,9 @@
 #define TIMEOUT_US 10000000
 #define RETRY_US   20000
 #define BACKOFF_US 1000000 /* FLOOR-3 */
-/* With this many unanswered rounds, further commits wait for a reply or for RETRY_US. */
-#define ROUNDS_IN_FLIGHT_MAX 4
+/* The most unanswered rounds of one daemon, and the number that all daemons share (FLOOR-4). */
+#define ROUNDS_IN_FLIGHT_MAX 4u
+#define CLUSTER_ROUNDS       256u
 
 uint64_t floors_timeout_us(const struct store_common *store) {
     return timeout_scaled(store->options.timeout_scale, TIMEOUT_US);
@@ -60,17 +61,24 @@ static void floors_follow(struct floors *floors, const struct configuration_shar
     memset(floors->confirmed, 0, sizeof floors->confirmed);
 }
 
+/* With this many unanswered rounds, further commits wait for a reply or for RETRY_US. */
+static uint32_t rounds_in_flight_max(const struct cluster_configuration *configuration) {
+    const uint32_t share = CLUSTER_ROUNDS / MAX(configuration->node_count, 1u);
+    return MIN(MAX(share, 1u), ROUNDS_IN_FLIGHT_MAX);
+}
+
 /* Returns whether a round should begin for commits that have none yet. */
-static bool floors_have_new_commits(const struct floors *floors) {
-    const bool has_room =
-        floors->retry_us == 0 || floors->begun < floors->granted + ROUNDS_IN_FLIGHT_MAX;
-    return floors->wanted > floors->begun && has_room;
+static bool floors_have_new_commits(const struct store_common *store) {
+    const struct floors *floors = store->floors;
+    if (floors->wanted <= floors->begun) return false;
+    return floors->retry_us == 0 ||
+           floors->begun < floors->granted + rounds_in_flight_max(store->configuration);
 }
 
 bool floors_fetch(struct store_common *store, struct effects *out) {
     struct floors *floors = store->floors;
     const bool is_late = store->now_us >= floors_deadline(floors);
-    if (!is_late && !floors_have_new_commits(floors)) return false;
+    if (!is_late && !floors_have_new_commits(store)) return false;
     if (store->now_us > floors->wanted_us + floors_timeout_us(store)) { /* All have aborted. */
         floors->wanted = floors->retry_us = 0;
         return false;
@@ -133,6 +141,6 @@ bool floors_on_reply(struct store_common *store, const struct message *message) 
     floors->granted = MAX(floors->granted, floors_checked_round(floors));
     if (floors->granted == granted_before) return false;
     floors->retry_us = floors->granted < floors->wanted ? store->now_us + RETRY_US : 0;
-    if (floors_have_new_commits(floors)) store_want_turn_end(store);
+    if (floors_have_new_commits(store)) store_want_turn_end(store);
     return true;
 }

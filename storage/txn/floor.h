@@ -17,6 +17,8 @@
  *   (FLOOR-3) A slow round is followed by one in which the primary performs the leader check. If a
  *       backup was the cause, that goes on for a while. So a backup that only this daemon cannot
  *       reach does not stop its commits.
+ *   (FLOOR-4) The more daemons a cluster has, the fewer rounds each keeps in flight, down to one.
+ *       Further rounds would only queue up at a busy system shard, and delay every commit (N6).
  */
 #ifndef STORAGE_TXN_FLOOR_H
 #define STORAGE_TXN_FLOOR_H

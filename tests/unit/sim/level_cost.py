@@ -11,7 +11,7 @@ WORK_FACTOR_MAX = 1.3  # From 16 hosts to 144.
 MESSAGE_FACTOR_MAX = 2  # From 8 hosts to 144.
 # The writes run long enough for their low watermarks.
 PARTS = {"rest": "point_select:0:1000", "point_select": "point_select:100:40", "batch_read": "batch_read:100:40",
-         "update_non_index": "update_non_index:50:200", "read_write": "read_write:20:100"}
+         "update_non_index": "update_non_index:50:200", "read_write": "read_write:20:100", "busy": "update_non_index:6000:8"}
 
 
 def census(host_count, rows_per_host):
@@ -41,6 +41,9 @@ def bounds(tiny, small, large):
     few, many = (max(most(parts[part], "periodic") * 1e6 / parts[part]["us"] for part in ("update_non_index", "read_write"))
                  for parts in (tiny, large))
     yield "low watermarks and horizons of a daemon in a second", many, MESSAGE_FACTOR_MAX * few
+    # The system shard of the large cluster is saturated, which must not hold the clients back (FLOOR-4).
+    few, many = (hosts * parts["busy"]["us"] / parts["busy"]["transactions"] for hosts, parts in ((16, small), (144, large)))
+    yield "busy: microseconds between two commits of a host", many, WORK_FACTOR_MAX * few
 
 
 def main():
