@@ -31,8 +31,13 @@
 /* The time between two refreshes of a table's statistics is at least this much for each request
  * that a refresh sends. Tables with many partitions are therefore refreshed less often. */
 #define REFRESH_INTERVAL_US 10000
-#define LOOK_AGAIN_US       1000
-#define FIRST_WAIT_US       20000
+/* A table of steady size is refreshed after this time for each of its shards, if that is longer.
+ * All SQL daemons ask all shards, so the work would otherwise grow with the square of the cluster
+ * (N6). A size is steady if it has changed by less than one part in STEADY_PARTS. */
+#define STEADY_SHARD_US 125000
+#define STEADY_PARTS    10
+#define LOOK_AGAIN_US   1000
+#define FIRST_WAIT_US   20000
 /* While a shard samples its files, refreshes follow each other faster. Their interval doubles this
  * often until it is the usual one, and a statement waits only for the first few. */
 #define SAMPLING_ROUNDS 10u
@@ -49,7 +54,9 @@ struct statistics_entry {
     uint32_t table_id;
     /* When the last refresh began, and how long after that the next may begin. */
     uint64_t refreshed_us, interval_us;
-    uint32_t sampling_count;       /* The refreshes in a row that have found a shard sampling. */
+    uint64_t schema_version; /* That of the table when the last refresh began. */
+    bool is_steady;          /* That refresh has found about the same size as the one before. */
+    uint32_t sampling_count; /* The refreshes in a row that have found a shard sampling. */
     struct table_statistics known; /* known.samples is NULL until the first refresh has finished. */
     struct arena known_arena;      /* Holds the histograms and sample rows of `known`. */
     struct statistics_round *round; /* The refresh in progress, or NULL. */
@@ -183,6 +190,8 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
             &round->round_arena, shard_count * table_physical_count(definition) * sizeof(void *));
     entry->round = round;
     entry->refreshed_us = cluster->now_us;
+    entry->schema_version = definition->schema_version;
+    entry->is_steady = false;
     struct physical_table physical = {0};
     while (table_next_physical(definition, &physical))
         if (physical.partition > 0 || definition->partitioning == NULL)
@@ -358,6 +367,15 @@ static void reply_gather(struct statistics_round *round, const struct statistics
     samples_gather(round, request->index, request->sampled, reply->samples);
 }
 
+static uint64_t distance(uint64_t a, uint64_t b) { return MAX(a, b) - MIN(a, b); }
+
+static bool size_is_steady(const struct table_statistics *before,
+                           const struct table_statistics *now) {
+    const uint64_t change =
+        distance(before->rows, now->rows) + distance(before->cold_rows, now->cold_rows);
+    return !now->is_sampling && change < before->rows / STEADY_PARTS;
+}
+
 void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct statistics_request *own = CONTAINER_OF(rpc, struct statistics_request, rpc);
     struct statistics_round *round = own->round;
@@ -371,6 +389,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     if (round->replies != NULL)
         replies_merge(round, schema_table_by_id(cluster->schemas.newest, entry->table_id));
     struct arena before = entry->known_arena;
+    entry->is_steady = size_is_steady(&entry->known, &round->gathered);
     entry->known = round->gathered;
     if (entry->known.is_sampling) {
         entry->interval_us >>= SAMPLING_ROUNDS - entry->sampling_count;
@@ -452,14 +471,23 @@ uint32_t statistics_rows(const struct table_statistics *statistics, const struct
 
 /* ---- lookups ---- */
 
+static bool entry_is_old(const struct cluster *cluster, const struct statistics_entry *entry,
+                         const struct table *table) {
+    if (entry->refreshed_us == 0) return true;
+    if (cluster->now_us < entry->refreshed_us + entry->interval_us) return false;
+    if (!entry->is_steady || entry->schema_version != table->definition->schema_version)
+        return true;
+    const uint64_t shard_count = route_map_of(&cluster->route, table)->shard_count;
+    return cluster->now_us >= entry->refreshed_us + shard_count * STEADY_SHARD_US;
+}
+
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
                                                   const struct table *table) {
     if (table_is_temporary(table)) return temp_statistics(table);
     if (cluster->route.configuration == NULL) return NULL;
     struct statistics_entry *entry = entry_of(cluster, table);
-    bool is_old =
-        entry->refreshed_us == 0 || cluster->now_us >= entry->refreshed_us + entry->interval_us;
-    if (is_old && entry_may_refresh(cluster, entry)) entry_refresh(cluster, entry, table);
+    if (entry_is_old(cluster, entry, table) && entry_may_refresh(cluster, entry))
+        entry_refresh(cluster, entry, table);
     return entry->known.samples != NULL ? &entry->known : NULL;
 }
 

@@ -171,6 +171,43 @@ Test(sequence, statistics_count_rows_of_all_shards) {
     test_cluster_close(test_cluster);
 }
 
+static void insert_hundred(struct test_cluster_fiber *fiber, int64_t first) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    for (int64_t id = first; id < first + 100; id++)
+        CHECK(test_cluster_insert_now(fiber, table, id, 0) == STATUS_OK);
+}
+
+/* Uses the statistics ten times a second, and returns their last number of rows. */
+static uint64_t rows_after(struct test_cluster_fiber *fiber, uint32_t seconds) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    for (uint32_t i = 0; i < 10 * seconds; i++) {
+        (void)cluster_statistics(fiber->cluster, table);
+        fiber->waiter.deadline_us = fiber->waiter.now_us + 100000;
+        CHECK(waiter_wait(&fiber->waiter, WAIT_DEADLINE) == WAIT_WOKEN);
+    }
+    fiber->waiter.deadline_us = UINT64_MAX;
+    return cluster_statistics(fiber->cluster, table)->rows;
+}
+
+/* The refreshes begin after 0, 2, 10 and 12 seconds. */
+static void grow_after_steady_size(struct test_cluster_fiber *fiber) {
+    insert_hundred(fiber, 0);
+    cr_expect_eq(rows_after(fiber, 3), 100);
+    insert_hundred(fiber, 100);
+    cr_expect_eq(rows_after(fiber, 6), 100);
+    cr_expect_eq(rows_after(fiber, 2), 200);
+    insert_hundred(fiber, 200);
+    cr_expect_eq(rows_after(fiber, 2), 300);
+}
+
+Test(sequence, statistics_of_many_shards_are_refreshed_rarely_unless_the_table_grows) {
+    struct test_cluster *test_cluster = test_cluster_open(&(struct test_cluster_options){
+        .storage_nodes = 2, .replicas = 1, .shards_per_node = 32, .sql_nodes = 1});
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, grow_after_steady_size, NULL);
+    test_cluster_close(test_cluster);
+}
+
 /* Creates and drops many tables. They alternate between two kinds, so that each refresh of the
  * statistics needs another number of requests than the previous one. */
 static void count_again_and_again(struct test_cluster_fiber *fiber) {
