@@ -603,14 +603,20 @@ static void controller_set_deadline(struct controller *controller) {
     effects_deadline(controller->out, at_us);
 }
 
+/* Returns whether the event is a heartbeat, or a shard's periodic report without news. */
+static bool event_is_routine(const struct controller *controller, const struct event *event) {
+    if (event->kind != EVENT_MESSAGE) return false;
+    const uint8_t kind = event->message->header.kind;
+    return kind == MESSAGE_BEAT || (kind == MESSAGE_OWNERSHIP && !controller->is_placement_due);
+}
+
 /* Returns true if the step may end without checking the timeouts of all nodes. Doing that after
- * every node's heartbeat would be quadratic work in a large cluster, so a heartbeat that requires
+ * every node's heartbeat would be quadratic work in a large cluster, so a routine event that requires
  * no decision postpones the check by at most REVIEW_US (N6). */
 static bool controller_defers_review(struct controller *controller, const struct event *event) {
     uint64_t review_us = MIN(controller->expected_us, controller->decider->reviewed_us + REVIEW_US);
-    bool is_beat = event->kind == EVENT_MESSAGE && event->message->header.kind == MESSAGE_BEAT;
-    if (!is_beat || controller->member_count <= FEW_MEMBERS || controller->is_decision_wanted ||
-        controller->now_us >= review_us)
+    if (!event_is_routine(controller, event) || controller->member_count <= FEW_MEMBERS ||
+        controller->is_decision_wanted || controller->now_us >= review_us)
         return false;
     controller->expected_us = review_us;
     effects_deadline(controller->out, review_us);

@@ -151,3 +151,15 @@ Test(bucket_map, a_pause_ends_the_orders) {
     meta_world_pass(&world, 300000);
     cr_assert_eq(world.sent_count[MESSAGE_MOVE_BUCKETS], 1);
 }
+
+Test(bucket_map, only_a_report_with_news_makes_the_controller_review_many_nodes_at_once) {
+    enum { REVIEW_US = 10000 };
+    for (uint16_t i = 0; i < 16; i++)
+        cr_assert_neq(meta_world_register(&world, NODE_SQL_FIRST + i, 200 + i, 0), 0);
+    cr_assert_gt(world.deadline_us, world.now_us + REVIEW_US);
+    report(1, 0, WITH_FIRST);
+    cr_assert_eq(world.deadline_us, world.now_us + REVIEW_US, "the review is postponed");
+    report(1, 1, WITHOUT_FIRST);
+    report(2, 1, WITH_FIRST);
+    cr_assert_eq(first_owner(), 2);
+}
