@@ -355,15 +355,17 @@ static void inbox_answer(struct controller *controller) {
     }
 }
 
-static void maps_form(struct decision *decision) {
+static void maps_form(struct decision *decision, uint32_t group_shards) {
     struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
-    /* In a large cluster the system shard gets no user rows: it is busy issuing timestamps. */
-    bool spares_system = proposed->storage_nodes >= SYSTEM_APART_NODES;
-    uint32_t owner_count = proposed->shard_count - spares_system;
+    /* In a large cluster the system shard, or its whole group, gets no user rows, because it is
+     * busy with timestamps (REBALANCE-PLAN-3). */
+    uint32_t spared_count = proposed->storage_nodes >= SYSTEM_APART_NODES;
+    if (proposed->storage_nodes >= SYSTEM_GROUP_APART_NODES) spared_count = group_shards;
+    uint32_t owner_count = proposed->shard_count - spared_count;
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
-        shards[i] = (uint16_t)(1u + spares_system + i * owner_count / BUCKET_COUNT);
+        shards[i] = (uint16_t)(1u + spared_count + i * owner_count / BUCKET_COUNT);
         system[i] = SHARD_SYSTEM;
     }
     proposed->maps[MAP_DEFAULT] = (struct configuration_map){1, shards};
@@ -394,7 +396,7 @@ static void cluster_form(struct controller *controller, struct decision *decisio
         decision_put_shard(decision, &shard);
     }
     upgrade_form(controller, decision);
-    maps_form(decision);
+    maps_form(decision, group_shards);
 }
 
 static void decision_build(struct controller *controller, struct decision *decision) {

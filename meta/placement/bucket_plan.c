@@ -34,6 +34,7 @@ uint32_t group_weight(const struct group_planner *planner, const struct group *g
     uint32_t wanted = planner->placement->replicas_wanted;
     if (!group_is_kept(group)) return 0;
     if (shard_gets_buckets(planner, group_shard(planner, group, 0), kept_count)) return wanted;
+    if (kept_count * wanted >= SYSTEM_GROUP_APART_NODES) return 0;
     return group->shard_count > 1 ? wanted - 1 : 0;
 }
 

@@ -14,7 +14,7 @@
  *       disk space.
  *   (REBALANCE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
  *       disk space allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and
- *       its group the share of one member less (N6). A shard either gives or takes buckets, so no
+ *       its group the share of one member less. From SYSTEM_GROUP_APART_NODES on, that whole group gets none (N6). A shard either gives or takes buckets, so no
  *       bucket moves twice.
  *   (REBALANCE-PLAN-4) When a cluster with several groups is rebalanced, each group gets at
  *       least as many shards as members, so that every member can be a primary.
@@ -28,7 +28,8 @@
 
 #include "meta/placement/replica_plan.h"
 
-#define SYSTEM_APART_NODES 16
+#define SYSTEM_APART_NODES       16
+#define SYSTEM_GROUP_APART_NODES 64
 
 /* Returns whether every live storage node has reported its disk space, which all planners need. */
 bool rebalance_plan_knows_sizes(const struct planner_facts *facts);

@@ -22,6 +22,8 @@
 /* The time for a change of size is this much, and a little more for each storage node. */
 #define RESIZE_US      40000000
 #define RESIZE_NODE_US 2000000
+/* From this size on, the system shard's group has no buckets. Each node has one shard here. */
+#define SYSTEM_GROUP_APART_SHARDS 64
 
 /* ---- Drawing ---- */
 
@@ -185,6 +187,16 @@ static const char *nodes_flaw(const struct elastic *elastic) {
     return spare_count < options_of(elastic)->replica_count ? NULL : "spares form no group";
 }
 
+/* Returns whether the shard may be left without buckets (E12). */
+static bool shard_is_spared(const struct elastic *elastic, uint16_t shard) {
+    const struct cluster_configuration *configuration =
+        sim_cluster_configuration(elastic->sim_cluster);
+    return shard == SHARD_SYSTEM ||
+           (configuration->shard_count >= SYSTEM_GROUP_APART_SHARDS &&
+            configuration_shard_find(configuration, shard)->group ==
+                configuration_shard_find(configuration, SHARD_SYSTEM)->group);
+}
+
 /* Checks ELASTIC-2. */
 static const char *shards_flaw(const struct elastic *elastic) {
     const struct bucket_checker *buckets = sim_cluster_buckets(elastic->sim_cluster);
@@ -192,7 +204,7 @@ static const char *shards_flaw(const struct elastic *elastic) {
     for (uint16_t shard = SHARD_SYSTEM; shard < SIM_SHARDS_MAX; shard++) {
         if (!buckets->shards[shard].is_configured) continue;
         const uint32_t count = bucket_set_count(&buckets->shards[shard].owned);
-        if (shard == SHARD_SYSTEM && count == 0) continue;
+        if (count == 0 && shard_is_spared(elastic, shard)) continue;
         least = MIN(least, count);
         most = MAX(most, count);
     }

@@ -8,7 +8,7 @@
  *   (ELASTIC-1) The cluster reaches each size at which the operator waits. All nodes that stay are
  *       then in groups, except for fewer than one group needs, and the others have exited.
  *   (ELASTIC-2) The shards then own nearly the same number of buckets. The system shard may own
- *       none.
+ *       none, and in a large cluster so may the other shards of its group.
  *   (ELASTIC-3) No node keeps a replica of a shard that has retired.
  *   (ELASTIC-4) Every seed creates a shard and retires one.
  *   (ELASTIC-5) When nodes die one after the other, all shards get their replicas back without a

@@ -152,6 +152,16 @@ Test(bucket_map, a_pause_ends_the_orders) {
     cr_assert_eq(world.sent_count[MESSAGE_MOVE_BUCKETS], 1);
 }
 
+Test(bucket_map, a_large_cluster_begins_without_buckets_in_the_group_of_the_system_shard) {
+    for (uint16_t count = 62; count <= 64; count += 2) {
+        meta_world_close(&world);
+        meta_world_open_wide(&world, count, 2, 2);
+        nodes_register();
+        cr_assert_neq(first_owner(), SHARD_SYSTEM);
+        cr_assert_eq(meta_world_shard(&world, first_owner())->group, count < 64 ? 1 : 2);
+    }
+}
+
 Test(bucket_map, only_a_report_with_news_makes_the_controller_review_many_nodes_at_once) {
     enum { REVIEW_US = 10000 };
     for (uint16_t i = 0; i < 16; i++)

@@ -375,7 +375,7 @@ Test(rebalance_plan, more_replicas_dissolve_groups) {
     cr_assert(groups_are_spread());
 }
 
-Test(rebalance_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_shard) {
+Test(rebalance_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_group) {
     world_open(2);
     host_join(0, 6, MEMORY_BYTES);
     for (uint8_t host = 1; host < NODES_MAX / 8; host++) host_join(host, 8, MEMORY_BYTES);
@@ -386,7 +386,7 @@ Test(rebalance_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_shard)
         uint32_t count = 0;
         for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++)
             count += world.map[bucket] == shard;
-        cr_assert(shard == SHARD_SYSTEM ? count == 0 : count == 4 || count == 5);
+        cr_assert(world.shards[shard - 1].group == 1 ? count == 0 : count == 4 || count == 5);
     }
     for (uint8_t host = 1; host < NODES_MAX / 8; host += 2)
         host_set_departure(host, DEPARTURE_LEAVING);
