@@ -613,8 +613,8 @@ static bool event_is_routine(const struct controller *controller, const struct e
 }
 
 /* Returns true if the step may end without checking the timeouts of all nodes. Doing that after
- * every node's heartbeat would be quadratic work in a large cluster, so a routine event that requires
- * no decision postpones the check by at most REVIEW_US (N6). */
+ * every node's heartbeat would be quadratic work in a large cluster, so a routine event that
+ * requires no decision postpones the check by at most REVIEW_US (N6). */
 static bool controller_defers_review(struct controller *controller, const struct event *event) {
     uint64_t review_us = MIN(controller->expected_us, controller->decider->reviewed_us + REVIEW_US);
     if (!event_is_routine(controller, event) || controller->member_count <= FEW_MEMBERS ||

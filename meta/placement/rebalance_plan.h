@@ -14,8 +14,8 @@
  *       disk space.
  *   (REBALANCE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
  *       disk space allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and
- *       its group the share of one member less. From SYSTEM_GROUP_APART_NODES on, that whole group gets none (N6). A shard either gives or takes buckets, so no
- *       bucket moves twice.
+ *       its group the share of one member less. From SYSTEM_GROUP_APART_NODES on, that whole group
+ *       gets none (N6). A shard either gives or takes buckets, so no bucket moves twice.
  *   (REBALANCE-PLAN-4) When a cluster with several groups is rebalanced, each group gets at
  *       least as many shards as members, so that every member can be a primary.
  *   (REBALANCE-PLAN-5) No new group is overcrowded (spread.h). An existing one gets a member of
