@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/cluster/census_client.h"
 #include "sim/cluster/sim_cluster.h"
 #include "sim/core/sim_loop.h"
-#include "sim/workload/census_client.h"
 
 #define TASK_US_MAX 20000000
 #define SETTLE_US   300000 /* The low watermarks of the load have been sent by then. */

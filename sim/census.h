@@ -7,7 +7,7 @@
  * A census runs parts of the form NAME:RATE:MILLISECONDS, one after the other. RATE is the number
  * of transactions that each SQL daemon tries to begin in a second. NAME is one of these:
  *
- *   - A transaction of sim/workload/census_client.c. It runs for half of the time to warm up, and
+ *   - A transaction of sim/cluster/census_client.c. It runs for half of the time to warm up, and
  *     is then counted for the whole time. With the rate 0, the cluster is idle.
  *   - An event, which happens beside updates of single rows and must end within the time.
  *     `add_column` and `add_index` change the table. `join` starts the storage nodes that a further

@@ -11,11 +11,11 @@
  *       of a real server, and would stop the virtual clock.
  */
 #include "cluster/cluster.h"
+#include "sim/cluster/census_client.h"
 #include "sim/cluster/sim_cluster_private.h"
 #include "sim/workload/applier_client.h"
 #include "sim/workload/atomicity_client.h"
 #include "sim/workload/cache_client.h"
-#include "sim/workload/census_client.h"
 #include "sim/workload/expiry_client.h"
 #include "sim/workload/join_client.h"
 #include "sim/workload/lookup_client.h"

@@ -1,5 +1,5 @@
 /* census_client.c: the statements of the census, and the pace at which a client runs them. */
-#include "sim/workload/census_client.h"
+#include "sim/cluster/census_client.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* sim/workload/census_client.h: clients that run sysbench's transactions and batches of keys at a
+/* sim/cluster/census_client.h: clients that run sysbench's transactions and batches of keys at a
  * given rate, for sim/census.h. The keys are uniform. An idle client sets no timer, so it adds
  * nothing to the counts. */
 #ifndef SIM_WORKLOAD_CENSUS_CLIENT_H
