@@ -35,6 +35,7 @@ foreach script : [
     'failures/replica_catch_up.py',
     'failures/simulator_sweep.sh',
     'hosts/binary_tarball.py',
+    'hosts/compared_servers.py',
     'hosts/container_image.py',
     'hosts/debian_package.py',
     'hosts/distant_zones.py',
