@@ -18,6 +18,7 @@ row_sources = files(
     'type/number_text.c',
     'table/partition.c',
     'table/partition_hash.c',
+    'program/batch.c',
     'program/broadcast_table.c',
     'program/builder.c',
     'program/collect.c',

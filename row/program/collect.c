@@ -168,6 +168,7 @@ static enum status sum_exact(struct program_run *run, struct accumulator *a,
     uint8_t scale = value->kind == VALUE_INT ? 0 : value->scale;
     if (is_small && (a->small == 0 || scale == a->scale)) {
         a->scale = scale;
+        a->small_head = value_head(value);
         int64_t sum;
         if (!__builtin_add_overflow(a->small, value->i, &sum)) {
             a->small = sum;
@@ -205,9 +206,8 @@ static enum status accumulate_bits(enum aggregate_function function, struct accu
     return value_arithmetic(ops[function], &so_far, &bits, NULL, &a->value);
 }
 
-/* Adds a non-NULL value to an aggregate. */
-static enum status accumulate(struct program_run *run, const struct program_aggregate *item,
-                              struct accumulator *a, const struct value *value) {
+enum status accumulator_add(struct program_run *run, const struct program_aggregate *item,
+                            struct accumulator *a, const struct value *value) {
     const struct column_type *type = program_type(run->program, item->type);
     switch ((enum aggregate_function)item->function) {
     case AGGREGATE_COUNT_ROWS:
@@ -313,7 +313,7 @@ enum status collect_accumulate(struct program_run *run, struct accumulator *accu
         struct value place;
         const struct value *value = program_operand_value(run, item->operand, &place);
         if (value->kind == VALUE_NULL) continue;
-        status = accumulate(run, item, &accumulators[i], value);
+        status = accumulator_add(run, item, &accumulators[i], value);
     }
     return status;
 }
@@ -325,13 +325,31 @@ static enum status collect_group(struct program_run *run, struct slice row) {
     return status == STATUS_OK ? collect_accumulate(run, group->accumulators) : status;
 }
 
+enum status program_collect_batch(struct program_run *run, const struct value *const *inputs,
+                                  uint64_t rows) {
+    const uint32_t key_count = run->program->group_count;
+    struct group *group = NULL;
+    enum status status = STATUS_OK;
+    for (; rows != 0 && status == STATUS_OK; rows &= rows - 1) {
+        const uint32_t row = rows_first(rows);
+        for (uint32_t i = 0; i < key_count; i++) run->output_values[i] = inputs[i][row];
+        if (key_count > 0 || group == NULL) status = group_of_row(run, &group);
+        if (status == STATUS_OK)
+            status = collect_accumulate_row(run, inputs, row, group->accumulators);
+    }
+    return status;
+}
+
 /* Computes the value of an aggregate in the type of its output column. */
 static enum status accumulator_result(struct program_run *run, const struct program_aggregate *item,
                                       struct accumulator *a, struct value *out) {
     const struct column_type *type = program_type(run->program, item->type);
     switch ((enum aggregate_function)item->function) {
     case AGGREGATE_COUNT_ROWS:
-    case AGGREGATE_COUNT: *out = value_of_uint(a->count); return STATUS_OK;
+    case AGGREGATE_COUNT:
+        *out = column_type_is_unsigned(type) ? value_of_uint(a->count)
+                                             : value_of_int((int64_t)a->count);
+        return STATUS_OK;
     case AGGREGATE_BIT_AND:
     case AGGREGATE_BIT_OR:
     case AGGREGATE_BIT_XOR: {
@@ -350,7 +368,7 @@ static enum status accumulator_result(struct program_run *run, const struct prog
         bool is_small = a->scale == type->scale && type->precision >= 18 && a->small > -limit &&
                         a->small < limit && a->exact.scale == 0 && decimal_is_zero(&a->exact);
         if (is_small) {
-            *out = (struct value){.kind = VALUE_DECIMAL, .scale = a->scale, .i = a->small};
+            value_put(out, value_head_of(VALUE_DECIMAL, a->scale), (uint64_t)a->small);
             return STATUS_OK;
         }
         struct decimal fitting;
@@ -369,16 +387,15 @@ static enum status accumulator_result(struct program_run *run, const struct prog
     UNREACHABLE();
 }
 
-enum status collect_encode(struct program_run *run, struct value *values_io,
-                           struct accumulator *accumulators, struct buffer *out) {
+enum status collect_results(struct program_run *run, struct value *values_io,
+                            struct accumulator *accumulators) {
     const struct program *program = run->program;
     for (uint32_t i = 0; i < program->aggregate_count; i++) {
         enum status status = accumulator_result(run, &program->aggregates[i], &accumulators[i],
                                                 &values_io[program->group_count + i]);
         if (status != STATUS_OK) return status;
     }
-    struct slice row;
-    return row_encode_yielding(program->output, values_io, run->work_budget.waiter, out, &row);
+    return STATUS_OK;
 }
 
 /* --- ordered rows --- */
@@ -526,8 +543,12 @@ static enum status keep_group(struct program_run *run, struct group *group) {
     struct buffer *row = &run->collected->scratch_row;
     for (uint32_t i = 0; i < run->program->group_count; i++) run->output_values[i] = group->keys[i];
     row->size = 0;
-    enum status status = collect_encode(run, run->output_values, group->accumulators, row);
-    if (status == STATUS_OK) keep_row(run, buffer_slice(row), UINT64_MAX);
+    struct slice encoded;
+    enum status status = collect_results(run, run->output_values, group->accumulators);
+    if (status == STATUS_OK)
+        status = row_encode_yielding(run->program->output, run->output_values,
+                                     run->work_budget.waiter, row, &encoded);
+    if (status == STATUS_OK) keep_row(run, encoded, UINT64_MAX);
     return status;
 }
 

@@ -3,6 +3,7 @@
 #ifndef ROW_PROGRAM_COLLECT_H
 #define ROW_PROGRAM_COLLECT_H
 
+#include "row/program/batch.h"
 #include "row/program/private.h"
 
 struct accumulator {
@@ -12,6 +13,7 @@ struct accumulator {
     /* SUM adds integers and small decimals of scale `scale` here, because 64-bit addition is fast.
      * sum_flush moves this part into `exact`. */
     int64_t small;
+    uint64_t small_head; /* the value_head of the last value that was added there, or 0 */
     uint8_t scale;
     double approximate;
     struct decimal exact;
@@ -28,9 +30,37 @@ MUST_USE enum status collect_evaluate(struct program_run *run, struct slice row)
 MUST_USE enum status collect_convert_keys(struct program_run *run);
 /* Adds the row of the last collect_evaluate to a group's aggregates. */
 MUST_USE enum status collect_accumulate(struct program_run *run, struct accumulator *accumulators);
-/* Appends the output row of a group. `values_io` has a place for each output column, and begins
- * with the group's keys. */
-MUST_USE enum status collect_encode(struct program_run *run, struct value *values_io,
-                                    struct accumulator *accumulators, struct buffer *out);
+/* Adds a non-NULL value to an aggregate. */
+MUST_USE enum status accumulator_add(struct program_run *run, const struct program_aggregate *item,
+                                     struct accumulator *a, const struct value *value);
+/* Adds one row of a batch to a group's aggregates. */
+MUST_USE static inline enum status collect_accumulate_row(struct program_run *run,
+                                                          const struct value *const *inputs,
+                                                          uint32_t row, struct accumulator *a) {
+    const struct program_aggregate *item = run->program->aggregates;
+    const struct accumulator *end = a + run->program->aggregate_count;
+    for (inputs += run->program->group_count; a < end; a++, item++, inputs++) {
+        int64_t sum;
+        if (item->function <= AGGREGATE_COUNT) {
+            a->count += item->function == AGGREGATE_COUNT_ROWS || !value_is_null(&(*inputs)[row]);
+            continue;
+        }
+        const struct value *value = &(*inputs)[row];
+        if (value_is_null(value)) continue;
+        if (value_head(value) == a->small_head &&
+            !__builtin_add_overflow(a->small, value->i, &sum)) {
+            a->small = sum;
+            a->count++;
+            continue;
+        }
+        const enum status status = accumulator_add(run, item, a, value);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+/* Computes a group's aggregates. `values_io` has a place for each output column, and begins with
+ * the group's keys. */
+MUST_USE enum status collect_results(struct program_run *run, struct value *values_io,
+                                     struct accumulator *accumulators);
 
 #endif

@@ -40,7 +40,7 @@ static struct ordered_groups *ordered_groups_of(struct program_run *run) {
 }
 
 /* Returns whether the keys in run->output_values are those of the open group. */
-static bool row_is_in_group(const struct program_run *run) {
+static inline bool row_is_in_group(const struct program_run *run) {
     const struct program *program = run->program;
     for (uint32_t i = 0; i < program->group_count; i++) {
         const struct value *a = &run->ordered_groups->keys[i].value, *b = &run->output_values[i];
@@ -57,28 +57,32 @@ static void group_begin(struct program_run *run) {
         accumulator_keep(&groups->keys[i], &run->output_values[i], run);
     for (uint32_t i = 0; i < run->program->aggregate_count; i++) {
         struct accumulator *a = &groups->accumulators[i];
-        *a = (struct accumulator){.value = a->value, .capacity = a->capacity};
+        a->count = 0;
+        a->small = 0;
+        a->approximate = 0;
+        a->exact = (struct decimal){0};
     }
     groups->has_first_row = groups->is_open;
     groups->is_open = true;
 }
 
-static enum status group_encode(struct program_run *run, struct slice *row_out) {
-    struct ordered_groups *groups = run->ordered_groups;
-    for (uint32_t i = 0; i < run->program->group_count; i++)
-        groups->values[i] = groups->keys[i].value;
-    groups->row.size = 0;
-    const enum status status =
-        collect_encode(run, groups->values, groups->accumulators, &groups->row);
-    *row_out = buffer_slice(&groups->row);
-    return status;
+/* Returns whether HAVING drops the group, which then need not be encoded. That is tried only for
+ * values that a row would store unchanged. */
+static bool finisher_rejects(struct program_run *run, struct program_run *finisher,
+                             struct value *values) {
+    for (uint32_t i = 0; i < run->program->output->column_count; i++)
+        if (!value_orders_by_int(&values[i], &values[i])) return false;
+    finisher->work_budget.spent = 0;
+    finisher->work_budget.limit = run->work_budget.limit;
+    const bool rejects = program_rejects_values(finisher, values);
+    run->work_budget.spent += finisher->work_budget.spent;
+    return rejects;
 }
 
 /* Returns whether the finisher has dropped the group, or has taken it as a candidate for its top-n.
  * Otherwise the group goes to the SQL daemon (ORDERED-GROUPS-2). */
 static bool finisher_takes(struct program_run *run, struct slice group) {
     struct program_run *finisher = run->finisher;
-    if (finisher == NULL) return false;
     bool accepts;
     finisher->work_budget = run->work_budget;
     const bool is_taken = program_accepts(finisher, group, &accepts) == STATUS_OK &&
@@ -88,24 +92,63 @@ static bool finisher_takes(struct program_run *run, struct slice group) {
     return is_taken;
 }
 
-enum status program_group_in_order(struct program_run *run, struct slice row,
-                                   struct group_change *change_out) {
+/* Sets *row_out to the row of the open group, unless `finisher`, which may be NULL, takes it. */
+static enum status group_end(struct program_run *run, struct program_run *finisher,
+                             struct slice *row_out) {
+    struct ordered_groups *groups = run->ordered_groups;
+    for (uint32_t i = 0; i < run->program->group_count; i++)
+        groups->values[i] = groups->keys[i].value;
+    enum status status = collect_results(run, groups->values, groups->accumulators);
+    if (status != STATUS_OK ||
+        (finisher != NULL && finisher_rejects(run, finisher, groups->values)))
+        return status;
+    groups->row.size = 0;
+    status = row_encode_yielding(run->program->output, groups->values, run->work_budget.waiter,
+                                 &groups->row, row_out);
+    if (status == STATUS_OK && finisher != NULL && finisher_takes(run, *row_out))
+        *row_out = SLICE_EMPTY;
+    return status;
+}
+
+/* Makes the group with the keys in run->output_values the open one. */
+static enum status group_enter(struct program_run *run, struct group_change *change_out) {
     CHECK(run->program->has_ordered_groups);
     struct ordered_groups *groups = ordered_groups_of(run);
+    *change_out = (struct group_change){.has_begun = !groups->is_open || !row_is_in_group(run)};
+    if (!change_out->has_begun) return STATUS_OK;
+    const bool is_finished = groups->has_first_row || PLANTED(FILTER_UNFINISHED);
+    enum status status = collect_convert_keys(run);
+    if (status == STATUS_OK && groups->is_open)
+        status = group_end(run, is_finished ? run->finisher : NULL, &change_out->ended);
+    if (status == STATUS_OK) group_begin(run);
+    return status;
+}
+
+enum status program_group_in_order(struct program_run *run, struct slice row,
+                                   struct group_change *change_out) {
     *change_out = (struct group_change){.has_begun = false};
     enum status status = collect_evaluate(run, row);
-    if (status != STATUS_OK) return status;
-    if (groups->is_open && row_is_in_group(run))
-        return collect_accumulate(run, groups->accumulators);
-    status = collect_convert_keys(run);
-    if (status == STATUS_OK && groups->is_open) status = group_encode(run, &change_out->ended);
-    if (status != STATUS_OK) return status;
-    const bool is_finished = groups->has_first_row || PLANTED(FILTER_UNFINISHED);
-    if (groups->is_open && is_finished && finisher_takes(run, change_out->ended))
-        change_out->ended = SLICE_EMPTY;
-    change_out->has_begun = true;
-    group_begin(run);
-    return collect_accumulate(run, groups->accumulators);
+    if (status == STATUS_OK) status = group_enter(run, change_out);
+    return status == STATUS_OK ? collect_accumulate(run, run->ordered_groups->accumulators)
+                               : status;
+}
+
+__attribute__((flatten)) enum status program_group_batch(struct program_run *run,
+                                                         const struct value *const *inputs,
+                                                         uint64_t *rows_io,
+                                                         struct group_change *change_out) {
+    const uint32_t key_count = run->program->group_count, first = rows_first(*rows_io);
+    for (uint32_t i = 0; i < key_count; i++) run->output_values[i] = inputs[i][first];
+    enum status status = group_enter(run, change_out);
+    for (; *rows_io != 0 && status == STATUS_OK; *rows_io &= *rows_io - 1) {
+        const uint32_t row = rows_first(*rows_io);
+        for (uint32_t i = 0; i < key_count; i++)
+            if (value_head(&inputs[i][row]) != value_head(&inputs[i][first]) ||
+                inputs[i][row].u != inputs[i][first].u)
+                return STATUS_OK;
+        status = collect_accumulate_row(run, inputs, row, run->ordered_groups->accumulators);
+    }
+    return status;
 }
 
 enum status program_cut_group(struct program_run *run, struct slice *group_out) {
@@ -113,7 +156,7 @@ enum status program_cut_group(struct program_run *run, struct slice *group_out) 
     *group_out = SLICE_EMPTY;
     if (!groups->is_open) return STATUS_OK;
     groups->is_open = false;
-    return group_encode(run, group_out);
+    return group_end(run, NULL, group_out);
 }
 
 struct program_run *program_top_groups(const struct program_run *run) {

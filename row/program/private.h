@@ -29,6 +29,33 @@ struct program_code {
 };
 static_assert(sizeof(struct program_code) == 12, "the struct is part of the wire format");
 
+static inline bool program_op_compares(uint8_t op) {
+    return op >= PROGRAM_EQ && op <= PROGRAM_NULL_SAFE_EQ;
+}
+/* Returns the results of an ordering for which a comparison is true. */
+static inline uint32_t program_orders_of(uint8_t op) {
+    enum { LESS = 1, EQUAL = 2, GREATER = 4 };
+    static const uint8_t orders[] = {
+        [PROGRAM_EQ] = EQUAL,
+        [PROGRAM_NE] = LESS | GREATER,
+        [PROGRAM_LT] = LESS,
+        [PROGRAM_LE] = LESS | EQUAL,
+        [PROGRAM_GT] = GREATER,
+        [PROGRAM_GE] = GREATER | EQUAL,
+        [PROGRAM_NULL_SAFE_EQ] = EQUAL,
+    };
+    return orders[op];
+}
+/* These two return whether the field is an operand with one value. */
+static inline bool program_code_has_b(const struct program_code *code) {
+    return (code->op >= PROGRAM_EQ && code->op <= PROGRAM_XOR) || code->op == PROGRAM_LIKE ||
+           code->op == PROGRAM_ARITHMETIC ||
+           (code->op >= PROGRAM_IN_BLOOM_FILTER && code->op <= PROGRAM_SUBSTRING);
+}
+static inline bool program_code_has_d(const struct program_code *code) {
+    return code->op == PROGRAM_SUBSTRING && code->d != OPERAND_NONE;
+}
+
 struct program_output_item { /* an output or a group key */
     uint16_t operand, type;
 };
@@ -82,7 +109,7 @@ struct program_run {
     struct work_budget work_budget;
     struct convert_options options;
     struct value *registers;
-    /* During SECTION_ASSIGN: the row's decoded values, which assignments modify. Otherwise NULL. */
+    /* The row's values if they are already decoded, or NULL. Assignments modify them. */
     struct value *row_values;
     struct value *output_values; /* one value for each output column */
     struct row_parts row;
@@ -100,6 +127,14 @@ struct program_run {
  * leaves the results in the registers. */
 MUST_USE enum status program_run_section(struct program_run *run, enum program_section section,
                                          struct slice row);
+struct program_operands {
+    const struct value *a, *b, *d; /* `b` and `d` are NULL if the instruction lacks them. */
+};
+/* Executes one instruction other than a jump. */
+MUST_USE enum status program_execute(struct program_run *run, const struct program_code *code,
+                                     const struct program_operands *operands, struct value *dst);
+/* Returns whether the filter certainly rejects a row that has these values. */
+bool program_rejects_values(struct program_run *run, struct value *values);
 const struct value *program_column_value(struct program_run *run, uint32_t column,
                                          struct value *place);
 /* Returns the value of an operand for the current row. A column may be decoded into *place. */

@@ -55,20 +55,6 @@ static struct value truth_of(int three_valued) {
     return three_valued < 0 ? value_null() : truth(three_valued);
 }
 
-static bool order_satisfies(uint8_t op, int order) {
-    enum { LESS = 1, EQUAL = 2, GREATER = 4 };
-    static const uint8_t orders[] = {
-        [PROGRAM_EQ] = EQUAL,
-        [PROGRAM_NE] = LESS | GREATER,
-        [PROGRAM_LT] = LESS,
-        [PROGRAM_LE] = LESS | EQUAL,
-        [PROGRAM_GT] = GREATER,
-        [PROGRAM_GE] = GREATER | EQUAL,
-        [PROGRAM_NULL_SAFE_EQ] = EQUAL,
-    };
-    return (orders[op] >> ((order >= 0) + (order > 0)) & 1) != 0;
-}
-
 static uint16_t known_collation(const struct program_code *code) {
     return code->c == COLLATION_NONE ? COLLATION_BINARY : code->c;
 }
@@ -104,18 +90,16 @@ static inline enum status order_of(struct program_run *run, const struct program
 }
 
 /* Executes a comparison and stores 1 for true, 0 for false or -1 for NULL in *truth_out. */
-static enum status compare(struct program_run *run, const struct program_code *code,
-                           int *truth_out) {
-    struct value a_place, b_place;
-    const struct value *a = program_operand_value(run, code->a, &a_place);
-    const struct value *b = program_operand_value(run, code->b, &b_place);
+static inline __attribute__((always_inline)) enum status
+compare(struct program_run *run, const struct program_code *code, const struct value *a,
+        const struct value *b, int *truth_out) {
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
         *truth_out = code->op == PROGRAM_NULL_SAFE_EQ ? a->kind == b->kind : -1;
         return STATUS_OK;
     }
     int order;
     enum status status = order_of(run, code, a, b, &order);
-    *truth_out = order_satisfies(code->op, order);
+    *truth_out = (int)(program_orders_of(code->op) >> ((order >= 0) + (order > 0)) & 1);
     return status;
 }
 
@@ -266,13 +250,11 @@ static struct slice part_by(uint8_t op, uint8_t charset, struct slice text, int6
     return part_from(charset, text, chars - MIN(MAX(b, INT64_C(0)), chars) + 1, count);
 }
 
-static struct value text_part(struct program_run *run, const struct program_code *code,
-                              struct slice text) {
-    struct value places[2];
+static struct value text_part(const struct program_code *code,
+                              const struct program_operands *operands, struct slice text) {
     int64_t b, count = INT64_MAX;
-    bool is_known = number_of(program_operand_value(run, code->b, &places[0]), &b) &&
-                    (code->d == OPERAND_NONE ||
-                     number_of(program_operand_value(run, code->d, &places[1]), &count));
+    bool is_known =
+        number_of(operands->b, &b) && (operands->d == NULL || number_of(operands->d, &count));
     if (!is_known) return value_null();
     uint16_t collation = known_collation(code);
     uint8_t charset = collation_charset(collation)->id;
@@ -301,9 +283,10 @@ static struct slice in_case(struct program_run *run, uint16_t collation, struct 
 }
 
 static struct value changed_text(struct program_run *run, const struct program_code *code,
-                                 const struct value *a) {
+                                 const struct program_operands *operands) {
+    const struct value *a = operands->a;
     if (a->kind != VALUE_STRING) return value_null();
-    if (code->op <= PROGRAM_SUBSTRING) return text_part(run, code, value_slice(a));
+    if (code->op <= PROGRAM_SUBSTRING) return text_part(code, operands, value_slice(a));
     uint16_t collation = known_collation(code);
     enum letter_case to = code->op == PROGRAM_UPPER ? LETTER_UPPER : LETTER_LOWER;
     return value_of_string(in_case(run, collation, value_slice(a), to), collation);
@@ -338,9 +321,8 @@ static bool jumps(uint8_t op, const struct value *a) {
 /* Returns the CPU cost of reading an instruction's string operand `a`, which is charged to the work
  * budget in advance (PROGRAM-RUN-1). It is 0 for instructions that do not read the bytes or that
  * charge as they read. */
-static uint64_t text_work(struct program_run *run, const struct program_code *code,
-                          const struct value *a) {
-    struct value place;
+static uint64_t text_work(const struct program_code *code, const struct value *a,
+                          const struct value *b) {
     int64_t chars;
     switch (code->op) {
     case PROGRAM_MOVE:
@@ -351,49 +333,47 @@ static uint64_t text_work(struct program_run *run, const struct program_code *co
     case PROGRAM_IN:
     case PROGRAM_LIKE: return 0;
     case PROGRAM_LEFT:
-        if (!number_of(program_operand_value(run, code->b, &place), &chars)) return 0;
+        if (b == NULL || !number_of(b, &chars)) return 0;
         return (uint64_t)MIN(MAX(chars, INT64_C(0)), (int64_t)a->size);
     default: return a->size;
     }
 }
 
 static inline enum status charge_operand(struct program_run *run, const struct program_code *code,
-                                         const struct value *operand) {
+                                         const struct value *operand, const struct value *b) {
     if (program_value_work(operand) == 0) return STATUS_OK;
-    return program_spend(run, text_work(run, code, operand));
+    return program_spend(run, text_work(code, operand, b));
 }
 
-/* Executes any instruction other than a comparison or a jump. */
-static enum status operate(struct program_run *run, const struct program_code *code) {
-    struct value a_place, b_place, *dst = &run->registers[code->dst];
-    const struct value *a = program_operand_value(run, code->a, &a_place), *b;
-    if (charge_operand(run, code, a) != STATUS_OK) return STATUS_BUSY;
+enum status program_execute(struct program_run *run, const struct program_code *code,
+                            const struct program_operands *operands, struct value *dst) {
+    const struct value *a = operands->a, *b = operands->b;
+    if (program_op_compares(code->op)) {
+        int is_true;
+        const enum status status = compare(run, code, a, b, &is_true);
+        *dst = truth_of(is_true);
+        return status;
+    }
+    if (charge_operand(run, code, a, b) != STATUS_OK) return STATUS_BUSY;
     switch ((enum program_op)code->op) {
     case PROGRAM_AND:
     case PROGRAM_OR:
     case PROGRAM_XOR:
-        b = program_operand_value(run, code->b, &b_place);
-        if (charge_operand(run, code, b) != STATUS_OK) return STATUS_BUSY;
+        if (charge_operand(run, code, b, NULL) != STATUS_OK) return STATUS_BUSY;
         *dst = logic(code->op, truth_in(a), truth_in(b));
         return STATUS_OK;
     case PROGRAM_ARITHMETIC:
-        b = program_operand_value(run, code->b, &b_place);
-        if (charge_operand(run, code, b) != STATUS_OK) return STATUS_BUSY;
+        if (charge_operand(run, code, b, NULL) != STATUS_OK) return STATUS_BUSY;
         return handle_arithmetic_status(
             run, value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
-    case PROGRAM_LIKE:
-        b = program_operand_value(run, code->b, &b_place);
-        return like(run, code, a, b, dst);
+    case PROGRAM_LIKE: return like(run, code, a, b, dst);
     case PROGRAM_IN: return in_list(run, code, a, dst);
-    case PROGRAM_IN_BLOOM_FILTER:
-        b = program_operand_value(run, code->b, &b_place);
-        *dst = in_bloom_filter(code, a, b);
-        return STATUS_OK;
+    case PROGRAM_IN_BLOOM_FILTER: *dst = in_bloom_filter(code, a, b); return STATUS_OK;
     case PROGRAM_LEFT:
     case PROGRAM_RIGHT:
     case PROGRAM_SUBSTRING:
     case PROGRAM_LOWER:
-    case PROGRAM_UPPER: *dst = changed_text(run, code, a); return STATUS_OK;
+    case PROGRAM_UPPER: *dst = changed_text(run, code, operands); return STATUS_OK;
     case PROGRAM_YEAR:
     case PROGRAM_QUARTER:
     case PROGRAM_MONTH:
@@ -434,7 +414,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
                                 struct slice row) {
     const struct program *program = run->program;
     struct program_section_range range = program->sections[section];
-    run->row = row_open(program->input, row.data);
+    if (run->row_values == NULL) run->row = row_open(program->input, row.data);
     work_budget_add(&run->work_budget, program->work_costs[section]);
     if (range.start == range.end) return STATUS_OK;
     memset(run->registers, 0, program->register_count * sizeof(struct value));
@@ -443,9 +423,11 @@ enum status program_run_section(struct program_run *run, enum program_section se
     for (const struct program_code *next = first + range.start;
          next < end && status == STATUS_OK;) {
         const struct program_code *code = next++;
-        if (code->op >= PROGRAM_EQ && code->op <= PROGRAM_NULL_SAFE_EQ) {
+        struct value places[3];
+        if (program_op_compares(code->op)) {
             int is_true;
-            status = compare(run, code, &is_true);
+            status = compare(run, code, program_operand_value(run, code->a, &places[0]),
+                             program_operand_value(run, code->b, &places[1]), &is_true);
             run->registers[code->dst] = truth_of(is_true);
             /* Most filters consist of comparisons that are each followed by this jump. Executing
              * the pair together saves a dispatch and a register load. */
@@ -454,12 +436,15 @@ enum status program_run_section(struct program_run *run, enum program_section se
         } else if (code->op == PROGRAM_JUMP) {
             next = first + code->d;
         } else if (code->op > PROGRAM_JUMP && code->op <= PROGRAM_JUMP_IF_NOT_NULL) {
-            struct value place;
-            const struct value *a = program_operand_value(run, code->a, &place);
-            status = charge_operand(run, code, a);
+            const struct value *a = program_operand_value(run, code->a, &places[0]);
+            status = charge_operand(run, code, a, NULL);
             if (status == STATUS_OK && jumps(code->op, a)) next = first + code->d;
         } else {
-            status = operate(run, code);
+            const struct program_operands operands = {
+                program_operand_value(run, code->a, &places[0]),
+                program_code_has_b(code) ? program_operand_value(run, code->b, &places[1]) : NULL,
+                program_code_has_d(code) ? program_operand_value(run, code->d, &places[2]) : NULL};
+            status = program_execute(run, code, &operands, &run->registers[code->dst]);
         }
     }
     return status;
@@ -546,6 +531,14 @@ enum status program_accepts(struct program_run *run, struct slice row, bool *acc
     status = program_spend(run, program_value_work(condition));
     if (status == STATUS_OK) *accepts_out = truth_in(condition) > 0;
     return status;
+}
+
+bool program_rejects_values(struct program_run *run, struct value *values) {
+    bool accepts;
+    run->row_values = values;
+    const enum status status = program_accepts(run, SLICE_EMPTY, &accepts);
+    run->row_values = NULL;
+    return status == STATUS_OK && !accepts;
 }
 
 /* Converts each output expression to the type of its output column. For example, 1 becomes 1.0 in a

@@ -259,8 +259,10 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
     last_read.row = MEMORY_NONE;
     last_out->index = cursor.index;
     do {
-        /* Read one entry more than fits, to tell SCAN_MORE from SCAN_END. */
-        ordered_run_read(&cursor, batch->row_capacity - batch->row_count + 1, &run);
+        /* Read one entry more than fits, to tell SCAN_MORE from SCAN_END. A long scan reads the
+         * whole leaf, so that the next batch's rows arrive while this one is processed. */
+        const uint32_t room = batch->row_capacity - batch->row_count;
+        ordered_run_read(&cursor, scan->is_long ? UINT32_MAX : room + 1, &run);
         for (uint32_t i = 0; i < run.count; i++) {
             if (i > 0) cursor.at += (uint32_t)run.step;
             if (batch_is_full(batch)) return SCAN_MORE;

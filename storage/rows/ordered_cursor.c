@@ -206,24 +206,19 @@ void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
         prefetch_allocation(index, neighbour, ORDERED_NODE_BYTES);
 }
 
-/* Returns the handle of the leaf for a point without reading that leaf, so that the caller can
- * prefetch it. */
-static uint32_t leaf_of(const struct ordered_index *index, const struct ordered_point *point) {
-    uint32_t at = index->root;
-    for (uint32_t level = index->level_count; level > 1; level--) {
-        const struct ordered_node *node = node_at(index, at);
-        at = ordered_node_child(node, ordered_node_search_child(index->memory, node, point));
-    }
-    return at;
-}
-
 void ordered_seek_many(const struct ordered_index *index, const struct ordered_point *points,
                        uint32_t count, struct ordered_cursor *cursors_out) {
-    for (uint32_t i = 0, last = MEMORY_NONE; i < count; last = cursors_out[i++].leaf) {
-        cursors_out[i] =
-            (struct ordered_cursor){.index = index, .leaf = leaf_of(index, &points[i])};
-        if (cursors_out[i].leaf != last)
-            prefetch_allocation(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
+    for (uint32_t i = 0; i < count; i++)
+        cursors_out[i] = (struct ordered_cursor){.index = index, .leaf = index->root};
+    /* All searches descend together, because the lowest two levels are seldom in the cache. */
+    for (uint32_t level = index->level_count; level > 1; level--) {
+        for (uint32_t i = 0, last = MEMORY_NONE; i < count; last = cursors_out[i++].leaf) {
+            const struct ordered_node *node = node_at(index, cursors_out[i].leaf);
+            cursors_out[i].leaf = ordered_node_child(
+                node, ordered_node_search_child(index->memory, node, &points[i]));
+            if (level <= 3 && cursors_out[i].leaf != last)
+                prefetch_allocation(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
+        }
     }
     for (uint32_t i = 0; i < count && index->root != MEMORY_NONE; i++) {
         struct ordered_cursor *cursor = &cursors_out[i];

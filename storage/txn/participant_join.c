@@ -15,8 +15,10 @@
 #include "storage/txn/participant_fill.h"
 
 /* A semi-join usually needs only its first candidate, so a search begins with a small batch. */
-#define SEARCH_ROWS_FIRST 2
-#define SEARCH_ROWS_MAX   32
+#define SEARCH_ROWS_FIRST        2
+#define SEARCH_ROWS_MAX          32
+#define PREFETCHED_KEY_BYTES_MAX 64
+static_assert(FRAGMENT_GROUP_KEYS <= FRAGMENT_SEEKS_MAX, "one call seeks a group of keys");
 
 /* One join's search for the rows with a key. */
 struct index_search {
@@ -28,6 +30,12 @@ struct index_search {
     uint32_t row_count, row_at;
     enum scan_result result; /* It tells what follows `rows`. */
     uint32_t writer;         /* The prepared transaction, after SCAN_MUST_WAIT. */
+    uint32_t seek_count;
+    /* The prefetched ranges, and where each begins in the index. */
+    struct buffer ranges;
+    struct reader ranges_left;
+    struct ordered_cursor *begins;
+    uint32_t passed_count;
 };
 
 struct participant_join {
@@ -39,6 +47,7 @@ struct participant_join {
     uint32_t *examined;                 /* For each join, the live rows that it has found. */
     const struct index_search *stopped; /* The search that has to wait, or NULL. */
     uint32_t entry_work;                /* What the work budget is charged for an index entry. */
+    uint32_t outer_count;
 };
 
 /* ---- searches ---- */
@@ -48,8 +57,18 @@ static bool join_spend(const struct participant_join *join, uint32_t entry_count
                              (uint64_t)MAX(entry_count, 1u) * join->entry_work);
 }
 
+/* Returns the start of the search's key in the index if it has been prefetched, or else NULL. */
+static const struct ordered_cursor *search_take_begin(struct index_search *search) {
+    struct pack_range range;
+    while (reader_left(&search->ranges_left) > 0 && unpack_range(&search->ranges_left, &range)) {
+        const struct ordered_cursor *begin = &search->begins[search->passed_count++];
+        if (slice_equal(range.lower, buffer_slice(&search->key))) return begin;
+    }
+    return NULL;
+}
+
 static enum status search_read_batch(struct participant_join *join, struct index_search *search,
-                                     uint32_t row_capacity) {
+                                     const struct ordered_cursor *begin, uint32_t row_capacity) {
     const struct fragment_scan scan = {.fragment = search->table->fragment,
                                        .index = search->ordinal,
                                        .direction = SCAN_FORWARD,
@@ -58,6 +77,7 @@ static enum status search_read_batch(struct participant_join *join, struct index
                                        .lower = buffer_slice(&search->key),
                                        .upper = buffer_slice(&search->key),
                                        .view = join->scan->view,
+                                       .begin = begin,
                                        .resume = search->resume};
     struct fragment_batch batch = {.rows = search->rows,
                                    .row_capacity = row_capacity,
@@ -88,23 +108,31 @@ static enum status search_read_point(struct participant_join *join, struct index
     return join_spend(join, 1) ? STATUS_OK : STATUS_BUSY;
 }
 
+static bool search_set_key(struct index_search *search, const struct value *keys, uint32_t count) {
+    const struct key_layout *parts = search->table->layout->parts[search->ordinal];
+    search->key.size = 0;
+    return key_of_values(parts, keys, count, &search->key) == STATUS_OK &&
+           search->key.size <= KEY_ENCODED_BYTES_MAX;
+}
+
+static bool search_is_point(const struct index_search *search, uint32_t key_count) {
+    return search->ordinal == 0 && key_count == search->table->layout->parts[0]->part_count &&
+           !fragment_has_cold_rows(search->table->fragment);
+}
+
 static enum status search_seek(struct pushed_join_reader *reader, uint32_t place,
                                const struct value *keys) {
     struct participant_join *join = CONTAINER_OF(reader, struct participant_join, reader);
     struct index_search *search = &join->searches[place];
-    const struct key_layout *parts = search->table->layout->parts[search->ordinal];
     const uint32_t key_count = join->joins.items[place].key_count;
-    search->key.size = 0;
     search->resume = SLICE_EMPTY;
-    if (key_of_values(parts, keys, key_count, &search->key) != STATUS_OK ||
-        search->key.size > KEY_ENCODED_BYTES_MAX)
-        return STATUS_BUSY;
-    const bool is_point = search->ordinal == 0 && key_count == parts->part_count &&
-                          !fragment_has_cold_rows(search->table->fragment);
-    if (is_point) return search_read_point(join, search);
+    search->seek_count++;
+    if (!search_set_key(search, keys, key_count)) return STATUS_BUSY;
+    if (search_is_point(search, key_count)) return search_read_point(join, search);
     const enum pushed_join_kind kind = join->joins.items[place].kind;
     const bool wants_one = kind == PUSHED_JOIN_SEMI || kind == PUSHED_JOIN_ANTI;
-    return search_read_batch(join, search, wants_one ? SEARCH_ROWS_FIRST : SEARCH_ROWS_MAX);
+    return search_read_batch(join, search, search_take_begin(search),
+                             wants_one ? SEARCH_ROWS_FIRST : SEARCH_ROWS_MAX);
 }
 
 /* Returns whether an inner row lacks a value that the join reads. */
@@ -137,9 +165,60 @@ static enum status search_next(struct pushed_join_reader *reader, uint32_t place
             join->stopped = search;
             return STATUS_BUSY;
         }
-        status = search_read_batch(join, search, SEARCH_ROWS_MAX);
+        status = search_read_batch(join, search, NULL, SEARCH_ROWS_MAX);
     }
     return status;
+}
+
+/* ---- group prefetching (Chen et al., ICDE 2004) ---- */
+
+/* Sets the key for a row of the batch. Returns false unless it consists of short outer values. */
+static bool search_set_outer_key(struct index_search *search, const struct pushed_join *pushed,
+                                 struct program_batch *batch, uint64_t rows) {
+    struct value keys[PUSHED_JOIN_KEY_COUNT_MAX];
+    for (uint32_t i = 0; i < pushed->key_count; i++) {
+        if (pushed->keys[i] < OPERAND_COLUMN) return false;
+        keys[i] = program_batch_values(batch, pushed->keys[i], rows)[rows_first(rows)];
+        if (value_is_null(&keys[i]) || keys[i].size > PREFETCHED_KEY_BYTES_MAX) return false;
+    }
+    return search_set_key(search, keys, pushed->key_count);
+}
+
+static void search_prefetch(struct index_search *search, const struct pushed_join *pushed,
+                            struct program_batch *batch, uint64_t rows) {
+    const struct fragment *fragment = search->table->fragment;
+    const bool is_point = search_is_point(search, pushed->key_count);
+    search->ranges.size = search->passed_count = 0;
+    for (struct ordered_cursor *begins = search->begins; rows != 0;) {
+        uint64_t hashes[FRAGMENT_GROUP_KEYS];
+        const size_t from = search->ranges.size;
+        uint32_t count = 0;
+        for (; rows != 0 && count < ARRAY_COUNT(hashes); rows &= rows - 1) {
+            if (!search_set_outer_key(search, pushed, batch, rows)) continue;
+            const struct slice key = buffer_slice(&search->key);
+            hashes[count++] = is_point ? fragment_key_of(key).hash : 0;
+            if (!is_point)
+                pack_range(&search->ranges, &(struct pack_range){RANGE_UPPER_PREFIX, key, key});
+        }
+        if (is_point) fragment_read_group_ahead(fragment, hashes, count);
+        if (is_point || count == 0) continue;
+        const struct slice ranges = buffer_slice(&search->ranges);
+        struct fragment_seeks seeks;
+        fragment_seek(fragment, search->ordinal, reader_of(slice_part(ranges, from, ranges.size)),
+                      &seeks);
+        for (uint32_t i = 0; i < count; i++) *begins++ = seeks.begins[i];
+    }
+    search->ranges_left = reader_of(buffer_slice(&search->ranges));
+}
+
+void participant_join_prefetch(struct participant_join *join, uint64_t rows) {
+    for (uint32_t i = 0; i < join->joins.count; i++) {
+        struct index_search *search = &join->searches[i];
+        /* It does not pay if earlier joins drop most of the outer rows. */
+        if (search->table != NULL && search->seek_count >= join->outer_count / 3 &&
+            !fragment_has_cold_rows(search->table->fragment))
+            search_prefetch(search, &join->joins.items[i], join->scan->batch, rows);
+    }
 }
 
 /* ---- requests ---- */
@@ -155,6 +234,8 @@ static enum status search_open(struct participant_join *join, uint32_t place) {
     if (status == STATUS_DAMAGED) request_explain_damage(run->shard, run->message, run->out);
     if (status != STATUS_OK) return status;
     *search = (struct index_search){.table = table, .key = buffer_of(run->out->arena)};
+    search->ranges = buffer_of(run->out->arena);
+    search->begins = arena_alloc(run->out->arena, PROGRAM_BATCH_ROWS * sizeof *search->begins);
     status = table_index_ordinal(table, index->schema_version, index->index_id, &search->ordinal);
     const struct fragment_schema *layout = table->layout;
     const struct key_layout *parts = layout->parts[search->ordinal];
@@ -220,6 +301,7 @@ enum scan_stop participant_join_collect(struct participant_join *join, struct sl
                                     : SCAN_STOP_NONE;
     if (*is_unjoined_out || stop != SCAN_STOP_NONE) return stop;
     join->stopped = NULL;
+    join->outer_count++;
     const enum status status = pushed_join_collect(join->run, row);
     *is_unjoined_out = status == STATUS_BUSY && join->stopped == NULL;
     if (join->stopped != NULL) return join_wait(join);

@@ -11,6 +11,8 @@ struct participant_join;
  * inner table has changed, and CORRUPT or INVALID for a malformed request. */
 MUST_USE enum status participant_join_open(struct position_scan *scan, uint32_t *examined_io,
                                            struct participant_join **out);
+/* Begins the searches for some rows of the scan's batch, so that their cache misses overlap. */
+void participant_join_prefetch(struct participant_join *join, uint64_t rows);
 /* Collects all joined rows of an outer row, or none. If the result is not SCAN_STOP_NONE, the scan
  * must stop before the row. Sets *is_unjoined_out if the SQL daemon must join the row. */
 enum scan_stop participant_join_collect(struct participant_join *join, struct slice key,

@@ -25,6 +25,7 @@
  */
 #include "base/hash.h"
 #include "base/planted.h"
+#include "base/work_budget.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
 #include "storage/txn/branch.h"
@@ -227,16 +228,21 @@ static void read_close_group(struct read_answer *answer, struct slice group) {
     answer->row_count++;
 }
 
-/* Adds a row to its group in index order (PARTICIPANT-READ-9). */
-static enum status read_group(struct position_scan *scan, struct slice key, struct slice row) {
+static void read_change_group(struct position_scan *scan, struct slice key, struct slice row,
+                              const struct group_change *change) {
     struct read_answer *answer = scan->context;
-    struct group_change change;
-    const enum status status = program_group_in_order(scan->program_run, row, &change);
-    if (status != STATUS_OK || !change.has_begun) return status;
-    read_close_group(answer, change.ended);
+    if (!change->has_begun) return;
+    read_close_group(answer, change->ended);
     answer->group_at = read_open_row(scan, key, row);
     answer->has_open_group = true;
-    return STATUS_OK;
+}
+
+/* Adds a row to its group in index order (PARTICIPANT-READ-9). */
+static enum status read_group(struct position_scan *scan, struct slice key, struct slice row) {
+    struct group_change change;
+    const enum status status = program_group_in_order(scan->program_run, row, &change);
+    if (status == STATUS_OK) read_change_group(scan, key, row, &change);
+    return status;
 }
 
 static enum status read_cut_group(struct position_scan *scan) {
@@ -317,6 +323,30 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     if (status == STATUS_BUSY) return read_put_stub(scan, key, row);
     scan->status = status;
     return SCAN_STOP_FAILED;
+}
+
+/* Aggregates the rows of a batch, or prefetches the inner rows of their joins. */
+static enum status read_accept_batch(struct position_scan *scan, const struct fragment_row *rows,
+                                     uint64_t *set_io) {
+    struct read_answer *answer = scan->context;
+    if (answer->join != NULL) participant_join_prefetch(answer->join, *set_io);
+    if (answer->join != NULL || !program_has_groups(scan->program) || read_is_full(scan, 0))
+        return STATUS_OK;
+    const struct value *const *inputs = program_batch_evaluate(scan->batch, *set_io);
+    if (inputs == NULL) return STATUS_OK;
+    enum status status = STATUS_OK;
+    if (!answer->is_ordered) {
+        status = program_collect_batch(scan->program_run, inputs, *set_io);
+        *set_io = 0;
+    }
+    while (*set_io != 0 && status == STATUS_OK && !read_is_full(scan, 0) &&
+           scan->work_budget->spent < scan->work_max) {
+        const struct fragment_row *first = &rows[rows_first(*set_io)];
+        struct group_change change;
+        status = program_group_batch(scan->program_run, inputs, set_io, &change);
+        if (status == STATUS_OK) read_change_group(scan, first->key, first->row, &change);
+    }
+    return status;
 }
 
 /* Accepts the outer row of a request with joins. An unjoined row is returned as a stub. */
@@ -539,9 +569,22 @@ static enum status read_open_joins(struct position_scan *scan, struct read_answe
     return participant_join_open(scan, answer->join_examined, &answer->join);
 }
 
+/* Lets the program run on batches of rows, if nothing else decides about each row. */
+static void read_open_batches(struct position_scan *scan, const struct read_answer *answer) {
+    if (!(scan->has_filter || answer->is_collected) || scan->lock_mode != LOCK_NONE ||
+        scan->only_counts || scan->row_limit != 0 || (scan->flags & READ_ONE_OF_EACH) != 0 ||
+        scan->is_inverted || scan->expiry.kind != EXPIRY_ALL_ROWS ||
+        scan->table->layout->is_index_table)
+        return;
+    scan->accept_batch = read_accept_batch;
+    scan->combines_ranges =
+        answer->join != NULL && !scan->has_cold_rows && scan->run->scope == NULL;
+}
+
 /* Runs the scan for one step, and replies unless the request waits or yields. */
 static struct run_end read_scan(struct position_scan *scan, struct long_read *long_read) {
     struct read_answer *rows = scan->context;
+    read_open_batches(scan, rows);
     enum scan_stop stop = position_scan_run(scan);
     /* The rows of earlier steps count as progress, so the request does not start again. */
     if (long_read_has_progress(long_read)) {

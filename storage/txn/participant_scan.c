@@ -30,7 +30,10 @@
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/participant_fill.h"
 
-#define SCAN_BATCH_ROWS 64
+#define SCAN_BATCH_ROWS PROGRAM_BATCH_ROWS
+/* The program runs row by row for a smaller batch, and until the scan has met this many rows. */
+#define VECTOR_ROWS_MIN     6
+#define VECTOR_EXAMINED_MIN 32
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
@@ -586,8 +589,55 @@ static enum scan_stop scan_candidate(struct position_scan *scan, const struct fr
     return stop;
 }
 
+/* The result of filtering the rows of a batch together. */
+struct selection {
+    bool is_known;
+    uint64_t rows; /* those that have passed, and that `accept` has yet to get */
+};
+
+static enum scan_stop scan_select(struct position_scan *scan, const struct fragment_row *rows,
+                                  uint32_t count, struct selection *out) {
+    *out = (struct selection){.is_known = false};
+    if (scan->accept_batch == NULL || count < VECTOR_ROWS_MIN ||
+        scan->examined + count < VECTOR_EXAMINED_MIN || scan_is_over_work_budget(scan))
+        return SCAN_STOP_NONE;
+    if (scan->batch == NULL) scan->batch = program_batch_open(scan->program_run, scan->work_max);
+    const uint8_t *bytes[SCAN_BATCH_ROWS];
+    for (uint32_t i = 0; i < count; i++) bytes[i] = rows[i].row.data;
+    out->is_known = program_batch_filter(scan->batch, bytes, count, &out->rows);
+    if (!out->is_known || out->rows == 0) return SCAN_STOP_NONE;
+    const uint64_t passed = out->rows;
+    const enum status status = scan->accept_batch(scan, rows, &out->rows);
+    scan->accepted += (uint32_t)__builtin_popcountll(passed & ~out->rows);
+    return status == STATUS_OK ? SCAN_STOP_NONE : scan_fail(scan, status);
+}
+
+static enum scan_stop scan_selected_rows(struct position_scan *scan,
+                                         const struct fragment_batch *batch, uint64_t rows) {
+    scan->is_unfiltered = false;
+    for (; rows != 0 && rows_first(rows) < batch->row_count; rows &= rows - 1) {
+        const uint32_t at = rows_first(rows);
+        const struct fragment_row *row = &batch->rows[at];
+        scan->has_progress |= at > 0;
+        const enum scan_stop stop = scan_is_over_work_budget(scan)
+                                        ? SCAN_STOP_FULL
+                                        : scan->accept(scan, row->key, row->row);
+        if (stop != SCAN_STOP_NONE) {
+            if (at > 0) scan_pass(scan, row - 1);
+            scan->examined += at;
+            return stop;
+        }
+        scan->accepted++;
+    }
+    scan->examined += batch->row_count;
+    scan->has_progress |= batch->row_count > 0;
+    return SCAN_STOP_NONE;
+}
+
 static enum scan_stop scan_batch_rows(struct position_scan *scan,
-                                      const struct fragment_batch *batch) {
+                                      const struct fragment_batch *batch,
+                                      struct selection selection) {
+    if (selection.is_known) return scan_selected_rows(scan, batch, selection.rows);
     for (uint32_t i = 0; i < batch->row_count; i++) {
         const struct fragment_row *row = &batch->rows[i];
         bool kept, is_locking = scan->lock_mode != LOCK_NONE;
@@ -666,8 +716,11 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
         position_scan_may_repeat(scan))
         return position_scan_miss(scan, STATUS_NOT_CACHED);
     if (scan->run->scope != NULL) scope_filter_batch(scan->run, scan->table, &batch);
-    enum scan_stop stop =
-        scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);
+    struct selection selection;
+    enum scan_stop stop = scan_select(scan, rows, batch.row_count, &selection);
+    if (stop != SCAN_STOP_NONE) return stop;
+    stop = scan->only_counts ? scan_count_rows(scan, &batch)
+                             : scan_batch_rows(scan, &batch, selection);
     if (stop != SCAN_STOP_NONE) return stop;
     *done_out = result == SCAN_END || scan->has_enough;
     scan->entry.size = 0;
@@ -766,6 +819,42 @@ static const struct ordered_cursor *scan_next_begin(const struct position_scan *
     return ahead->taken < ahead->seeks.count ? &ahead->seeks.begins[ahead->taken++] : NULL;
 }
 
+/* Scans as many of the next ranges as fit into one batch, so that the searches of their joins
+ * overlap. It stops before the first range that has to wait or is too long. */
+static enum scan_stop scan_short_ranges(struct position_scan *scan, struct ranges_ahead *ahead) {
+    struct fragment_row rows[SCAN_BATCH_ROWS];
+    uint32_t ends[SCAN_BATCH_ROWS], range_count = 0, count = 0;
+    uint32_t *left = &scan->run->shard->participants->work_left;
+    while (range_count < SCAN_BATCH_ROWS && count < SCAN_BATCH_ROWS / 2 && *left > 0) {
+        const struct ordered_cursor *begin = scan_next_begin(scan, ahead);
+        struct reader reader = scan->reader;
+        struct pack_range range;
+        if (begin == NULL || !unpack_range(&reader, &range)) break;
+        struct fragment_scan fragment_scan = fragment_scan_of(scan, &range);
+        fragment_scan.begin = begin;
+        struct fragment_batch batch = {.rows = rows + count,
+                                       .row_capacity = SCAN_BATCH_ROWS - count,
+                                       .examine_max = *left,
+                                       .arena = scan->run->out->arena};
+        const enum scan_result result = fragment_scan_next(&fragment_scan, &batch);
+        *left -= MIN(*left, batch.examined + batch.chain_work);
+        if (result != SCAN_END) {
+            ahead->taken--;
+            break;
+        }
+        ends[range_count++] = count += batch.row_count;
+        scan->reader = reader;
+    }
+    struct selection all;
+    enum scan_stop stop = scan_select(scan, rows, count, &all);
+    for (uint32_t i = 0, first = 0; i < range_count && stop == SCAN_STOP_NONE; first = ends[i++]) {
+        const struct fragment_batch batch = {.rows = rows + first, .row_count = ends[i] - first};
+        stop = scan_batch_rows(scan, &batch, (struct selection){all.is_known, all.rows >> first});
+        scan->position += stop == SCAN_STOP_NONE;
+    }
+    return stop;
+}
+
 static enum scan_stop scan_ranges(struct position_scan *scan) {
     CHECK(scan->table->fragment != NULL);
     struct pack_range *range = &scan->visited;
@@ -786,8 +875,11 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         }
         if (stop != SCAN_STOP_NONE) return stop;
         scan->position++;
+        const bool is_short = scan->range_length < SCAN_BATCH_ROWS / 2;
         scan->entry.size = scan->range_length = 0;
         scan->has_progress = true;
+        if (scan->combines_ranges && is_short && !has_end) stop = scan_short_ranges(scan, &ahead);
+        if (stop != SCAN_STOP_NONE) return stop;
     }
     if (scan->reader.failed) return scan_fail(scan, STATUS_CORRUPT);
     return SCAN_STOP_END;

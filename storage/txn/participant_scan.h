@@ -11,6 +11,7 @@
 #ifndef STORAGE_TXN_PARTICIPANT_SCAN_H
 #define STORAGE_TXN_PARTICIPANT_SCAN_H
 
+#include "row/program/batch.h"
 #include "row/table/expiry.h"
 #include "storage/txn/participant_cache.h"
 #include "wire/pack.h"
@@ -90,6 +91,12 @@ struct position_scan {
      * it. It is also called, with `is_unfiltered` set, for a row that the filter cannot
      * evaluate. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
+    /* If this is set, it first gets all rows of `batch` that pass the filter. It may accept the
+     * first of them or all, and removes those from the set. */
+    enum status (*accept_batch)(struct position_scan *scan, const struct fragment_row *rows,
+                                uint64_t *set_io);
+    struct program_batch *batch; /* NULL until this step has met enough rows */
+    bool combines_ranges; /* A batch may span several ranges, if accept_batch accepts no row. */
     void *context;
 
     uint32_t position; /* the number of the current key or range */

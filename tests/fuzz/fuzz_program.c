@@ -2,6 +2,7 @@
  * must not crash, loop forever or produce malformed rows. An input is a program, or else a u16
  * size, a program of that size, and its joins. */
 #include "base/work_budget.h"
+#include "row/program/batch.h"
 #include "row/program/pushed_join.h"
 #include "tests/unit/base/chunks.h"
 
@@ -100,12 +101,20 @@ static void run(const struct program *program, struct slice joins, const struct 
     struct slice row;
     if (program_start(program, params, PARAM_COUNT, arena, &run) != STATUS_OK) return;
     if (program_has_ordered_groups(program)) run_in_order(program, run, arena);
+    const uint8_t *rows[ROW_COUNT];
+    for (int64_t i = 0; i < ROW_COUNT; i++)
+        rows[i] = make_row(layout, i, &(struct buffer){.arena = arena}).data;
+    struct program_batch *batch = program_batch_open(run, STEP_WORK_MAX);
+    uint64_t passed;
+    const bool is_known = program_batch_filter(batch, rows, ROW_COUNT, &passed);
+    if (is_known) program_batch_evaluate(batch, passed);
     for (int64_t i = 0; i < ROW_COUNT; i++) {
         struct buffer in = buffer_of(arena), out = buffer_of(arena);
         struct slice input = make_row(layout, i, &in), output;
         struct assign_result result;
         bool accepted;
         enum status status = program_accepts(run, input, &accepted);
+        CHECK(!is_known || (status == STATUS_OK && accepted == ((passed & BIT(i)) != 0)));
         if (!program_has_groups(program) &&
             program_output(run, input, &out, &output) == STATUS_OK) {
             CHECK(row_verify(program_output_layout(program), output) == STATUS_OK);
