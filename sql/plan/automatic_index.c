@@ -19,6 +19,8 @@
  *   (AUTOMATIC-INDEX-3) Each key must have few rows, or fewer rows than there are keys. Otherwise a
  *       scan that needs only the first or last matching row finds it sooner than the hash join has
  *       returned them all.
+ *   (AUTOMATIC-INDEX-4) A tiny table is hashed even if it has a unique index, if the subquery joins
+ *       it. Such keys cannot be fetched in advance, so each run would wait for a request.
  */
 #include "cluster/statistics.h"
 #include "sql/plan/cost.h"
@@ -26,6 +28,7 @@
 
 #define COST_FETCHED  16.0 /* fetching and hashing a row, relative to filtering it in a shard */
 #define ROWS_OF_A_KEY 10.0 /* assumed rows per key where there are no statistics */
+#define TINY_RUNS_MIN 16
 
 /* Returns whether the scan runs repeatedly and its rows may be kept between the runs
  * (AUTOMATIC-INDEX-1). */
@@ -85,11 +88,20 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
     return are_few ? rows / values : 0;
 }
 
+bool join_keeps_tiny_table(struct planner *planner, const struct scan_goal *all,
+                           const struct access_path *path) {
+    return is_eligible(planner, all) && planner->gathering->runs >= TINY_RUNS_MIN &&
+           path->kind == ACCESS_POINT && access_is_batched(path) &&
+           !plan_may_lock(planner, all->table) && path->table->definition->partitioning == NULL &&
+           rows_of(plan_statistics(planner, path->table)) <= COST_REQUEST;
+}
+
 /* Returns whether building the hash table costs less than scanning in every run
  * (AUTOMATIC-INDEX-2). */
 static bool pays(struct planner *planner, const struct scan_goal *all, double found) {
     if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
+    if (planner->gathering->rows == NULL && join_keeps_tiny_table(planner, all, path)) return true;
     bool is_by_outer = slots_intersect(planner, path->slots, all->known);
     bool is_narrow =
         path->kind == ACCESS_POINT || path->match != NULL ||

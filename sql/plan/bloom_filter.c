@@ -24,31 +24,36 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table);
+/* Each batch of a lookup join sends the filter again, so it must be small. */
+#define LOOKUP_KEYS_MAX 4096
+
+static const struct plan_node *scan_below(const struct plan_node *node,
+                                          const struct bound_table *table);
 
 /* Searches the inner side of an inner join for the scan of `table`. The join lies below the hash
  * join that supplies the Bloom filter, so its inner side is read only after that filter has been
  * built. */
-static struct plan_scan *scan_of_inner(const struct plan_node *node,
-                                       const struct bound_table *table) {
+static const struct plan_node *scan_of_inner(const struct plan_node *node,
+                                             const struct bound_table *table) {
+    if (node->kind == PLAN_LOOKUP)
+        return node->join->kind == JOIN_INNER && node->inner->scan->bound == table ? node : NULL;
     bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
     bool is_read_anew = is_kept && !plan_is_automatic_index(node);
     return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
 }
 
-/* Returns the scan of `table` below `node`. Returns NULL if there is none, or if an operator in
- * between counts, sorts or limits rows, so that a Bloom filter must not drop any
- * (PLAN-BLOOM-FILTER-1). */
-static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table) {
+/* Returns the scan or lookup join that reads `table`. Returns NULL if there is none, or if an
+ * operator in between counts, sorts or limits rows (PLAN-BLOOM-FILTER-1). */
+static const struct plan_node *scan_below(const struct plan_node *node,
+                                          const struct bound_table *table) {
     while (node != NULL) {
         switch (node->kind) {
-        case PLAN_SCAN:
-            return node->scan->bound == table && !node->scan->is_gathered ? node->scan : NULL;
+        case PLAN_SCAN: return node->scan->bound == table && !node->scan->is_gathered ? node : NULL;
         case PLAN_LOOKUP:
         case PLAN_HASH:
         case PLAN_LOOP:
         case PLAN_LATERAL: {
-            struct plan_scan *scan = scan_of_inner(node, table);
+            const struct plan_node *scan = scan_of_inner(node, table);
             if (scan != NULL) return scan;
             break;
         }
@@ -73,11 +78,16 @@ static double values_of(struct planner *planner, const struct expr *column) {
  * joined columns, the values of the one with fewer are assumed to occur in the other. A unique
  * inner column is a parent's key, and a condition on the parent drops a like share of its
  * children. */
-static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
+static bool pays(struct planner *planner, const struct plan_node *reader, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
-    if (scan->path->rows <= ASSUMED_TABLE_ROWS || keys > BLOOM_FILTER_KEYS_MAX) return false;
-    if (keys > BLOOM_FILTER_BYTES_SMALL && keys > scan->path->rows) return false;
+    const bool is_lookup = reader->kind == PLAN_LOOKUP;
+    const double rows = is_lookup ? reader->rows : reader->scan->path->rows;
+    if (rows <= ASSUMED_TABLE_ROWS || keys > BLOOM_FILTER_KEYS_MAX) return false;
+    if (keys > BLOOM_FILTER_BYTES_SMALL && keys > rows) return false;
+    if (is_lookup && (keys > LOOKUP_KEYS_MAX || plan_may_lock(planner, outer->table) ||
+                      !access_is_batched(reader->inner->scan->path)))
+        return false;
     double values = values_of(planner, outer);
     if (is_column && column_is_unique(inner->table->base, inner->column))
         values = values_of(planner, inner);
@@ -116,7 +126,7 @@ static struct expr *slot_for_bloom_filter(struct planner *planner,
     return slot;
 }
 
-static void bloom_filter_push(struct planner *planner, struct plan_scan *scan,
+static void bloom_filter_push(struct planner *planner, struct plan_scan *scan, uint32_t column,
                               struct plan_join *join, uint32_t key) {
     struct expr *slot = slot_for_bloom_filter(planner, scan->bound);
     if (slot == NULL) return;
@@ -127,13 +137,33 @@ static void bloom_filter_push(struct planner *planner, struct plan_scan *scan,
         memcpy(scan->bloom_filters, before.bloom_filters,
                before.bloom_filter_count * sizeof *scan->bloom_filters);
     scan->bloom_filters[scan->bloom_filter_count++] =
-        (struct plan_bloom_filter){join->outer_keys[key]->column, join->key_collations[key], slot};
+        (struct plan_bloom_filter){column, join->key_collations[key], slot};
     if (plan_scan_push(planner, scan, NULL) != STATUS_OK) {
         *scan = before;
         return;
     }
     join->bloom_filter_slots[key] = slot->slot;
     rule_fired(planner, RULE_JOIN_BLOOM_FILTERS);
+}
+
+/* If `key` is an integer column that an IN subquery returns, this moves *node_io down to the
+ * subquery's rows and returns that column. Otherwise it returns `key`. */
+static const struct expr *key_in_subquery(const struct planner *planner, const struct expr *key,
+                                          const struct plan_node **node_io) {
+    const struct plan_node *project = (*node_io)->input;
+    if ((*node_io)->kind != PLAN_DISTINCT || project->kind != PLAN_PROJECT ||
+        key->kind != EXPR_SLOT || !planner->input->bound->is_deterministic ||
+        planner->input->bound->has_routine)
+        return key;
+    for (uint32_t i = 0; i < project->project.count; i++) {
+        const struct expr *item = project->project.items[i].expr;
+        if (project->project.items[i].slot != key->slot || item->kind != EXPR_COLUMN ||
+            !column_kind_is_integer(item->type.kind) || plan_may_lock(planner, item->table))
+            continue;
+        *node_io = project->input;
+        return item;
+    }
+    return key;
 }
 
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
@@ -143,11 +173,14 @@ void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
     if (!is_eligible) return;
     join->bloom_filter_slots = arena_array(planner->arena, uint32_t, join->key_count);
     for (uint32_t i = 0; i < join->key_count; i++) {
-        const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];
+        const struct plan_node *reader = node->input;
+        const struct expr *outer = key_in_subquery(planner, join->outer_keys[i], &reader);
+        const struct expr *inner = join->inner_keys[i];
         join->bloom_filter_slots[i] = UINT32_MAX;
         if (!is_hashable(outer, inner) || join->is_null_safe[i]) continue;
-        struct plan_scan *scan = scan_below(node->input, outer->table);
-        if (scan != NULL && pays(planner, scan, outer, inner, node->inner->rows))
-            bloom_filter_push(planner, scan, join, i);
+        reader = scan_below(reader, outer->table);
+        if (reader == NULL || !pays(planner, reader, outer, inner, node->inner->rows)) continue;
+        struct plan_scan *scan = reader->kind == PLAN_LOOKUP ? reader->inner->scan : reader->scan;
+        if (scan->loose == NULL) bloom_filter_push(planner, scan, outer->column, join, i);
     }
 }

@@ -139,8 +139,11 @@ double distinct_values(const struct table *table, const struct table_statistics 
     }
     if (statistics == NULL || table_column_is_unkeyed_virtual(definition, column))
         return MAX(1.0, rows / 10);
-    most = fmin(most, cardinality_span(table, statistics, column));
-    return fmin(most, distinct_in_sample(table, statistics, column, rows));
+    const double span = cardinality_span(table, statistics, column);
+    const double sampled = distinct_in_sample(table, statistics, column, rows);
+    /* So high an estimate rests on one or two repeated values, which may well be chance. */
+    const bool is_weak = sampled > SAMPLE_ROWS_ALL * SAMPLE_ROWS_ALL / 5.0;
+    return fmin(most, is_weak && span < fmin(rows, 10 * sampled) ? span : fmin(span, sampled));
 }
 
 bool distinct_is_unknown(const struct table *table, const struct table_statistics *statistics,

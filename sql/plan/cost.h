@@ -20,13 +20,15 @@
 #define COST_PAIR   0.3  /* comparing two rows in a nested loop */
 #define COST_LOCKED 10.0 /* locking a row that may not be needed, which blocks others */
 /* These are the costs of a join that runs in the shards, where no row is sent. */
-#define COST_SHARD_ROW         0.5 /* scanning a row in the order of the primary key */
-#define COST_SHARD_INDEXED_ROW 1.0 /* reading a row through another index */
-#define COST_SHARD_SEARCH      1.5 /* finding a key in one shard */
-#define COST_SHARD_PROBE       0.3 /* probing a broadcast table with one row */
-#define COST_SHARD_MATCH       0.6 /* testing a row that a search or a probe has found */
-#define COST_BROADCAST_ROW     1.0 /* encoding a row and sending it to all shards */
-#define SHARDS_ASSUMED         8   /* A plan outlasts changes of the number of shards. */
+#define COST_SHARD_ROW         0.5  /* scanning a row in the order of the primary key */
+#define COST_SHARD_INDEXED_ROW 1.0  /* reading a row through another index */
+#define COST_SHARD_SEARCH      1.5  /* finding a key in one shard */
+#define COST_SHARD_PROBE       0.3  /* probing a broadcast table with one row */
+#define COST_SHARD_MATCH       0.6  /* testing a row that a search or a probe has found */
+#define COST_SHARD_RANGE       4.0  /* finding the start of a range, which needs the B+ tree */
+#define COST_SHARD_GROUP       2.0  /* creating a partial group and sending it */
+#define COST_BROADCAST_BYTE    0.12 /* encoding a byte and sending it to all shards */
+#define SHARDS_ASSUMED         8    /* A plan outlasts changes of the number of shards. */
 /* These are added for data that is not in memory. */
 #define COST_COLD_ENTRY 0.5  /* scanning an entry of a secondary index */
 #define COST_COLD_ROW   1.0  /* scanning a row */

@@ -549,7 +549,7 @@ static enum status join_relation(struct joining *joining, const struct join_rela
                                  const struct join_step *step) {
     struct join_relation lateral = *relation;
     lateral.reads_outer_row = true;
-    if (step->is_index_merge) relation = &lateral;
+    if (step->is_lateral) relation = &lateral;
     if (relation->on != NULL) return join_outer(joining, relation, step);
     if (step->is_lookup) return join_by_lookup(joining, relation, joining->where);
     if (joining->node != NULL) return join_read(joining, relation, joining->where);

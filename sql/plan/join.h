@@ -46,7 +46,7 @@ struct join_step {
     /* For a bushy tree, the number of steps, starting with this one, that are first joined with
      * each other and then form one inner side. It is 0 if the step joins a single relation. */
     uint8_t inner_count;
-    bool is_index_merge; /* The table is read by an index merge for each outer row. */
+    bool is_lateral; /* Each outer row reads the table, by an index merge or an automatic index. */
 };
 /* Chooses the join order and writes one step for each relation to `steps_out`. Sets
  * where->has_leader if the first table was chosen because its first rows are enough to fill the
@@ -205,6 +205,9 @@ struct access_path *join_access_path(struct planner *planner, const struct condi
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
                            const struct join_relations *relations);
 
+/* Returns whether an automatic index should replace the path's lookups (AUTOMATIC-INDEX-4). */
+bool join_keeps_tiny_table(struct planner *planner, const struct scan_goal *all,
+                           const struct access_path *path);
 /* Returns whether a locked table is best read by an index merge whose keys come from the slots
  * `outer`. The merge then runs for each outer row (plan/index_merge.c). */
 bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,

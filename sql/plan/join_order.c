@@ -97,6 +97,7 @@ struct found_lookup {
     bool is_possible;
     bool is_constant; /* an index can be used, but its keys need no outer row */
     bool is_index_merge;
+    bool is_kept;  /* an automatic index replaces the lookups */
     bool is_range; /* no column of the index is compared for equality */
     struct lookup_cost cost;
     double rows; /* for one key */
@@ -366,6 +367,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     found.is_possible = path->kind != ACCESS_FULL && slots_intersect(planner, path->slots, outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
+    found.is_kept = found.is_possible && join_keeps_tiny_table(planner, &want, path);
     if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
     found.is_range = path->arm_count == 0 && path->used_columns == 0;
     found.rows = path->rows;
@@ -506,8 +508,11 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     const struct found_lookup *lookup = lookup_find(search, relation, set);
     bool follows_one_row =
         lookup->is_constant && join_path->rows <= 1 && is_locked(search, relation);
-    next.last.is_index_merge = lookup->is_index_merge;
-    if (lookup->is_index_merge) {
+    const bool is_kept = lookup->is_kept && pairing.has_key && outer_rows * COST_KEY < COST_REQUEST;
+    next.last.is_lateral = lookup->is_index_merge || is_kept;
+    if (is_kept) {
+        cost = outer_rows * COST_KEY;
+    } else if (lookup->is_index_merge) {
         cost = MIN(cost, outer_rows * COST_REQUEST);
     } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;

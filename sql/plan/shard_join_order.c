@@ -16,6 +16,7 @@
 #include <math.h>
 
 #include "row/program/broadcast_table.h"
+#include "sql/plan/cardinality.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/shard_join_private.h"
 
@@ -160,6 +161,9 @@ static void partner_try(struct shard_search *search, uint32_t relation, uint32_t
         if (equal == NULL) return;
         rows = fmin(rows, plan_rows_per_value_max(search->planner, inner->base, column, equal));
     }
+    /* Another reference to the same table may have a parent, which gives a better estimate. */
+    if (outer->base == inner->base && search->facts[other].partners != 0)
+        rows = fmin(rows, search->facts[other].rows_per_key);
     facts->rows_per_key = facts->partners == 0 ? rows : fmin(rows, facts->rows_per_key);
     facts->partners |= BIT(other);
 }
@@ -251,27 +255,29 @@ static void try_colocated(struct shard_search *search, uint64_t set, uint32_t re
     struct shard_path next = path_extend(search, set, BIT(relation));
     if (candidates > SHARD_JOIN_ROWS_PER_KEY_MAX || next.rows == 0) return;
     next.local |= BIT(relation);
-    next.cost += path->rows * (COST_SHARD_SEARCH + candidates * COST_SHARD_MATCH);
+    const double search_cost = candidates > 1 ? COST_SHARD_RANGE : COST_SHARD_SEARCH;
+    next.cost += path->rows * (search_cost + candidates * COST_SHARD_MATCH);
     path_offer(search, set | BIT(relation), &next);
 }
 
 static void try_broadcast(struct shard_search *search, uint64_t set, uint64_t inner) {
     const struct shard_path *path = &search->paths[set];
     const struct join_path side = join_orders_inner(search->orders, inner);
-    const double side_cost = side.cost + side.rows * (COST_HASH_BUILD + COST_BROADCAST_ROW);
+    const double side_cost = side.cost + side.rows * COST_HASH_BUILD;
     if (!side.is_found || side.rows > SHARD_JOIN_BROADCAST_ROWS_MAX ||
         side_cost >= search->cost_max || !rule_is_on(search->planner, RULE_BROADCAST_JOINS))
         return;
     struct shard_path next = path_extend(search, set, inner);
     if (next.rows == 0) return;
-    const double join_cost = side_cost + next.rows * COST_SHARD_MATCH;
+    const double bytes = side.rows * row_bytes_of(search, inner);
+    const double join_cost = side_cost + bytes * COST_BROADCAST_BYTE + next.rows * COST_SHARD_MATCH;
     if (set == BIT(search->driver)) { /* SHARD-JOIN-ORDER-2 */
         struct shard_path probed = next;
         probed.cost = COST_REQUEST + join_cost + driver_probe_cost(search, inner, side.rows);
         path_offer(search, set | inner, &probed);
     }
     next.cost += join_cost + path->rows * COST_SHARD_PROBE;
-    next.broadcast_bytes += side.rows * row_bytes_of(search, inner);
+    next.broadcast_bytes += bytes;
     if (next.broadcast_bytes <= BROADCAST_BYTES_PLANNED) path_offer(search, set | inner, &next);
 }
 
@@ -351,18 +357,29 @@ static bool search_open(struct shard_search *search) {
     return true;
 }
 
+/* Returns the cost of the partial groups. With one for each row, pushdown saves little. */
+static double groups_cost(const struct shard_search *search, double rows) {
+    double groups = 1;
+    for (uint32_t i = 0; i < search->group.key_count; i++) {
+        const struct expr *column = cardinality_origin(search->group.keys[i]);
+        if (column != NULL) groups = fmax(groups, cardinality_of_column(search->planner, column));
+    }
+    return fmin(rows, groups * SHARDS_ASSUMED) * COST_SHARD_GROUP;
+}
+
 bool join_order_for_shards(const struct join_orders *orders, struct join_step *steps_io) {
     const uint64_t all = BIT(orders->relations->count) - 1;
     const struct join_path *ordinary = &orders->best[all];
-    struct shard_search search = {
-        .orders = orders, .planner = orders->planner, .cost_max = ordinary->cost};
+    struct shard_search search = {.orders = orders, .planner = orders->planner};
     if (ordinary->cost < ORDINARY_COST_MIN || !block_may_push(orders) || !search_open(&search))
         return false;
+    const double cost_to_beat = ordinary->cost - groups_cost(&search, ordinary->rows);
+    search.cost_max = cost_to_beat;
     for (search.driver = 0; search.driver < orders->relations->count; search.driver++) {
         search_driver(&search, all);
         if (search.paths[all].local == 0) continue;
         search.cost_max = search.paths[all].cost;
         steps_write(&search, all, steps_io);
     }
-    return search.cost_max < ordinary->cost;
+    return search.cost_max < cost_to_beat;
 }

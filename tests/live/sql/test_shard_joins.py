@@ -1,4 +1,5 @@
 """Tests that joins run in the shards, and that the rows which a shard cannot join still count (K5)."""
+import random
 import re
 
 import pymysql
@@ -138,6 +139,40 @@ def test_a_large_lookup_join_needs_few_requests(connection, sales):
     expected, requests = run(connection, query), requests_of(connection, query)
     run(connection, "SET tessera_switch = 'long_reads=off'")
     assert run(connection, query) == expected and requests * 2 < requests_of(connection, query)
+
+
+@pytest.mark.parametrize("rule, measure, query", (
+    ("join_bloom_filters", bytes_of, "SELECT BIT_XOR(s.id) FROM orders o STRAIGHT_JOIN sales s ON s.orders = o.id "
+     "STRAIGHT_JOIN (SELECT id FROM shops LIMIT 100) d ON d.id = s.price WHERE o.id < 3000 AND CRC32(s.code) + s.weight"),
+    ("join_bloom_filters", bytes_of, "SELECT BIT_XOR(id) FROM shops WHERE id + 0 IN (SELECT total FROM orders WHERE CRC32(state))"),
+    ("automatic_index", requests_of, "SELECT id, (SELECT MAX(CONCAT(number, city)) FROM items i LEFT JOIN shops s ON s.id = i.orders "
+     "AND s.city <> 'city 2' WHERE i.orders = o.id) FROM orders o WHERE id < 400")))
+def test_a_rule_saves_traffic_and_keeps_the_rows(connection, sales, rule, measure, query):
+    got, traffic = run(connection, query), measure(connection, query)
+    run(connection, f"SET tessera_switch = '{rule}=off'")
+    assert got == run(connection, query) and traffic * 2 < measure(connection, query)
+
+
+def test_batches_of_rows_give_the_results_of_the_sql_daemon(cluster, connection):
+    cluster.mysql("""USE d; CREATE TABLE mixed (t TINYINT, g INT, id INT, m MEDIUMINT, b BIGINT, p DECIMAL(4, 1), q DECIMAL(18, 11),
+        u INT UNSIGNED, day DATE, s VARCHAR(99), PRIMARY KEY (g, id)) PARTITION BY KEY (g);
+    INSERT INTO mixed SELECT NULLIF(id % 7 - 3, 2), id DIV 3, id, 9 - id % 31, IF(id = 777, 1 << 62, -id), NULLIF(id % 50 / 5 - 3, 1), id * 999.5,
+        id % 5, '2020-01-01' + INTERVAL NULLIF(id % 9, 4) DAY, CONCAT('a', ELT(id % 5, 'b', 'B', 'ä', 'c'), REPEAT('x', id % 19)) FROM orders WHERE id < 3000;
+    ALTER TABLE mixed ADD late INT DEFAULT 2; UPDATE mixed SET late = t WHERE id > 2000; ANALYZE TABLE mixed""")
+    numbers = "t m b p q u late 2 1.5 (#+#) (#-#) (#*#) IF(?,#,#) COALESCE(#,#)".split()
+    tests = ("#<#", "#>=#", "#<>#", "#<=>#", "# BETWEEN # AND #", "# IN (1,2,NULL)", "# IS NULL", "#", "(? OR ?)", "(? AND ?)", "(NOT (?))",
+             "s='ABx'", "s>'abxxxxxxxx'", "s LIKE 'aa%x'", "SUBSTR(s,2,u) IN ('b','cx')", "day>'2020-01-03'", "day<'2020-01-05 01:00'")
+    rng = random.Random(1)
+    for _ in range(200):
+        query = rng.choice(("SELECT COUNT(*), COUNT(#), MAX(#) FROM mixed WHERE ?", "SELECT t, SUM(#) FROM mixed WHERE ? GROUP BY t ORDER BY t",
+                            "SELECT g, SUM(#) x FROM mixed WHERE ? GROUP BY g HAVING x > COUNT(t) - 3 AND g % 9 = 0 ORDER BY g"))
+        while re.search("[#?]", query):
+            query = re.sub("[#?]", lambda hole: rng.choice(numbers if hole[0] == "#" else tests), query)
+        run(connection, "SET tessera_switch = DEFAULT, optimizer_switch = DEFAULT")
+        got = outcome(connection, query)
+        run(connection, "SET tessera_switch = 'aggregate_pushdown=off', optimizer_switch = 'engine_condition_pushdown=off'")
+        expected = outcome(connection, query)
+        assert got[:1] == expected[:1] == (1690,) or (got == expected and all(isinstance(row, tuple) for row in got)), query
 
 
 def test_explain_shows_where_each_join_runs(connection):
