@@ -336,6 +336,17 @@ static struct expr **merged_list(struct planner *planner, struct expr **list, ui
     return merged;
 }
 
+static struct bound_order *merged_order(struct planner *planner, struct bound_order *order,
+                                        uint32_t count) {
+    if (count == 0) return order;
+    struct bound_order *merged = arena_array(planner->arena, struct bound_order, count);
+    for (uint32_t i = 0; i < count; i++) {
+        merged[i] = order[i];
+        merged[i].expr = plan_merged_expr(planner, order[i].expr);
+    }
+    return merged;
+}
+
 static const struct bound_aggregate *merged_aggregates(struct planner *planner,
                                                        const struct bound_select *select) {
     if (planner->merged == NULL || select->aggregate_count == 0) return select->aggregates;
@@ -344,6 +355,7 @@ static const struct bound_aggregate *merged_aggregates(struct planner *planner,
     for (uint32_t i = 0; i < count; i++) {
         merged[i] = select->aggregates[i];
         merged[i].args = merged_list(planner, merged[i].args, merged[i].arg_count);
+        merged[i].order = merged_order(planner, merged[i].order, merged[i].order_count);
     }
     return merged;
 }
