@@ -5,6 +5,7 @@
  * A result that is a short substring of an argument points into the argument and is not copied.
  */
 #include "base/yielding_copy.h"
+#include "row/text/backslash.h"
 #include "sql/function/private.h"
 
 /* ---- result types ---- */
@@ -566,7 +567,10 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
         return STATUS_OK;
     }
     struct buffer made = buffer_of(context->arena);
-    struct slice text = in.args[0].text;
+    /* A character that a client would receive as a backslash must be escaped too. */
+    const struct slice text = backslash_replace(
+        in.args[0].text, backslash_substitute(expr->type.collation, COLLATION_DEFAULT),
+        (struct charset_work){context->arena, context->waiter});
     buffer_reserve(&made, text.size + 2);
     buffer_append_byte(&made, '\'');
     for (size_t i = 0; i < text.size; i++) {
