@@ -476,6 +476,7 @@ struct bound_insert {
     struct bound_view_check view_filter;
     struct bound_subquery **subqueries;
     uint32_t subquery_count;
+    uint8_t *substitutes; /* the backslash_substitute for each column of `query`, or NULL */
 };
 
 struct bound_target {

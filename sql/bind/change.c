@@ -94,22 +94,38 @@ static struct expr *written_form(struct binder *binder, const struct bound_table
     return is_real && is_blob ? coerce_cast(binder->arena, value, &real) : value;
 }
 
-/* The virtual table of LOAD DATA does not count, because it holds a client's text. */
-static bool reads_stored(const struct expr *expr) {
-    for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (reads_stored(expr->args[i])) return true;
-    if (expr->kind == EXPR_COLUMN) return expr->table == NULL || expr->table->kind != BOUND_VIRTUAL;
-    return expr->kind == EXPR_SLOT || expr->kind == EXPR_VALUES;
+enum text_source { SOURCE_STORED = 1, SOURCE_UJIS = 2 };
+
+/* Returns a set of enum text_source. The virtual table of LOAD DATA holds a client's text. */
+static uint32_t sources_of(const struct expr *expr) {
+    uint32_t sources = 0;
+    for (uint32_t i = 0; i < expr->arg_count; i++) sources |= sources_of(expr->args[i]);
+    if (expr->kind != EXPR_COLUMN && expr->kind != EXPR_SLOT && expr->kind != EXPR_VALUES)
+        return sources;
+    if (expr->kind == EXPR_COLUMN && expr->table != NULL && expr->table->kind == BOUND_VIRTUAL)
+        return sources;
+    const bool is_ujis = column_kind_is_text(expr->type.kind) &&
+                         collation_charset(expr->type.collation)->id == CHARSET_UJIS;
+    return sources | SOURCE_STORED | (is_ujis ? SOURCE_UJIS : 0u);
+}
+
+static uint8_t substitute_for(const struct column_type *from, const struct bound_table *table,
+                              uint32_t column) {
+    const struct column_type *to = &table->base->definition->columns[column].type;
+    if (!column_kind_is_text(from->kind) || !column_kind_is_text(to->kind)) return 0;
+    return backslash_substitute(from->collation, to->collation);
+}
+
+/* A string that an expression has converted from ujis must be able to return there. */
+static bool is_substituted(uint8_t substitute, uint32_t sources) {
+    return substitute == '?' ? sources == SOURCE_STORED : sources != 0;
 }
 
 /* Makes a copy between columns lose the full-width backslash of ujis (row/text/README.md). */
 static enum status mark_copy(struct binder *binder, const struct bound_table *table,
                              uint32_t column, struct expr **value_io) {
-    const struct column_type *from = &(*value_io)->type;
-    const struct column_type *to = &table->base->definition->columns[column].type;
-    if (!column_kind_is_text(from->kind) || !column_kind_is_text(to->kind)) return STATUS_OK;
-    const uint8_t substitute = backslash_substitute(from->collation, to->collation);
-    if (substitute == 0 || !reads_stored(*value_io)) return STATUS_OK;
+    const uint8_t substitute = substitute_for(&(*value_io)->type, table, column);
+    if (substitute == 0 || !is_substituted(substitute, sources_of(*value_io))) return STATUS_OK;
     const enum status status = bind_function(binder, "COPIED TEXT", value_io, 1, value_io);
     if (status == STATUS_OK) (*value_io)->operation = substitute;
     return status;
@@ -338,21 +354,27 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
     }
 }
 
-static enum status mark_selected_copies(struct binder *binder, const struct bound_insert *insert,
-                                        const struct bound_query *query) {
-    enum status status = STATUS_OK;
-    for (uint32_t a = 0; a < query->arm_count && status == STATUS_OK; a++) {
+static uint32_t sources_of_item(const struct bound_query *query, uint32_t item) {
+    uint32_t sources = 0;
+    for (uint32_t a = 0; a < query->arm_count; a++) {
         const struct bound_arm *arm = &query->arms[a];
-        if (arm->query != NULL) status = mark_selected_copies(binder, insert, arm->query);
-        if (arm->select == NULL) continue;
-        for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++) {
-            struct bound_item *item = &arm->select->items[i];
-            struct expr *value = item->expr;
-            status = mark_copy(binder, insert->table, insert->columns[i], &value);
-            if (status == STATUS_OK && value != item->expr) bind_replace_item(binder, item, value);
-        }
+        if (arm->query != NULL) sources |= sources_of_item(arm->query, item);
+        if (arm->select != NULL) sources |= sources_of(arm->select->items[item].expr);
     }
-    return status;
+    return sources;
+}
+
+/* The query stays as it is, because DISTINCT, EXCEPT and LIMIT must come before the conversion. */
+static void mark_selected_copies(struct binder *binder, struct bound_insert *insert) {
+    const struct bound_query *query = insert->query;
+    insert->substitutes = arena_array(binder->arena, uint8_t, insert->column_count);
+    for (uint32_t i = 0; i < insert->column_count; i++) {
+        const uint8_t substitute =
+            substitute_for(&query->items[i].type, insert->table, insert->columns[i]);
+        const bool applies =
+            substitute != 0 && is_substituted(substitute, sources_of_item(query, i));
+        insert->substitutes[i] = applies ? substitute : 0;
+    }
 }
 
 /* Gives the placeholders in the select list of INSERT .. SELECT the types of their columns. After a
@@ -377,7 +399,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     keep_utc_timestamps(binder, insert);
     if (ast->copies_generated) return STATUS_OK;
     select_written_forms(binder, insert);
-    status = mark_selected_copies(binder, insert, insert->query);
+    mark_selected_copies(binder, insert);
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);

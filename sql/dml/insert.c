@@ -28,6 +28,7 @@
 #include "sql/bind/bind.h"
 #include "sql/dml/fill.h"
 #include "sql/dml/foreign_key.h"
+#include "sql/expr/node.h"
 
 #define CLIENT_FOUND_ROWS 2
 
@@ -495,12 +496,16 @@ static enum status insert_selected_row(struct insertion *insertion,
         const struct column_definition *column =
             &insertion->table->definition->columns[insertion->plan->columns[i]];
         /* The binder has already cast the items of a single SELECT. */
-        const struct value given = insertion->plan->query->arm_count > 1
-                                       ? dml_selected_form(value, &column->type)
-                                       : *value;
-        enum status status = execution->context->copy == NULL
-                                 ? fill_typed(insertion, i, &given, &item->type)
-                                 : fill_altered(insertion, i, value, &item->type);
+        struct value given = insertion->plan->query->arm_count > 1
+                                 ? dml_selected_form(value, &column->type)
+                                 : *value;
+        const uint8_t *substitutes = insertion->plan->substitutes;
+        enum status status = STATUS_OK;
+        if (substitutes != NULL && substitutes[i] != 0)
+            status = expr_substitute_backslash(execution->eval, substitutes[i], &given);
+        if (status != STATUS_OK) return status;
+        status = execution->context->copy == NULL ? fill_typed(insertion, i, &given, &item->type)
+                                                  : fill_altered(insertion, i, value, &item->type);
         if (status != STATUS_OK) return status;
     }
     return finish_row(insertion);

@@ -553,3 +553,13 @@ struct expr *expr_fold(struct arena *arena, struct expr *expr) {
     constant->origin = expr;
     return constant;
 }
+
+enum status expr_substitute_backslash(struct eval_context *context, uint8_t substitute,
+                                      struct value *value_io) {
+    if (value_io->kind != VALUE_STRING) return STATUS_OK;
+    const struct slice text = value_slice(value_io);
+    const struct charset_work work = {context->arena, context->waiter};
+    *value_io = value_of_string(backslash_replace(text, substitute, work), value_io->collation);
+    if (substitute != '?' || value_io->size == text.size) return STATUS_OK;
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, "string", text);
+}

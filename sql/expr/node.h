@@ -51,6 +51,9 @@ MUST_USE enum status expr_report_truncated(struct eval_context *context, const c
 /* Works like expr_report_truncated with the message "Incorrect <what> value". */
 MUST_USE enum status expr_report_incorrect(struct eval_context *context, enum mysql_error number,
                                            const char *what, struct slice text);
+/* Applies a backslash_substitute to a value that is about to be stored, and reports a loss. */
+MUST_USE enum status expr_substitute_backslash(struct eval_context *context, uint8_t substitute,
+                                               struct value *value_io);
 /* Reports ER_DIVISION_BY_ZERO (1365) as a warning, as an error or not at all, as sql_mode requires.
  */
 MUST_USE enum status expr_report_division_by_zero(struct eval_context *context);

@@ -4,7 +4,6 @@
  * operator node, such as EXPR_CASE. Later stages therefore evaluate, compare and print them like
  * the operators, and never see a call with one of these names.
  */
-#include "row/text/backslash.h"
 #include "row/type/temporal.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
@@ -159,12 +158,8 @@ static enum status eval_buffered(const struct expr *expr, struct eval_context *c
 static enum status eval_copied(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     const enum status status = expr_eval(expr->args[0], context, out);
-    if (status != STATUS_OK || out->kind != VALUE_STRING) return status;
-    const struct slice text = value_slice(out);
-    const struct charset_work work = {context->arena, context->waiter};
-    *out = value_of_string(backslash_replace(text, (uint8_t)expr->operation, work), out->collation);
-    if (expr->operation != '?' || out->size == text.size) return STATUS_OK;
-    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, "string", text);
+    return status == STATUS_OK ? expr_substitute_backslash(context, (uint8_t)expr->operation, out)
+                               : status;
 }
 
 /* Evaluates GROUPING(a, ...). The result has one bit per argument, with the last argument lowest,
