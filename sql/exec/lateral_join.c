@@ -1,13 +1,14 @@
 /* sql/exec/lateral_join.c: the nested loop join that runs its inner side again for each outer row.
  *
- * It serves LATERAL tables, a JSON_TABLE over a column, and dependent joins.
+ * It serves LATERAL tables, a JSON_TABLE over a column, dependent joins, and a joined table that
+ * is read by an index merge or an automatic index.
  *
  *     outer row in the slots --> rewind the inner side --> its rows, one per step --> conditions
  *
  *   - The outer row stays in the slots, where the inner side reads it. exec_hold protects its
  *     temporary values, and the inner side has an arena of its own.
- *   - A left join returns an outer row without a match once, with NULL in the inner slots. The
- *     planner never uses this operator for a semi-join or anti-join.
+ *   - A left join or anti-join returns an outer row without a match once, with NULL in the inner
+ *     slots. A semi-join or anti-join stops at the first match.
  */
 #include "sql/exec/execution.h"
 
@@ -41,6 +42,8 @@ static enum status inner_step(struct lateral_stage *self, struct execution *exec
 
 /* Loads the inner side's next row that satisfies the join conditions. */
 static enum status next_match(struct lateral_stage *self, struct execution *execution) {
+    const struct plan_join *join = self->stage.node->join;
+    if (self->has_matched && exec_join_is_semi_or_anti(join)) return STATUS_END;
     enum status status;
     while ((status = inner_step(self, execution)) == STATUS_OK) {
         bool passes;
@@ -48,7 +51,7 @@ static enum status next_match(struct lateral_stage *self, struct execution *exec
         if (status != STATUS_OK) return status;
         if (passes) {
             self->has_matched = true;
-            return STATUS_OK;
+            return join->kind == JOIN_ANTI ? STATUS_END : STATUS_OK;
         }
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;

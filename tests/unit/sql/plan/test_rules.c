@@ -194,3 +194,22 @@ Test(plan_rules, a_range_that_decides_all_conditions_of_its_table_has_one_plan_f
     cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 0 AND 9000").size, 0);
     cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 5 AND 9 AND n = 1").size, 0);
 }
+
+Test(plan_rules, a_semi_join_or_anti_join_may_read_its_inner_side_for_each_outer_row) {
+    static const char *const joins[][3] = {
+        {"SELECT SUM((SELECT COUNT(*) FROM half h WHERE h.m_id = m.id AND NOT EXISTS (SELECT * "
+         "FROM few f WHERE f.id = h.id))) FROM many m WHERE m.id < 100",
+         "automatic_index", "79"},
+        {"SELECT COUNT(*) FROM few f WHERE EXISTS (SELECT * FROM half h WHERE h.id = f.m_w OR "
+         "h.m_id = f.m_w FOR SHARE)",
+         "index_merge", "40"},
+        {"SELECT COUNT(*) FROM few f WHERE NOT EXISTS (SELECT * FROM half h WHERE h.id = f.m_w OR "
+         "h.m_id = f.m_w FOR SHARE)",
+         "index_merge", "1"}};
+    for (uint32_t i = 0; i < ARRAY_COUNT(joins); i++) {
+        const char *explained = arena_printf(&world->arena, "EXPLAIN FORMAT=TREE %s", joins[i][0]);
+        const char *tree = exec_world_run(world, explained);
+        cr_expect(strstr(tree, joins[i][1]) != NULL, "%s", tree);
+        cr_expect_str_eq(exec_world_run(world, joins[i][0]), joins[i][2], "%s", tree);
+    }
+}
