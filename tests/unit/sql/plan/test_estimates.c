@@ -2,6 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "cluster/statistics.h"
+#include "sql/plan/cost.h"
 #include "tests/unit/sql/exec_world.h"
 
 static struct exec_world *world;
@@ -103,4 +105,52 @@ Test(plan_estimates, a_small_table_is_hashed_although_the_outer_one_seems_to_hav
         exec_world_run(world, "EXPLAIN FORMAT=TREE SELECT * FROM fresh STRAIGHT_JOIN "
                               "item ON brand = fresh.id AND item.id > low");
     cr_expect(strstr(tree, "Hash inner join") != NULL, "%s", tree);
+}
+
+static bool is_ordered_for_shards(const char *items, const char *grouping) {
+    const char *text = arena_printf(&world->arena,
+                                    "EXPLAIN FORMAT=TREE SELECT %s FROM note x JOIN note y ON y.id "
+                                    "= x.day WHERE x.id < 2000 %s",
+                                    items, grouping);
+    const char *tree = exec_world_run(world, text);
+    cr_assert(strstr(tree, "inner join") != NULL, "%s", tree);
+    return strstr(tree, "shard_join_order") != NULL;
+}
+
+Test(plan_estimates, the_order_for_the_shards_pays_for_broadcast_bytes_and_partial_groups) {
+    run("CREATE TABLE note (id INT PRIMARY KEY, day INT, a CHAR(1), b CHAR(1))");
+    run("INSERT INTO note (id, day) SELECT id, id FROM day");
+    (void)exec_world_run(world, "EXPLAIN SELECT * FROM note, item");
+    (void)exec_world_run(world, "SELECT COUNT(*) FROM note");
+    cr_expect(is_ordered_for_shards("COUNT(*)", ""));
+    cr_expect(!is_ordered_for_shards("MAX(x.a), MAX(x.b), MAX(y.a), MAX(y.b)", ""));
+    cr_expect(!is_ordered_for_shards("COUNT(*)", "GROUP BY x.day"));
+}
+
+/* Estimates the distinct values of a million rows. Those of the sample are `step` apart, and
+ * `repeated` of them occur twice. */
+static double distinct_of_sample(int64_t step, int64_t repeated) {
+    struct column_definition column = {.type = {.kind = COLUMN_INT}};
+    struct table_definition definition = {.columns = &column, .column_count = 1};
+    const struct table table = {.definition = &definition,
+                                .layout = row_layout_of_types(&column.type, 1, &world->arena)};
+    struct buffer sample = buffer_of(&world->arena), bytes = buffer_of(&world->arena);
+    for (int64_t i = 0; i < SAMPLE_ROWS_ALL; i++) {
+        const struct value value = value_of_int(i % (SAMPLE_ROWS_ALL - repeated) * step);
+        struct slice row;
+        cr_assert_eq(row_encode(table.layout, &value, &bytes, &row), STATUS_OK);
+        uint8_t size[2];
+        store_le16(size, (uint16_t)row.size);
+        buffer_append(&sample, slice_of(size, sizeof size));
+        buffer_append(&sample, row);
+    }
+    const struct table_statistics statistics = {.sample_rows = {buffer_slice(&sample)}};
+    return distinct_values(&table, &statistics, 0, 1e6);
+}
+
+Test(plan_estimates, one_repeated_value_in_a_sample_does_not_override_a_plausible_span) {
+    cr_expect_float_eq(distinct_of_sample(300, 0), 300 * SAMPLE_ROWS_ALL, 1000);
+    cr_expect_float_eq(distinct_of_sample(300, 1), 300 * SAMPLE_ROWS_ALL, 1000);
+    cr_expect_lt(distinct_of_sample(100, 4), 3000);
+    cr_expect_lt(distinct_of_sample(3000, 1), 10000);
 }
