@@ -32,6 +32,7 @@ static void size_open(const struct round *round, struct table_size *size) {
     /* The system shard is the first (CONFIGURATION-1). */
     size->shard_count = size->table->map_number == MAP_SYSTEM ? 1 : round->shard_count;
     size->shards = round->shards;
+    size->may_be_too_high = false;
     size->has_answered = round->has_answered;
     size->cells =
         arena_array(round->arena, struct index_size,
@@ -63,12 +64,14 @@ static void stored_read(const struct wanted *wanted, uint32_t shard, struct read
 }
 
 static bool reply_read(const struct round *round, uint32_t shard, const struct rpc *rpc) {
-    if (rpc->state != RPC_ANSWERED || rpc->answer.header.kind != MESSAGE_SIZES_REPLY ||
-        rpc_status(rpc) != STATUS_OK)
-        return false;
+    if (rpc->state != RPC_ANSWERED || rpc->answer.header.kind != MESSAGE_SIZES_REPLY) return false;
+    const enum status status = rpc_status(rpc);
+    if (status != STATUS_OK && status != STATUS_DAMAGED) return false;
     struct reader reader = reader_of(rpc->answer.sizes_reply.sizes);
-    for (uint32_t i = 0; i < round->wanted_count; i++)
+    for (uint32_t i = 0; i < round->wanted_count; i++) {
         stored_read(&round->wanted[i], shard, &reader);
+        round->wanted[i].size->may_be_too_high |= status == STATUS_DAMAGED;
+    }
     return !reader.failed;
 }
 

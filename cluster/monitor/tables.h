@@ -63,6 +63,7 @@ struct table_size {
     uint32_t index_count, shard_count;
     const uint16_t *shards;   /* The ids of the shards that may have rows of the table. */
     const bool *has_answered; /* Parallel to `shards`. */
+    bool may_be_too_high;     /* A table of the same request awaits its repair (R13). */
     struct index_size *cells;
 };
 static inline struct index_size *table_size_cell(const struct table_size *size, uint32_t partition,

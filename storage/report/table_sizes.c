@@ -4,6 +4,7 @@
 #include "row/json/json_build.h"
 #include "storage/report/row_count.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_reindex.h"
 #include "storage/state/message.h"
 
 /* Smaller tables are not listed, and neither are more than LISTED_MAX. */
@@ -69,7 +70,8 @@ void table_sizes_describe(const struct shard *shard, struct json_builder *json) 
     json_add(json, "tables", &tables.value);
 }
 
-static void sizes_append(struct shard *shard, uint32_t table_id, struct buffer *out) {
+/* Returns false if the counts may be too high, because they await a reindex after damage (R13). */
+static bool sizes_append(struct shard *shard, uint32_t table_id, struct buffer *out) {
     uint8_t
         bytes[sizeof(uint64_t) + 1 + TABLE_INDEX_COUNT_MAX * (sizeof(uint32_t) + sizeof(uint64_t))];
     struct writer writer = writer_of(bytes, sizeof bytes);
@@ -85,6 +87,7 @@ static void sizes_append(struct shard *shard, uint32_t table_id, struct buffer *
         writer_u64(&writer, indexes[i].bytes);
     }
     buffer_append(out, writer_written(&writer));
+    return table == NULL || fragment_index_health(table->fragment) == INDEXES_SOUND;
 }
 
 void table_sizes_on_request(struct shard *shard, const struct message *message,
@@ -95,10 +98,11 @@ void table_sizes_on_request(struct shard *shard, const struct message *message,
         return;
     }
     struct buffer sizes = buffer_of(out->arena);
+    uint8_t status = STATUS_OK;
     for (size_t at = 0; at < ids.size; at += sizeof(uint32_t))
-        sizes_append(shard, load_le32(ids.data + at), &sizes);
+        if (!sizes_append(shard, load_le32(ids.data + at), &sizes)) status = STATUS_DAMAGED;
     shard_answer(shard, message, MESSAGE_SIZES_REPLY, out)->sizes_reply =
-        (struct sizes_reply){.status = STATUS_OK, .sizes = buffer_slice(&sizes)};
+        (struct sizes_reply){.status = status, .sizes = buffer_slice(&sizes)};
 }
 
 /* Buckets that move are stored in two shards for a while. Each shard leaves out the part of its

@@ -21,11 +21,11 @@ static bool is_complete(const struct table_size *size) {
     return size != NULL;
 }
 
-static void window_warn(struct info_row *row, struct table_window *window, const char *reason) {
+static void window_warn(struct info_row *row, struct table_window *window, const char *text) {
     if (window->has_warned) return;
     window->has_warned = true;
-    diagnostics_warn_text(row->session->frame->diagnostics, ER_UNKNOWN_ERROR,
-                          "Some sizes are unknown, because %s", reason);
+    diagnostics_warn_text(row->session->frame->diagnostics, ER_UNKNOWN_ERROR, "Some sizes %s",
+                          text);
 }
 
 static enum status sizes_handle(struct info_row *row, struct table_window *window) {
@@ -43,9 +43,12 @@ static enum status sizes_handle(struct info_row *row, struct table_window *windo
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < window->count && status == STATUS_OK; i++) {
         const struct listed_table *listed = &window->tables[i];
-        row->context = listed->base != NULL && fetched == STATUS_OK ? sizes++ : NULL;
-        if (listed->base != NULL && !is_complete(row->context))
-            window_warn(row, window, "a shard has not answered");
+        struct table_size *size = listed->base != NULL && fetched == STATUS_OK ? sizes++ : NULL;
+        row->context = size;
+        if (listed->base != NULL && !is_complete(size))
+            window_warn(row, window, "are unknown, because a shard has not answered");
+        else if (size != NULL && size->may_be_too_high)
+            window_warn(row, window, "may be too high until a damaged file is repaired");
         status = window->visit(row, listed->definition, listed->base);
     }
     return status;
