@@ -32,7 +32,8 @@ static void list_ranges(const struct lock_table *table, uint32_t number, struct 
 struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t owner,
                                   struct arena *arena) {
     const struct lock_owner *holder = owner_at(table, owner);
-    struct lock_copies copies = {.lock_round = holder->lock_round};
+    struct lock_copies copies = {.replaced = {holder->replaced_count, holder->round_replaced_count},
+                                 .lock_round = holder->lock_round};
     list_ranges(table, owner, arena, &copies);
     struct lock_copy *locks = arena_array(arena, struct lock_copy, holder->count + 1);
     uint32_t cursor = 0, first = holder->count, lock_round = holder->lock_round;
@@ -87,4 +88,12 @@ enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
     holding->was_vacant = (copy->history & WAS_VACANT) != 0;
     holding->is_just_upgraded = (copy->history & IS_JUST_UPGRADED) != 0;
     return STATUS_OK;
+}
+
+void lock_copy_restore_replaced(struct lock_table *table, uint32_t owner,
+                                struct replaced_locks replaced) {
+    struct lock_owner *holder = owner_at(table, owner);
+    if (holder->range_count == 0) return; /* Spilled versions have got their locks back. */
+    holder->replaced_count = replaced.count;
+    holder->round_replaced_count = replaced.round_count;
 }

@@ -18,7 +18,14 @@ struct range_copy {
     struct range_held held;
     uint32_t lock_round;
 };
+/* The row locks for which ranges or spilled versions stand. They count in reports, and in the
+ * choice of a deadlock's victim. */
+struct replaced_locks {
+    uint32_t count;
+    uint32_t round_count; /* those of the current round */
+};
 struct lock_copies {
+    struct replaced_locks replaced;
     struct range_copy *ranges;
     struct lock_copy *locks;
     uint32_t range_count, lock_count;
@@ -36,6 +43,9 @@ MUST_USE enum status range_copy_restore(struct lock_table *table, uint32_t owner
                                         const struct range_copy *copy);
 MUST_USE enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
                                        const struct lock_copy *copy);
+/* Call it after that lock_enter_round. */
+void lock_copy_restore_replaced(struct lock_table *table, uint32_t owner,
+                                struct replaced_locks replaced);
 /* Describes the lock for which a spilled version stands (L11). */
 struct lock_copy lock_copy_of_implicit(struct lock_name name);
 

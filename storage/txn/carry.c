@@ -10,6 +10,7 @@
  *     RANGE        u32 round, u32 table, u32 index, u8 row mode, and twice: u8 side, key
  *     LOCK         u32 round, u32 table, u64 hash, u8 mode, u16 history
  *     ROUND        u32 its current lock round
+ *     REPLACED     u32 row locks for which its ranges stand, u32 those of the current round
  *     VERSION      u32 request, u32 table, u8 enum version_flags, key, row
  *     ENDED        u32 incarnation, u64 number
  *
@@ -41,6 +42,7 @@ enum entry_kind {
     ENTRY_ROUND = 6,
     ENTRY_VERSION = 7,
     ENTRY_ENDED = 8,
+    ENTRY_REPLACED = 9, /* since FORMAT_LEVEL_0_10 */
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
@@ -186,7 +188,7 @@ static void put_lock(struct buffer *out, const struct lock_copy *lock) {
 }
 
 /* A spilled row gets its exclusive lock back, in place of any that was requested later. */
-static void put_row_locks(struct buffer *out, const struct lock_copies *copies,
+static void put_row_locks(struct buffer *out, struct lock_copies *copies,
                           struct carried_versions versions) {
     struct map spilled;
     map_open(&spilled, out->arena->source);
@@ -195,6 +197,7 @@ static void put_row_locks(struct buffer *out, const struct lock_copies *copies,
         const struct lock_name name = {versions.list[i].table_id, key_hash(versions.list[i].key)};
         const struct lock_copy lock = lock_copy_of_implicit(name);
         put_lock(out, &lock);
+        copies->replaced.count -= MIN(copies->replaced.count, 1u);
         map_put(&spilled, hash_pair(name.table_id, name.key_hash), out);
     }
     for (uint32_t i = 0; i < copies->lock_count; i++) {
@@ -207,7 +210,7 @@ static void put_row_locks(struct buffer *out, const struct lock_copies *copies,
 
 static void put_locks(struct buffer *out, const struct shard *shard, const struct shard_txn *txn,
                       struct carried_versions versions) {
-    const struct lock_copies copies = lock_copies_of(shard->locks, txn->slot, out->arena);
+    struct lock_copies copies = lock_copies_of(shard->locks, txn->slot, out->arena);
     for (uint32_t i = 0; i < copies.range_count; i++) {
         const struct range_held *held = &copies.ranges[i].held;
         put_entry(out, ENTRY_RANGE, copies.ranges[i].lock_round);
@@ -221,6 +224,10 @@ static void put_locks(struct buffer *out, const struct shard *shard, const struc
     }
     put_row_locks(out, &copies, versions);
     put_entry(out, ENTRY_ROUND, copies.lock_round);
+    if (copies.replaced.count == 0 || shard->store->configuration->format_level < FORMAT_LEVEL_0_10)
+        return;
+    put_entry(out, ENTRY_REPLACED, copies.replaced.count);
+    pack_u32(out, copies.replaced.round_count);
 }
 
 static void put_versions(struct buffer *out, const struct fragment_pending *versions,
@@ -546,6 +553,11 @@ static enum status restore_detail(struct shard *shard, struct shard_txn *txn, ui
     case ENTRY_ROUND:
         if (txn != NULL) lock_enter_round(shard->locks, txn->slot, number);
         return STATUS_OK;
+    case ENTRY_REPLACED: {
+        const struct replaced_locks replaced = {number, reader_u32(in)};
+        if (txn != NULL) lock_copy_restore_replaced(shard->locks, txn->slot, replaced);
+        return STATUS_OK;
+    }
     case ENTRY_VERSION: return restore_version(shard, txn, number, in);
     default: return STATUS_CORRUPT;
     }

@@ -1,6 +1,7 @@
 /* test_hand_over.c: tests for the planned move of a primary, and for its limits (E2). */
 #include <criterion/criterion.h>
 
+#include "storage/rows/lock_view.h"
 #include "storage/shard/hand_over.h"
 #include "storage/txn/carry.h"
 #include "tests/unit/storage/txn/two_shards.h"
@@ -72,6 +73,34 @@ Test(hand_over, a_transaction_keeps_its_row_and_its_lock) {
     cr_assert_eq(world_commit(world, 1, SMALL, 1), STATUS_OK);
     cr_assert_eq(world_answer(world, insert)->written.status, STATUS_DUPLICATE);
     cr_assert_eq(world_read(world, 1, 1, 0), 10);
+    world_close(world);
+}
+
+static uint32_t row_locks_on(struct shard_world *world, uint32_t node, uint64_t number) {
+    const struct shard *shard = world_shard(world, node, 1);
+    const struct shard_txn *txn =
+        participant_find(shard, (struct writer_id){WORLD_INCARNATION, number});
+    return (uint32_t)lock_totals_of(shard->locks, txn->slot).row_lock_count;
+}
+
+Test(hand_over, a_transaction_keeps_the_count_of_the_locks_that_ranges_have_replaced) {
+    struct shard_world *world = world_with_open_transaction();
+    for (uint32_t request = 1; request <= 30; request++) {
+        struct message *read = world_read_message(world, 1, 0, 0);
+        struct buffer points = buffer_of(&world->arena);
+        for (uint32_t i = 0; i < 200; i++) pack_point(&points, world_key(world, request * 200 + i));
+        read->read.txn_number = LARGE;
+        read->read.request_number = read->read.statement_number = request;
+        read->read.lock_mode = LOCK_SHARED;
+        read->read.positions = buffer_slice(&points);
+        read->read.flags = READ_LOCK_RANGES;
+        cr_assert_eq(world_ask(world, read)->rows.status, STATUS_OK);
+    }
+    const uint32_t count = row_locks_on(world, 0, LARGE);
+    cr_assert_gt(count, lock_count(world_shard(world, 0, 1)->locks));
+    request_hand_over(world);
+    cr_assert_eq(world_primary(world, 1), 1);
+    cr_assert_eq(row_locks_on(world, 1, LARGE), count);
     world_close(world);
 }
 

@@ -460,6 +460,11 @@ Test(participant_load, a_spilled_commit_replaces_damaged_rows) {
     world_run_for(world, 3 * SECOND_US);
     cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
     cr_assert_eq(fragment_index_health(fragment_on(world, 0)), INDEXES_STALE);
+    uint8_t table_id[sizeof(uint32_t)];
+    store_le32(table_id, WORLD_TABLE);
+    struct message *sizes = world_request(world, MESSAGE_SIZES, 1);
+    sizes->sizes.table_ids = slice_of(table_id, sizeof table_id);
+    cr_assert_eq(world_ask(world, sizes)->sizes_reply.status, STATUS_DAMAGED);
     for (int32_t id = 0; id < ID_END; id += 2)
         cr_assert_eq(world_read(world, 1, (uint32_t)id, 0), id + 1);
     world_close(world);
