@@ -43,6 +43,7 @@ enum entry_kind {
     ENTRY_VERSION = 7,
     ENTRY_ENDED = 8,
     ENTRY_REPLACED = 9, /* since FORMAT_LEVEL_0_10 */
+    ENTRY_KIND_END,
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
@@ -599,7 +600,7 @@ static enum status restore_entry(struct shard *shard, struct shard_txn **txn_io,
         *txn_io = NULL;
         return STATUS_OK;
     }
-    if (kind == 0 || kind > ENTRY_ENDED) reader_fail(in);
+    if (kind == 0 || kind >= ENTRY_KIND_END) reader_fail(in);
     const enum status status = restore_detail(shard, *txn_io, kind, in);
     if (status == STATUS_OK || *txn_io == NULL) return STATUS_OK;
     if (status == STATUS_NOT_CACHED) entries_await_blocks(shard, *in);
