@@ -96,9 +96,12 @@ static void tell_sql_daemon(struct test_cluster *test_cluster, uint16_t peer,
     test_cluster_post(test_cluster, &message);
 }
 
+enum controller_fate { CONTROLLER_STOPS, CONTROLLER_DECLARES_DEAD };
+
 /* Cuts the SQL daemon off from all nodes, and then opens its connection to the storage daemon.
  * Returns whether it stops being cut off at any moment of the next second. */
-static bool serves_after_isolation(bool is_declared_dead) {
+static bool serves_after_isolation(enum controller_fate fate) {
+    const bool is_declared_dead = fate == CONTROLLER_DECLARES_DEAD;
     struct cluster_reason reason;
     struct test_cluster *test_cluster = test_cluster_open(&single);
     const struct cluster *cluster = test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster;
@@ -123,6 +126,6 @@ static bool serves_after_isolation(bool is_declared_dead) {
 }
 
 Test(reach, a_daemon_that_was_cut_off_serves_only_when_it_knows_that_it_is_alive) {
-    cr_assert(serves_after_isolation(false));
-    cr_assert_not(serves_after_isolation(true));
+    cr_assert(serves_after_isolation(CONTROLLER_STOPS));
+    cr_assert_not(serves_after_isolation(CONTROLLER_DECLARES_DEAD));
 }
