@@ -6,12 +6,16 @@
  *       in the outer row's bucket. The check of the request's buckets thus covers them (E3a).
  *   (PARTICIPANT-JOIN-3) A prepared or cold inner row stops the scan before the outer row, as if
  *       that row itself were prepared or cold.
+ *   (PARTICIPANT-JOIN-4) A request that has waited for the disk too often returns its next outer
+ *       row unjoined. A join needs all its rows in one step, but a wait keeps only the blocks that
+ *       the attempt has used, and no resident rows. Eviction could thus undo every attempt (L7).
  */
 #include "storage/txn/participant_join.h"
 
 #include "base/work_budget.h"
 #include "row/program/pushed_join.h"
 #include "storage/rows/fragment_cache.h"
+#include "storage/txn/long_read.h"
 #include "storage/txn/participant_fill.h"
 
 /* A semi-join usually needs only its first candidate, so a search begins with a small batch. */
@@ -19,6 +23,8 @@
 #define SEARCH_ROWS_MAX          32
 #define PREFETCHED_KEY_BYTES_MAX 64
 static_assert(FRAGMENT_GROUP_KEYS <= FRAGMENT_SEEKS_MAX, "one call seeks a group of keys");
+/* A long read that makes progress may wait in each of its steps (PARTICIPANT-JOIN-4). */
+#define DISK_WAIT_COUNT_MAX (4 * LONG_READ_STEPS_MAX)
 
 /* One join's search for the rows with a key. */
 struct index_search {
@@ -280,6 +286,12 @@ static enum scan_stop join_wait(const struct participant_join *join) {
     return SCAN_STOP_OUTCOME;
 }
 
+static bool join_is_starved(const struct participant_join *join) {
+    const struct request *request = join->scan->run->request;
+    return request != NULL && request->disk_wait_count >= DISK_WAIT_COUNT_MAX &&
+           !join->scan->has_progress;
+}
+
 /* Returns the cuts that the joins and the outputs need of an outer row that is a local stub. */
 static uint64_t outer_cuts(const struct participant_join *join, struct slice row) {
     const struct row_layout *layout = join->scan->table->layout->row;
@@ -303,6 +315,8 @@ enum scan_stop participant_join_collect(struct participant_join *join, struct sl
     join->stopped = NULL;
     join->outer_count++;
     const enum status status = pushed_join_collect(join->run, row);
+    if (join->stopped != NULL && join->stopped->result == SCAN_MUST_READ && join_is_starved(join))
+        join->stopped = NULL; /* PARTICIPANT-JOIN-4 */
     *is_unjoined_out = status == STATUS_BUSY && join->stopped == NULL;
     if (join->stopped != NULL) return join_wait(join);
     if (status == STATUS_OK || status == STATUS_BUSY) return SCAN_STOP_NONE;
