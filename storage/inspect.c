@@ -484,6 +484,10 @@ bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const s
     return false;
 }
 
+bool inspect_is_upgraded(const struct store *store) {
+    return store_checkpoint_count(&store->common) >= store->damage.upgrade_checkpoint;
+}
+
 bool inspect_is_damaged(const struct store *store) {
     return store->directory.damage != NULL || store->common.disks.own.is_damaged ||
            lsm_damaged_file(store->common.lsm) != 0;

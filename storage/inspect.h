@@ -170,6 +170,8 @@ const char *inspect_log_flaw(const struct store *primary_store, const struct sto
 const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
                                            uint32_t table_id);
 
+/* Returns false while a restart would begin below FORMAT_LEVEL_0_10 (DAMAGE-4). */
+bool inspect_is_upgraded(const struct store *store);
 /* Returns whether the store has found damage in its files, at its start or since. */
 bool inspect_is_damaged(const struct store *store);
 /* Makes a recovered store check all its files without pauses. */

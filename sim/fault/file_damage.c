@@ -12,11 +12,12 @@
 #include "sim/core/disk.h"
 #include "sim/fault/outage.h"
 
-#define POLL_US   100000
-#define NOTICE_US 500000
-#define ENDURE_US 1500000
-#define REPAIR_US 30000000 /* Hand-overs may wait 10 s for old snapshots. */
-#define FLIPS_MAX 200
+#define POLL_US    100000
+#define NOTICE_US  500000
+#define ENDURE_US  1500000
+#define REPAIR_US  30000000 /* Hand-overs may wait 10 s for old snapshots. */
+#define UPGRADE_US 5000000
+#define FLIPS_MAX  200
 
 static struct store *store_of(struct sim_cluster *sim_cluster, uint32_t store) {
     return sim_machine_of(sim_cluster_sim(sim_cluster), (uint16_t)(NODE_STORAGE_FIRST + store));
@@ -197,8 +198,20 @@ static void damage_all(struct sim_cluster *sim_cluster) {
     heal_disks(sim_cluster);
 }
 
+/* Waits for the checkpoints that follow an upgrade (DAMAGE-4). */
+static void await_upgrade(struct sim_cluster *sim_cluster) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint64_t end_us = sim_now(sim) + UPGRADE_US;
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        while (sim_now(sim) < end_us && store_of(sim_cluster, i) != NULL &&
+               !inspect_is_upgraded(store_of(sim_cluster, i)))
+            sim_run_for(sim, POLL_US);
+}
+
 void file_damage_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     struct random random = seed_stream(seed, "file damage actions");
+    if (!outage_await_in_sync(sim_cluster)) return;
+    await_upgrade(sim_cluster);
     if (!outage_await_in_sync(sim_cluster)) return;
     const bool has_peers = sim_cluster_options(sim_cluster)->replica_count > 1;
     if (random_chance(&random, has_peers ? 0.6 : 0.3))

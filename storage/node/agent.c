@@ -227,6 +227,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     agent->revision = message->configuration.revision;
     store->drain.has_controller = true;
     directory_log_configuration(store, &message->configuration, out);
+    damage_on_format_level(store, configuration->format_level);
     unreached_on_configuration(&agent->unreached, store->common.now_us);
     store_on_configuration(store, configuration, out);
 }

@@ -11,6 +11,8 @@
  *   (DAMAGE-3) Damage may lie unnoticed for days. A daemon therefore checks all its files when a
  *       peer reports some, and that peer keeps its own files until the check has passed. That
  *       also holds for a peer whose recovery has failed.
+ *   (DAMAGE-4) Recovery begins at the format level of its checkpoint, and passes no damage below
+ *       FORMAT_LEVEL_0_10. A daemon therefore writes a checkpoint when it reaches that level.
  */
 #include "storage/node/damage.h"
 
@@ -210,13 +212,25 @@ static bool has_peers(const struct cluster_configuration *configuration, uint16_
     return false;
 }
 
+void damage_on_format_level(struct store *store, uint8_t level) {
+    if (level < FORMAT_LEVEL_0_10) {
+        store->damage.upgrade_checkpoint = UINT64_MAX;
+    } else if (store->damage.upgrade_checkpoint == UINT64_MAX) { /* DAMAGE-4 */
+        lsm_allow_repair(store->common.lsm); /* The checkpoint then has the files' positions. */
+        store->damage.upgrade_checkpoint = store_checkpoint_next(&store->common);
+        store_want_checkpoint(&store->common);
+    }
+}
+
 void damage_on_stored_configuration(struct store *store) {
     struct store_common *common = &store->common;
     struct arena arena;
     arena_open(&arena, common->options.source, 0);
     struct cluster_configuration *configuration;
-    if (configuration_read(store->directory.configuration, &arena, &configuration) == STATUS_OK &&
-        configuration->format_level >= FORMAT_LEVEL_0_10) {
+    const bool is_read =
+        configuration_read(store->directory.configuration, &arena, &configuration) == STATUS_OK;
+    if (is_read) damage_on_format_level(store, configuration->format_level);
+    if (is_read && configuration->format_level >= FORMAT_LEVEL_0_10) {
         lsm_allow_repair(common->lsm);
         common->may_lack_dictionary = has_peers(configuration, common->options.node);
         if (common->may_lack_dictionary) lsm_accept_missing(common->lsm);

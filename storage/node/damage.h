@@ -15,6 +15,8 @@ struct damage {
     uint32_t unused_beats;  /* for how long it has also been outside all in-sync sets */
     bool is_peer_damaged;   /* whether another node of the group reports damage (DAMAGE-3) */
     bool is_tolerated;      /* see damage_tolerate */
+    /* The count of checkpoints that fulfils DAMAGE-4, or UINT64_MAX below that level. */
+    uint64_t upgrade_checkpoint;
     /* For how long each shard has needed a repair, and has been unable to go on. */
     struct shard_damage {
         uint32_t damaged_beats, stuck_beats;
@@ -24,6 +26,8 @@ struct damage {
     const struct cluster_configuration *configuration;
 };
 
+/* Takes the level of each configuration that the daemon accepts. */
+void damage_on_format_level(struct store *store, uint8_t level);
 /* Recovery calls the first function for each configuration that it finds. The second lets it do
  * without missing files even without peers, and returns whether another attempt is worthwhile. */
 void damage_on_stored_configuration(struct store *store);

@@ -276,6 +276,21 @@ static void checkpoint(struct shard_world *world) {
     cr_assert_geq(store_checkpoint_count(store), count);
 }
 
+/* DAMAGE-4 */
+Test(restart, an_upgrade_causes_one_checkpoint) {
+    world_use_old_format();
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    put_row(world, 1, 1, ROW_BYTES);
+    checkpoint(world);
+    world->format_level = FORMAT_LEVEL_0_10;
+    restart(world);
+    cr_assert_eq(store_checkpoint_count(&world->nodes[0].store->common), 1);
+    restart(world);
+    cr_assert_eq(store_checkpoint_count(&world->nodes[0].store->common), 0);
+    world_close(world);
+}
+
 /* CHECKPOINT-6 */
 Test(restart, the_files_of_the_older_checkpoint_survive_a_restart) {
     struct shard_world *world = world_open_logged(1, 16 * MIB);
