@@ -504,7 +504,8 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
 /* SIZES: SQL daemon -> primary. It asks for the sizes of the stored
  * tables whose ids it lists, each as a u32. For each of them in turn, SIZES_REPLY has a u64 count
  * of rows, a u8 count of indexes, and each index's u32 id and u64 bytes. The first index includes
- * the rows. A table that the shard does not know has no rows and no indexes. */
+ * the rows. A table that the shard does not know has no rows and no indexes. With the status
+ * DAMAGED, some of the sizes may be too high (R13). */
 #define SIZES_TABLES_MAX      1024
 #define SIZES_FIELDS(F)       F(bytes, table_ids)
 #define SIZES_REPLY_FIELDS(F) F(u8, status) F(bytes, sizes)
