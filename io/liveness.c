@@ -56,7 +56,7 @@ struct liveness_watcher {
     struct loop_watch watch;
     void *context;
     void (*on_dead)(void *context, uint64_t tag);
-    uint32_t waiting;
+    _Atomic uint32_t ref_count; /* The owner has one reference, and so has each thread. */
 };
 
 struct watch {
@@ -173,6 +173,12 @@ static bool mutex_await(pthread_mutex_t *mutex) {
     return true;
 }
 
+static void watcher_release(struct liveness_watcher *watcher) {
+    if (atomic_fetch_sub(&watcher->ref_count, 1) > 1) return;
+    mailbox_close(&watcher->box);
+    free(watcher);
+}
+
 /* Waits until all threads of the watched process are dead, and reports to the loop. Shape fixed by
  * pthread. */
 static void *watch_main(void *argument) {
@@ -182,7 +188,9 @@ static void *watch_main(void *argument) {
                                                    (uint32_t)LIVENESS_THREADS_MAX);
          i++) /* The process counts as dead only when all its threads are (LIVENESS-2). */
         watch->is_dead = mutex_await(&watch->liveness_page->mutexes[i]);
-    mailbox_post(&watch->watcher->box, &watch->mail);
+    struct liveness_watcher *watcher = watch->watcher; /* The loop frees the watch. */
+    mailbox_post(&watcher->box, &watch->mail);
+    watcher_release(watcher);
     return NULL;
 }
 
@@ -193,7 +201,6 @@ static void watcher_on_mail(struct loop_watch *loop_watch, enum loop_interest wh
     while (mail != NULL) {
         struct watch *watch = CONTAINER_OF(mail, struct watch, mail);
         mail = mail->next;
-        watcher->waiting--;
         if (watch->is_dead) watcher->on_dead(watcher->context, watch->tag);
         liveness_unmap(watch->liveness_page);
         free(watch);
@@ -204,6 +211,7 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
                                                void (*on_dead)(void *context, uint64_t tag)) {
     struct liveness_watcher *watcher = calloc(1, sizeof *watcher);
     if (watcher == NULL) die_no_memory("the liveness monitor");
+    atomic_init(&watcher->ref_count, 1);
     watcher->context = context;
     watcher->on_dead = on_dead;
     mailbox_open(&watcher->box);
@@ -213,10 +221,7 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
 
 void liveness_watcher_close(struct liveness_watcher *watcher) {
     loop_watch_close(&watcher->watch);
-    /* Do not free the watcher, because threads that still wait may post to its mailbox. */
-    if (watcher->waiting > 0) return;
-    mailbox_close(&watcher->box);
-    free(watcher);
+    watcher_release(watcher);
 }
 
 void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t tag) {
@@ -227,11 +232,11 @@ void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t
     struct watch *watch = calloc(1, sizeof *watch);
     if (watch == NULL) die_no_memory("the liveness monitor");
     *watch = (struct watch){.watcher = watcher, .liveness_page = liveness_page, .tag = tag};
+    atomic_fetch_add(&watcher->ref_count, 1);
     bool is_started = pthread_attr_init(&attributes) == 0 &&
                       pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0 &&
                       pthread_attr_setstacksize(&attributes, WATCH_STACK_BYTES) == 0 &&
                       pthread_create(&thread, &attributes, watch_main, watch) == 0;
     if (!is_started) die_no_thread("the liveness monitor");
     pthread_attr_destroy(&attributes);
-    watcher->waiting++;
 }
