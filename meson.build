@@ -47,6 +47,17 @@ cold_args = get_option('optimization') == '2' ? ['-O1'] : []
 # Code that runs on fibers must have frames well below FIBER_STACK_GUARD_BYTES (base/limits.h).
 frame_args = ['-Wframe-larger-than=' + (get_option('b_sanitize') == 'none' ? '65536' : '262144')]
 
+# etc/build/pgo/build sets these two options.
+if get_option('b_pgo') == 'use'
+    # Otherwise gcc would optimize for size whatever the training has not run.
+    add_project_arguments('-fprofile-partial-training', '-Wno-missing-profile', language: 'c')
+endif
+if get_option('b_lto') or get_option('b_pgo') != 'off'
+    # No sanitizer finds a violation of the aliasing rules, and most tests run without inlining across files.
+    # The instrumented build needs these flags too, or its profile would not match.
+    add_project_arguments('-fno-strict-aliasing', '-DINLINES_ACROSS_FILES', language: 'c')
+endif
+
 # Hardening, which tests/live/security/test_hardening.py checks. These are explicit flags and not meson's b_pie, because
 # a default option does not reach a build directory that exists already.
 add_project_arguments(

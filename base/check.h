@@ -26,6 +26,13 @@ _Noreturn void check_failed(const char *fact, const char *file, int line);
 /* Lets the compiler check the format of a printf-like function. The parameter numbers count from 1.
  */
 #define PRINTF_LIKE(format_at, args_at) __attribute__((format(printf, format_at, args_at)))
+/* Inlines all calls in a function, and the calls in those. At link time that would pull in much of
+ * the program and exhaust the compiler's memory. With a sanitizer it only slows the compiler. */
+#if defined(INLINES_ACROSS_FILES) || defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define FLATTEN
+#else
+#define FLATTEN __attribute__((flatten))
+#endif
 
 #define ARRAY_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define CONTAINER_OF(pointer, type, member)                                                        \

@@ -12,8 +12,6 @@
 #include <xxhash.h>
 #pragma GCC diagnostic pop
 
-#define FLATTEN __attribute__((flatten))
-
 FLATTEN uint64_t hash_bytes(struct slice bytes) { return XXH3_64bits(bytes.data, bytes.size); }
 
 FLATTEN uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed) {

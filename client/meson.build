@@ -16,10 +16,12 @@ client_sources = files(
 )
 
 # The library links nothing of the server, so a call of CHECK, which would end the application,
-# fails to link. The last -fPIC overrides the project's -fPIE.
+# fails to link. The last -fPIC overrides the project's -fPIE. The installed archive must hold machine
+# code, because only the same compiler can read the objects of link-time optimization.
 client_below = [root_dep, dependency('openssl')]
 client_static = static_library('tessera', client_sources, 'transport.c',
-    dependencies: client_below, c_args: '-fPIC', pic: true, gnu_symbol_visibility: 'hidden', install: true)
+    dependencies: client_below, c_args: ['-fPIC', '-fno-lto'], pic: true, gnu_symbol_visibility: 'hidden',
+    install: true)
 client_dep = declare_dependency(link_with: client_static, dependencies: client_below)
 
 # Raise the soversion when a change breaks compiled applications.

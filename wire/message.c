@@ -17,14 +17,6 @@
 
 static_assert(MESSAGE_FRAME_BYTES == 8, "wire format");
 
-/* With so many codecs the compiler stops inlining, and each field would cost a call. With a
- * sanitizer, inlining would only triple the time to compile this file. */
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define FLATTEN
-#else
-#define FLATTEN __attribute__((flatten))
-#endif
-
 void message_print_number(struct buffer *buffer, const char *name, uint64_t value) {
     buffer_printf(buffer, " %s=%" PRIu64, name, value);
 }
@@ -81,6 +73,7 @@ size_t message_size(const struct message *message) {
     return MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES + message_body_size(message);
 }
 
+/* With so many codecs the compiler would stop inlining, and each field would cost a call. */
 FLATTEN void message_encode(struct writer *writer, const struct message *message) {
     uint8_t *frame = writer_take(writer, MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES);
     CHECK(frame != NULL);

@@ -133,10 +133,8 @@ enum status program_group_in_order(struct program_run *run, struct slice row,
                                : status;
 }
 
-__attribute__((flatten)) enum status program_group_batch(struct program_run *run,
-                                                         const struct value *const *inputs,
-                                                         uint64_t *rows_io,
-                                                         struct group_change *change_out) {
+FLATTEN enum status program_group_batch(struct program_run *run, const struct value *const *inputs,
+                                        uint64_t *rows_io, struct group_change *change_out) {
     const uint32_t key_count = run->program->group_count, first = rows_first(*rows_io);
     for (uint32_t i = 0; i < key_count; i++) run->output_values[i] = inputs[i][first];
     enum status status = group_enter(run, change_out);

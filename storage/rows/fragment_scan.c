@@ -548,8 +548,8 @@ static void batch_clear(struct fragment_batch *batch) {
 }
 
 /* The merged scan shares the functions for one entry, so they would not be inlined otherwise. */
-__attribute__((flatten)) static enum scan_result scan_resident(const struct fragment_scan *scan,
-                                                               struct fragment_batch *batch) {
+FLATTEN static enum scan_result scan_resident(const struct fragment_scan *scan,
+                                              struct fragment_batch *batch) {
     batch_clear(batch);
     struct ordered_cursor cursor, last = {0};
     enum scan_result result =
