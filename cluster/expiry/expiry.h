@@ -11,7 +11,9 @@
 #include "base/status.h"
 
 struct cluster;
+struct expiry_filter;
 struct row_write;
+struct scan_spec;
 struct schema;
 struct table;
 struct txn;
@@ -48,6 +50,9 @@ struct write_list {
     uint32_t count, capacity;
     size_t bytes; /* The size of all their rows. */
 };
+void write_list_add(struct write_list *list, const struct row_write *write, struct arena *arena);
+/* Returns a scan that locks the rows that pass `filter` for a delete. It has no positions. */
+struct scan_spec expiry_scan_spec(const struct table *table, const struct expiry_filter *filter);
 
 /* ---- the purge ---- */
 

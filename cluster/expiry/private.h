@@ -60,12 +60,9 @@ void expiry_validate(struct txn *txn);
 
 /* ---- search.c ---- */
 
-void write_list_add(struct write_list *list, const struct row_write *write, struct arena *arena);
 /* Appends the deletion of each row that the scan returns, and closes the scan. */
 MUST_USE enum status expiry_collect(struct scan *scan, struct arena *arena,
                                     struct write_list *deletes);
-/* Returns a scan that locks only the rows that pass `filter`. The caller adds the positions. */
-struct scan_spec expiry_scan_spec(const struct table *table, const struct expiry_filter *filter);
 
 /* ---- replace.c ---- */
 

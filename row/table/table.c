@@ -525,6 +525,19 @@ static bool expiry_legal(const struct table_definition *table) {
     return expiry_type_is_legal(&column->type) && !column_is_virtual(column);
 }
 
+bool table_may_have_rings(const struct table_definition *table) {
+    const struct index_definition *primary = table_primary(table);
+    const struct column_definition *column = &table->columns[table_ring_column(table)];
+    const uint32_t computed = COLUMN_GENERATED | COLUMN_AUTO_INCREMENT | COLUMN_HIDDEN;
+    return (column->type.kind == COLUMN_INT || column->type.kind == COLUMN_BIGINT) &&
+           (column->options & computed) == 0 && primary->parts[primary->part_count - 1].flags == 0;
+}
+
+static bool rings_legal(const struct table_definition *table) {
+    return !table_has_rings(table) ||
+           (table->ring_size > 0 && table->partitioning == NULL && table_may_have_rings(table));
+}
+
 enum status table_check(const struct table_definition *table) {
     bool counts_legal = table->column_count >= 1 && table->column_count <= TABLE_COLUMN_COUNT_MAX &&
                         table->index_count >= 1 && table->index_count <= TABLE_INDEX_COUNT_MAX;
@@ -542,6 +555,7 @@ enum status table_check(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (!index_legal(table, i)) return STATUS_INVALID;
     }
+    if (!rings_legal(table)) return STATUS_INVALID;
     for (uint32_t i = 0; i < table->spatial_key_count; i++) {
         if (!spatial_key_legal(table, &table->spatial_keys[i])) return STATUS_INVALID;
     }

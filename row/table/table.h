@@ -446,6 +446,15 @@ static inline bool table_is_replicated(const struct table_definition *table) {
 static inline bool table_expires(const struct table_definition *table) {
     return (table->options & (TABLE_EXPIRES | TABLE_HIDDEN)) == TABLE_EXPIRES;
 }
+static inline bool table_has_rings(const struct table_definition *table) {
+    return (table->options & TABLE_RINGS) != 0;
+}
+/* Returns the column that numbers the rows of each ring, which is the last of the primary key. */
+static inline uint16_t table_ring_column(const struct table_definition *table) {
+    return table->indexes[0].parts[table->indexes[0].part_count - 1].column;
+}
+/* Returns whether that column suits the option MAX_ROWS_PER_PK. */
+bool table_may_have_rings(const struct table_definition *table);
 /* Returns whether the system shard has all rows of the table, whatever their buckets are. */
 static inline bool table_is_in_system_shard(const struct table_definition *table) {
     return table_is_replicated(table) || slice_equal(table->database, SLICE_LITERAL("mysql"));

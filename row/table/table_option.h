@@ -27,6 +27,7 @@ enum table_option_trait {
 #define TABLE_NO_VALUES(V)
 /* A row expires expiry_s seconds after the time in this declared column (row/table/expiry.h). */
 #define TABLE_EXPIRY_VALUES(V) V(uint32_t, expiry_s) V(uint16_t, expiry_column)
+#define TABLE_RING_VALUES(V)   V(uint32_t, ring_size)
 
 #define TABLE_OPTIONS(O)                                                                           \
     /* The table is fully replicated (E9). All rows are in the system shard. */                    \
@@ -36,7 +37,9 @@ enum table_option_trait {
     /* The rows stay in memory. */                                                                 \
     O(STORAGE_MEMORY, 9, "STORAGE", TRAIT_PHYSICAL, TABLE_NO_VALUES)                               \
     /* The rows are the first to leave memory. */                                                  \
-    O(STORAGE_DISK, 10, "STORAGE", TRAIT_PHYSICAL, TABLE_NO_VALUES)
+    O(STORAGE_DISK, 10, "STORAGE", TRAIT_PHYSICAL, TABLE_NO_VALUES)                                \
+    /* The table keeps the last ring_size rows of each key. This needs FORMAT_LEVEL_0_10. */       \
+    O(RINGS, 11, "MAX_ROWS_PER_PK", TRAIT_LIMITS_ROWS, TABLE_RING_VALUES)
 
 #define TABLE_OPTION_FLAG(NAME, bit, ...) TABLE_##NAME = 1 << (bit),
 enum table_option {

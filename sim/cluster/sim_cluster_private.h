@@ -5,9 +5,9 @@
 
 #include "sim/cluster/sim_cluster.h"
 #include "sim/workload/key_client.h"
-#include "sim/workload/maxmemory_client.h"
 #include "sim/workload/mixed_client.h"
-#include "sim/workload/redis_workload.h"
+#include "sim/workload/redis/maxmemory_client.h"
+#include "sim/workload/redis/redis_workload.h"
 #include "sim/workload/survivor_client.h"
 #include "sim/workload/workload.h"
 

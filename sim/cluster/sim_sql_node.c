@@ -22,6 +22,7 @@
 #include "sim/workload/monitor_client.h"
 #include "sim/workload/quota_client.h"
 #include "sim/workload/replicated_client.h"
+#include "sim/workload/ring_client.h"
 #include "sim/workload/savepoint_client.h"
 #include "sim/workload/upgrade_client.h"
 #include "sim/workload/value_client.h"
@@ -57,6 +58,7 @@ struct sql_node_machine {
     struct sql_client join_clients[JOIN_CLIENT_COUNT];
     struct sql_client savepoint_clients[SAVEPOINT_CLIENT_COUNT];
     struct sql_client value_clients[VALUE_CLIENT_COUNT];
+    struct sql_client ring_clients[RING_CLIENT_COUNT];
     struct quota_client quota_clients[QUOTA_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
@@ -191,6 +193,9 @@ static void sql_node_open_plain_workloads(struct sql_node_machine *sql_node,
     if (has[FEATURE_VALUES])
         sql_node_open_plain_clients(sql_node, common, sql_node->value_clients, VALUE_CLIENT_COUNT,
                                     value_client_open);
+    if (has[FEATURE_RINGS])
+        sql_node_open_plain_clients(sql_node, common, sql_node->ring_clients, RING_CLIENT_COUNT,
+                                    ring_client_open);
     if (has[FEATURE_REPLICATED])
         sql_node_open_plain_clients(sql_node, common, sql_node->replicated_clients,
                                     REPLICATED_CLIENT_COUNT, replicated_client_open);

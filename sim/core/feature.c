@@ -21,6 +21,7 @@ const struct sim_world sim_worlds[] = {
     {"monitor", "monitor"},
     {"replicated", "replicated"},
     {"expiry", "expiry"},
+    {"rings", "rings"},
     {"keys", "keys"},
     {"maxmemory", "maxmemory -workloads"},
     {"applier", "applier"},

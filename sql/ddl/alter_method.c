@@ -27,6 +27,7 @@
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/replica.h"
+#include "sql/ddl/ring.h"
 
 /* The methods, in the order of their cost. */
 enum method {
@@ -193,7 +194,7 @@ static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_cla
         (pending->shard_run_bits != alter->old->shard_run_bits && !PLANTED(REHASH_IN_PLACE)) ||
         table_option_difference(pending, alter->old, TRAIT_REBUILDS) != NULL;
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
-                    force_rebuilds(alter) || moves_rows ||
+                    force_rebuilds(alter) || moves_rows || alter_checks_rings(alter, pending) ||
                     ddl_virtuals_need_rebuild(alter, pending);
     return alter_compare(alter, pending) | (rewrites ? ALTER_REWRITES_ROWS : 0) |
            (clauses->algorithm_kind == ALTER_COPY ? ALTER_DEMANDS_COPY : 0);

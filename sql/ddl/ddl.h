@@ -76,6 +76,7 @@ struct ddl_table {
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
     struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */
+    struct slice ring_column;   /* The name in the option MAX_ROWS_PER_PK, or empty without it. */
     /* No generated column keeps its values, because REPAIR TABLE or the source computes them. */
     bool recomputes;
 };
@@ -510,9 +511,5 @@ MUST_USE enum status ddl_invisible_key_check(const struct ddl_alter *alter);
 /* Checks the column of the option TTL, and enters the option into the finished definition. */
 MUST_USE enum status ddl_expiry_finish(struct ddl_table *table,
                                        struct table_definition *definition);
-/* Fails with ER_CANNOT_ADD_FOREIGN (1215), because the key's parent table has a time to live. */
-MUST_USE enum status
-ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
-                              const struct foreign_key_definition *foreign_key);
 
 #endif

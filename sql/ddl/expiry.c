@@ -63,15 +63,6 @@ static enum status refuse_column(struct ddl_table *table, const char *reason) {
                                   ddl_text(table, table->expiry_column), reason);
 }
 
-enum status ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
-                                          const struct foreign_key_definition *foreign_key) {
-    return diagnostics_error_text(
-        table->diagnostics, ER_CANNOT_ADD_FOREIGN,
-        "The foreign key '%s' cannot reference a table with a TTL, because "
-        "rows expire without a check; drop the key or the TTL",
-        ddl_text(table, foreign_key->name));
-}
-
 /* West of Greenwich, a row that has the local time would expire hours too early. */
 static void warn_of_local_time(const struct ddl_table *table) {
     const struct time_zone *zone = table->session->settings->zone;

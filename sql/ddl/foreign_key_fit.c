@@ -236,8 +236,13 @@ static enum status check_child_values(const struct ddl_table *table,
 /* ---- the table's own foreign keys ---- */
 
 static enum status check_ends(const struct ddl_table *table, struct ends *ends) {
-    if (ends->parent->options & TABLE_EXPIRES)
-        return ddl_expiry_refuse_foreign_key(table, ends->foreign_key);
+    if (ends->parent->options & (TABLE_EXPIRES | TABLE_RINGS))
+        return diagnostics_error_text(
+            table->diagnostics, ER_CANNOT_ADD_FOREIGN,
+            "The foreign key '%s' cannot reference a table with %s, because its rows are deleted "
+            "without a check; drop the key or the option",
+            ddl_text(table, ends->foreign_key->name),
+            table_has_rings(ends->parent) ? "MAX_ROWS_PER_PK" : "a TTL");
     enum status status = STATUS_OK;
     for (uint16_t i = 0; i < ends->foreign_key->part_count && status == STATUS_OK; i++)
         status = check_column(table, ends, i);

@@ -72,7 +72,7 @@ static bool is_new_collation(uint16_t id) {
 
 /* Returns whether release 0.9 could not load the table, or would not find its rows. */
 static bool is_new_table(const struct table_definition *table) {
-    bool is_new = is_new_collation(table->collation);
+    bool is_new = is_new_collation(table->collation) || table_has_rings(table);
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
         struct full_text_rules rules;

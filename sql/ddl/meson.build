@@ -46,6 +46,7 @@ sources = files(
     'replica_limits.c',
     'replica_method.c',
     'replicated.c',
+    'ring.c',
     'run_length.c',
     'select.c',
     'shard_clause.c',

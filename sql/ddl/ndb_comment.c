@@ -18,6 +18,7 @@
 
 #include "base/text.h"
 #include "sql/ddl/ndb.h"
+#include "sql/ddl/ring.h"
 
 #define TABLE_PREFIX  "NDB_TABLE="
 #define COLUMN_PREFIX "NDB_COLUMN="
@@ -103,13 +104,6 @@ static enum status apply_partition_hash(struct ddl_table *table, const struct nd
     return refuse(table, option, "Remove the option, and name the shard key with PARTITION BY KEY");
 }
 
-/* RonDB turns the table into one ring buffer for each prefix of the primary key. */
-static enum status apply_max_rows_per_key(struct ddl_table *table,
-                                          const struct ndb_option *option) {
-    if (!option->is_given || value_is(option, "OFF")) return STATUS_OK;
-    return refuse(table, option, "Remove the option, and delete old rows with TTL or an event");
-}
-
 static const struct option_rule table_rules[] = {
     {"NOLOGGING", apply_nologging},
     {"READ_BACKUP", apply_read_backup},
@@ -117,7 +111,7 @@ static const struct option_rule table_rules[] = {
     {"PARTITION_BALANCE", apply_partition_balance},
     {"PARTITION_HASH", apply_partition_hash},
     {"TTL", ddl_expiry_option},
-    {"MAX_ROWS_PER_PK", apply_max_rows_per_key},
+    {"MAX_ROWS_PER_PK", ddl_ring_option},
 };
 #define OPTION_COUNT_MAX ARRAY_COUNT(table_rules)
 
@@ -252,7 +246,8 @@ static bool resembles_list(struct slice comment) {
 /* NDB-COMMENT-3. An import sets original_server_version if its source is MySQL. */
 static bool is_plain_text(const struct ddl_table *table) {
     struct session *session = table->session;
-    if (table->definition.is_ndb || table->expiry_column.size > 0) return false;
+    if (table->definition.is_ndb || table->expiry_column.size > 0 || table->ring_column.size > 0)
+        return false;
     return session->frame->repeats_mysql ||
            (ddl_keeps_stale(session) &&
             settings_read(session, AST_SCOPE_SESSION, VARIABLE_original_server_version).u !=

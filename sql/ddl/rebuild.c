@@ -24,6 +24,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/statistics.h"
 #include "sql/ddl/alter.h"
+#include "sql/ddl/ring.h"
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"
 #include "sql/parse/parse.h"
@@ -91,6 +92,7 @@ const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition) {
     struct arena *arena = alter->table.arena;
     if (alter->order != NULL) return "ORDER BY requires a lock";
+    if (alter_checks_rings(alter, definition)) return "Checking MAX_ROWS_PER_PK requires a lock";
     for (uint32_t i = 0; i < table_visible_column_count(definition); i++) {
         const struct column_definition *column = &definition->columns[i];
         if (alter->sources[i] >= 0) continue;

@@ -18,6 +18,7 @@
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/replica.h"
+#include "sql/ddl/ring.h"
 #include "sql/query/transaction.h"
 
 const char *ddl_text(const struct ddl_table *table, struct slice text) {
@@ -87,6 +88,8 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     if (table_row_id_column(definition) < 0) table->primary = definition->indexes[0];
     if (definition->options & TABLE_EXPIRES)
         table->expiry_column = definition->columns[definition->expiry_column].name;
+    if (table_has_rings(definition))
+        table->ring_column = definition->columns[table_ring_column(definition)].name;
     ddl_partitions_of(table, definition);
     ddl_shard_key_of(table, definition);
 }
@@ -240,6 +243,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     status = ddl_checks_finish(table, definition);
     if (status == STATUS_OK) status = ddl_global_indexes_check(table, definition);
     if (status == STATUS_OK) status = ddl_expiry_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_ring_finish(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
     if (status == STATUS_OK) status = ddl_shard_key_finish(table, definition);

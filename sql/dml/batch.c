@@ -25,7 +25,7 @@
 #include "row/text/collation.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/fill.h"
-#include "sql/dml/foreign_key.h"
+#include "sql/dml/ring.h"
 
 #define BATCH_ROWS_MAX  1000
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
@@ -343,9 +343,10 @@ static enum status batch_write(struct dml_batch *batch, struct write_spec *spec,
     const struct arena_mark mark = arena_mark(arena);
     const struct waiter *waiter = batch->execution->context->waiter;
     const uint64_t since_us = waiter->now_us;
-    enum status status = dml_send(&sending, spec);
-    /* Frees the encoded requests. */
-    if (arena != batch->execution->arena) arena_release(arena, &mark);
+    enum status status = dml_ring_send(batch, &sending, spec);
+    /* Frees the encoded requests, unless the row that txn_error reports lies among them. */
+    const bool holds_row = status == STATUS_DUPLICATE && table_has_rings(batch->table->definition);
+    if (arena != batch->execution->arena && !holds_row) arena_release(arena, &mark);
     if (status == STATUS_OK) batch_count(batch, spec, waiter->now_us - since_us);
     return status;
 }
@@ -433,7 +434,10 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
      * request are sent again. */
     if (status == STATUS_OK) *clean_out = spec->count;
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_DUPLICATE : status;
-    if (*clean_out > 0 && batch->on_duplicate != DUPLICATE_ERROR) return STATUS_DUPLICATE;
+    /* In a table with rings, the earlier writes may evict the row that has the key (DML-RING-5). */
+    const bool may_go_on =
+        batch->on_duplicate != DUPLICATE_ERROR || table_has_rings(batch->table->definition);
+    if (*clean_out > 0 && may_go_on) return STATUS_DUPLICATE;
     status = batch_duplicate(batch, at + *clean_out);
     return status == STATUS_OK ? STATUS_END : status;
 }

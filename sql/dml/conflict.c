@@ -309,6 +309,8 @@ enum status conflict_find(const struct conflict_search *search, const struct pro
 
 static bool keeps_unused_keys(const struct conflict_search *search) {
     const struct txn *txn = search->execution->context->txn;
+    if (table_has_rings(search->table->definition))
+        return false; /* It is the lock of DML-RING-2. */
     return search->use == CONFLICTS_UPDATED && locks_free_key(search, 0) && !txn_is_autocommit(txn);
 }
 
@@ -342,6 +344,7 @@ enum status conflict_abandon(const struct conflict_search *search,
 /* ---- batches (DML-CONFLICT-3) ---- */
 
 bool conflict_can_batch(const struct table *table) {
+    if (table_has_rings(table->definition)) return false; /* The rows have no numbers yet. */
     for (uint32_t i = 1; i < table->definition->index_count; i++)
         if (conflict_index_is_unique(table, i) && !table_has_entries(table, i)) return false;
     return true;

@@ -10,7 +10,7 @@
 #include "base/backoff.h"
 #include "cluster/cluster.h"
 #include "cluster/txn_options.h"
-#include "sql/dml/foreign_key.h"
+#include "sql/dml/ring.h"
 
 #define PIECE_ATTEMPTS_MAX 20
 /* The pause after an abort doubles between these bounds. Without it, all attempts could fail during
@@ -25,7 +25,7 @@ static enum status piece_write(struct dml_batch *batch, struct exec_copy *copy) 
                               .extent = WRITE_PART};
     txn_begin_statement(copy->txn);
     const struct dml_sending sending = {copy->txn, batch->foreign_keys, batch->arena, NULL};
-    enum status status = dml_send(&sending, &spec);
+    enum status status = dml_ring_send(batch, &sending, &spec);
     if (status != STATUS_DUPLICATE) return status;
     return dml_duplicate_error(batch->execution, txn_error(copy->txn), copy->shown_table);
 }

@@ -77,8 +77,20 @@ static bool lacks_default(const struct insertion *insertion,
            (mode & EVAL_IGNORE) == 0;
 }
 
+/* A ring index without a value gets 0 whatever its default is, so that ring.c numbers the row. */
+static bool is_ring_index(const struct insertion *insertion, uint32_t column) {
+    const struct table_definition *table = insertion->table->definition;
+    return table_has_rings(table) && column == table_ring_column(table) &&
+           insertion->execution->context->copy == NULL;
+}
+
 static enum status fill_default(struct insertion *insertion, uint32_t column) {
     const struct column_definition *definition = &insertion->table->definition->columns[column];
+    if (is_ring_index(insertion, column)) {
+        insertion->values[column] = column_type_zero(&definition->type);
+        publish(insertion, column);
+        return STATUS_OK;
+    }
     bool is_of_view = insertion->plan->view_check.view.size > 0;
     if (is_of_view && lacks_default(insertion, definition)) return report_view_default(insertion);
     struct expr **expressions = insertion->plan->default_expressions;
@@ -93,7 +105,7 @@ static enum status fill_default(struct insertion *insertion, uint32_t column) {
 }
 
 static bool may_get_value_later(const struct insertion *insertion, uint32_t column) {
-    return dml_has_triggers(insertion->execution) &&
+    return dml_has_triggers(insertion->execution) && !is_ring_index(insertion, column) &&
            insertion->table->definition->columns[column].default_kind == DEFAULT_NONE;
 }
 
@@ -280,8 +292,8 @@ static enum status send_batch(struct insertion *insertion, enum write_extent ext
     enum status status = insertion_raise_counter(insertion);
     if (status != STATUS_OK) return status;
     status = dml_batch_send(batch, extent);
-    if (status != STATUS_DISK_FULL || context->fill != NULL || context->copy != NULL ||
-        !database_quota_has_refused(context->cluster, context->waiter))
+    if (status != STATUS_DISK_FULL || insertion->plan->is_ignore || context->fill != NULL ||
+        context->copy != NULL || !database_quota_has_refused(context->cluster, context->waiter))
         return status;
     return insertion_prefer_duplicate(insertion, batch->writes[batch->written - written].row);
 }
@@ -343,6 +355,9 @@ static enum status send_row(struct insertion *insertion) {
     uint64_t before = insertion->batch.written;
     enum status status = send_batch(insertion, WRITE_PART);
     bool is_there = insertion->batch.written > before;
+    const struct table_definition *table = insertion->table->definition;
+    if (is_there && table_has_rings(table))
+        insertion->values[table_ring_column(table)] = insertion->batch.ring_number;
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
@@ -539,6 +554,14 @@ static bool is_row_by_row(const struct insertion *insertion) {
     return plan->reads_source_columns && insertion->source == NULL;
 }
 
+/* An upsert writes the rows of a table with rings one at a time. So INSERT IGNORE and LOAD DATA
+ * LOCAL let the batch skip their duplicates, unless those must give back AUTO_INCREMENT values. */
+static bool is_upsert(const struct bound_insert *plan) {
+    const struct table_definition *table = plan->table->base->definition;
+    if (plan->is_replace || plan->on_duplicate_count > 0) return true;
+    return plan->is_ignore && (!table_has_rings(table) || table_auto_increment_column(table) >= 0);
+}
+
 static void insertion_open(struct insertion *insertion, struct execution *execution) {
     const struct bound_insert *plan = execution->context->plan->bound->insert;
     const struct table *table = plan->table->base;
@@ -554,7 +577,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         .row_id_column = table_row_id_column(table->definition),
         .on_null = dml_null_of(execution, plan->query != NULL ? 2 : plan->row_count),
         .counter.draw_size = 1,
-        .is_upsert = plan->is_replace || plan->is_ignore || plan->on_duplicate_count > 0,
+        .is_upsert = is_upsert(plan),
         .view = {.check = &plan->view_check,
                  .applies = execution->context->plan->view_applies,
                  .table = plan->table}};
@@ -562,6 +585,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     for (uint32_t i = 0; i < plan->generated.count; i++)
         insertion->is_given[plan->generated.columns[i].column] = 1;
     dml_batch_open(&insertion->batch, execution, table);
+    if (plan->is_ignore) insertion->batch.on_duplicate = DUPLICATE_IGNORE;
     struct dml_foreign_keys *foreign_keys = dml_foreign_keys_open(execution, table, NULL);
     insertion->batch.foreign_keys = foreign_keys;
     insertion->batch.is_one_change = foreign_keys != NULL && dml_is_self_referencing(foreign_keys);

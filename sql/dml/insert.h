@@ -63,8 +63,7 @@ struct insertion {
     uint32_t redraw_count;
     struct drawn_range row_ids;
     /* These fields serve ON DUPLICATE KEY UPDATE, REPLACE and IGNORE. */
-    /* The statement has ON DUPLICATE KEY UPDATE, or is REPLACE or INSERT IGNORE. Only then are the
-     * fields below in use. */
+    /* The rows go through on_duplicate.c. Only then are the fields below in use. */
     bool is_upsert;
     enum upsert_mode blind_mode; /* That of the plan, until a shard has refused it. */
     struct conflict_search search;

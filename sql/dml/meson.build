@@ -25,6 +25,7 @@ sources = files(
     'recompute.c',
     'replay.c',
     'replay_find.c',
+    'ring.c',
     'row.c',
     'on_duplicate.c',
     'source.c',

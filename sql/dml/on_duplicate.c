@@ -31,6 +31,7 @@
 #include "row/format/stub.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/insert.h"
+#include "sql/dml/ring.h"
 #include "sql/expr/function.h"
 
 /* The most bytes of rows that one piece (a run of rows that are upserted together) may write. */
@@ -205,7 +206,9 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
     }
-    bool is_delete_observable = insertion->table->child_key_count > 0 ||
+    /* Only an insert gives a row the next number of its ring (DML-RING-4). */
+    bool is_delete_observable = table_has_rings(insertion->table->definition) ||
+                                insertion->table->child_key_count > 0 ||
                                 execution->context->plan->bound->has_delete_triggers;
     enum later_keys later_keys =
         is_delete_observable ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
@@ -612,7 +615,9 @@ static enum status upsert_by_reading(struct insertion *insertion, enum write_ext
     const struct dml_batch *batch = &insertion->batch;
     uint64_t row_count = insertion->row_at;
     enum status status = STATUS_OK;
-    if (batch->count > 1 && insertion->piece_rows == 0) status = pieces_open(insertion);
+    if (table_has_rings(batch->table->definition)) status = dml_ring_lock(&insertion->batch);
+    if (status == STATUS_OK && batch->count > 1 && insertion->piece_rows == 0)
+        status = pieces_open(insertion);
     insertion_source_mark(insertion);
     for (uint32_t at = 0; at < batch->count && status == STATUS_OK;)
         status = upsert_some(insertion, &at, extent);

@@ -216,6 +216,9 @@ struct dml_batch {
     bool is_one_change;
     /* If such writes have spilled, this file has those that were sent and not yet checked. */
     struct spill *unchecked;
+    /* The writes come from a binlog or a backup, whose source has enforced MAX_ROWS_PER_PK. */
+    bool is_verbatim;
+    struct value ring_number; /* The number that this option has given to the latest new row. */
 };
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table);

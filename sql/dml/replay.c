@@ -449,6 +449,7 @@ static enum status replayer_open(struct replayer *replayer, struct execution *ex
         replayer->locator = locators_get(replayer->replay->locators, table->definition->id,
                                          table->definition->schema_version);
     dml_batch_open(&replayer->batch, execution, table);
+    replayer->batch.is_verbatim = true;
     replayer->batch.arena = replayer->arena;
     replayer->batch.foreign_keys = dml_foreign_keys_open(execution, table, NULL);
     replayer->is_strict = replayer->batch.foreign_keys != NULL || table->definition->shadow != NULL;

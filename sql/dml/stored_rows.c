@@ -63,6 +63,7 @@ static enum status run(struct execution *execution, const struct stored_rows *st
     struct dml_batch batch;
     enum status status = STATUS_OK;
     dml_batch_open(&batch, execution, table);
+    batch.is_verbatim = true;
     batch.arena = exec_arena_open(execution);
     for (uint32_t i = 0; i < stored->count && status == STATUS_OK; i++) {
         status = row_add(&batch, stored->rows[i], values);

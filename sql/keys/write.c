@@ -290,9 +290,17 @@ static enum status run_insert(struct write_step *step) {
     return status;
 }
 
+/* No row of a ring has the number 0. An UPDATE would lock that key in shared mode, and two upserts
+ * would then deadlock at their inserts (DML-RING-2). */
+static bool appends_to_ring(const struct write_step *step) {
+    return table_has_rings(step->target.table->definition) &&
+           step->values[step->given->key_count - 1].u == 0;
+}
+
 static enum status run_update_or_insert(struct write_step *step) { /* KEYS-WRITE-3 */
     const struct query update = update_query(step), insert = insert_query(step, KEY_INSERT);
     step->span.items->row_count = 1;
+    if (appends_to_ring(step)) return run_only(step, &insert);
     enum status status = key_need_transaction(step->run);
     if (status == STATUS_OK) status = query_run(step->session, &update);
     if (status == STATUS_OK && affected_rows(step) == 0) status = query_run(step->session, &insert);

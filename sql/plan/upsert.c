@@ -11,7 +11,7 @@ static bool table_is_plain(const struct table *table) {
     const struct table_definition *definition = table->definition;
     if (table_is_temporary(table) || table->partitions != NULL || definition->shadow != NULL ||
         definition->foreign_key_count > 0 || table->child_key_count > 0 ||
-        table_row_id_column(definition) >= 0)
+        table_row_id_column(definition) >= 0 || table_has_rings(definition))
         return false;
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].kind == INDEX_UNIQUE || index_has_table(&definition->indexes[i]))

@@ -201,6 +201,8 @@ static enum status table_admit(struct session *session, const struct table *tabl
         return bulk_table_refuse(session, "into a table with triggers");
     if (engine_counter_group_index(definition) >= 0)
         return bulk_table_refuse(session, "into a table that counts within groups");
+    if (table_has_rings(definition))
+        return bulk_table_refuse(session, "into a table with MAX_ROWS_PER_PK");
     if (definition->foreign_key_count > 0 && session->settings->checks_foreign_keys)
         return bulk_table_refuse(session, "that checks foreign keys");
     return STATUS_OK;

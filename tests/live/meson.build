@@ -180,6 +180,7 @@ live_tests = {
     'sql/eviction': [],
     'sql/expiry': [],
     'sql/expiry_time': [],
+    'sql/last_rows': [],
     'sql/full_text': ['extended'],
     'sql/grammar': [],
     'sql/grouping': [],

@@ -67,6 +67,8 @@ def draw_variants(rng, has_ddl):
     of t for SKIP LOCKED and for the order of unique keys. No table may if there is DDL, whose errors would depend on it."""
     for table in "tc":
         for variant in variants.draw(rng, variants.TABLE_VARIANTS, only_neutral=True):
+            if variant.name == "last_rows":  # Its inserts take a lock that MySQL does not have (DML-RING-2).
+                continue
             if not CHANGES_PLANS.search(variant.text) or table == "c" and not has_ddl:
                 yield from variants.statements_of(variant, table, "id", "v")
 

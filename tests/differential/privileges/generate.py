@@ -29,6 +29,8 @@ COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
 # The statements put strings in double quotes, events need the real time, and MySQL fails to read APPLICABLE_ROLES with little memory.
 UNFIT_SETTINGS = re.compile("ANSI_QUOTES|timestamp|tmp_table_size")
 VARIANT_SHARE = 0.3  # The share of the tables that get a line of sim/workload/table_variants.def.
+# The cases add foreign keys, which cannot reference a table with MAX_ROWS_PER_PK.
+VARIANTS = [each for each in variants.TABLE_VARIANTS if each.name != "last_rows"]
 
 
 class Name(NamedTuple):
@@ -83,7 +85,7 @@ class Generator:
             base = 10 * len(self.objects)
             self.add(ADMIN, f"CREATE TABLE {name} {COLUMNS}; INSERT INTO {name} VALUES (1, {base + 1}, {base + 2}), (2, {base + 3}, {base + 4})")
             if self.variety.random() < VARIANT_SHARE:  # A table has only one, because the servers refuse different combinations.
-                self.add(ADMIN, "; ".join(variants.statements_of(self.variety.choice(variants.TABLE_VARIANTS), name, "id", "col_b")))
+                self.add(ADMIN, "; ".join(variants.statements_of(self.variety.choice(VARIANTS), name, "id", "col_b")))
         return name
 
     def relation(self):

@@ -125,6 +125,7 @@ def test_a_backup_of_a_release_is_restored_to_a_moment(archive, tmp_path):
 
 def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
     newer = {"sorted": "CREATE TABLE t (a TEXT COLLATE utf8mb4_0900_as_cs)", "hashed": "CREATE TABLE t (a INT) PARTITION BY HASH (a)",
+             "ring": "CREATE TABLE t (ring_idx INT PRIMARY KEY) COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=2'",
              "searched": "CREATE TABLE t (a TEXT, FULLTEXT (a))", "swedish": "ALTER DATABASE COLLATE utf8mb4_sv_0900_ai_ci"}
     with Cluster() as source:
         for name, text in {**newer, "plain": "CREATE TABLE t (a TEXT)"}.items():
@@ -135,6 +136,8 @@ def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
         start(cluster, fixtures.FOLDER / "0.9.0/encrypted.tar.xz", stack)
         restore = ("restore", str(tmp_path), "--master-key", "none", "--database")
         cluster.tool(*restore, "plain")
+        with fixtures.Session(cluster) as session:
+            assert session.answer("ALTER TABLE plain.t COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=2'") == ["ERROR 1235"]
         for name in newer:
             assert "before the upgrade is finished" in cluster.tool(*restore, name, check=False)
         cluster.tool("upgrade", "--finish")

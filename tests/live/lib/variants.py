@@ -16,7 +16,7 @@ REFUSALS = {
     1075,  # ER_WRONG_AUTO_KEY
     1091,  # ER_CANT_DROP_FIELD_OR_KEY: the primary key is gone already.
     1214,  # ER_TABLE_CANT_HANDLE_FT: a partitioned table has no FULLTEXT index.
-    1215,  # ER_CANNOT_ADD_FOREIGN: a parent has no TTL.
+    1215,  # ER_CANNOT_ADD_FOREIGN: a parent has neither TTL nor MAX_ROWS_PER_PK.
     1478,  # ER_ILLEGAL_HA_CREATE_OPTION
     1503,  # ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF
     1506,  # ER_FOREIGN_KEY_ON_PARTITIONED

@@ -1,4 +1,4 @@
-/* sim/workload/redis_workload.h: clients that send pipelines and transactions of Redis commands.
+/* redis_workload.h: clients that send pipelines and transactions of Redis commands.
  *
  * They run beside the clients of sim/workload/key_client.h, and check the retries and the replies
  * of sql/redis/ under faults. All clients count with one key, and sometimes send KILL QUERY.
@@ -11,8 +11,8 @@
  *   (REDIS-WORKLOAD-5) A split hash has as many fields as its header says, while other clients
  *       change, rename, copy and overwrite it, and the sweeper deletes the fields of former ones.
  */
-#ifndef SIM_WORKLOAD_REDIS_WORKLOAD_H
-#define SIM_WORKLOAD_REDIS_WORKLOAD_H
+#ifndef SIM_WORKLOAD_REDIS_REDIS_WORKLOAD_H
+#define SIM_WORKLOAD_REDIS_REDIS_WORKLOAD_H
 
 #include "sim/workload/sql_client.h"
 

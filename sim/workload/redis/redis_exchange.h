@@ -1,6 +1,6 @@
-/* sim/workload/redis_exchange.h: one pipeline of Redis commands, on a connection of its own. */
-#ifndef SIM_WORKLOAD_REDIS_EXCHANGE_H
-#define SIM_WORKLOAD_REDIS_EXCHANGE_H
+/* redis_exchange.h: one pipeline of Redis commands, on a connection of its own. */
+#ifndef SIM_WORKLOAD_REDIS_REDIS_EXCHANGE_H
+#define SIM_WORKLOAD_REDIS_REDIS_EXCHANGE_H
 
 #include "sim/workload/sql_client.h"
 

@@ -1,9 +1,9 @@
 /* redis_workload.c: the workload of Redis commands. The header has the invariants. */
-#include "sim/workload/redis_workload.h"
+#include "sim/workload/redis/redis_workload.h"
 
 #include <inttypes.h>
 
-#include "sim/workload/redis_exchange.h"
+#include "sim/workload/redis/redis_exchange.h"
 
 #define PAUSE_US_MAX      8000
 #define ACCOUNT_COUNT     4

@@ -1,5 +1,5 @@
 /* redis_exchange.c: runs the Redis commands of a simulated client, and passes on their replies. */
-#include "sim/workload/redis_exchange.h"
+#include "sim/workload/redis/redis_exchange.h"
 
 void redis_exchange_add(struct redis_exchange *exchange, const char *line) {
     struct slice *words =

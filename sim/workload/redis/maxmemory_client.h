@@ -1,8 +1,8 @@
-/* sim/workload/maxmemory_client.h: clients that use the Redis port as a cache at its size quota.
+/* maxmemory_client.h: clients that use the Redis port as a cache at its size quota.
  *
  * They write far more keys with a TTL than the quota holds, under the policies volatile-random and
  * volatile-ttl, so both SQL daemons keep evicting (sql/redis/eviction.c). The clients of
- * sim/workload/redis_workload.h run beside them. Their keys have no TTL, so their invariants must
+ * redis_workload.h run beside them. Their keys have no TTL, so their invariants must
  * still hold. No TTL ends within a run, so only an eviction can remove a key.
  *
  *   (MAXMEMORY-CLIENT-1) A key is never evicted after PERSIST or SET has removed its TTL, even if
@@ -12,8 +12,8 @@
  *       within the time of the audit (RUN-1).
  *   (MAXMEMORY-CLIENT-4) Some of those keys are then gone, so eviction has made the room.
  */
-#ifndef SIM_WORKLOAD_MAXMEMORY_CLIENT_H
-#define SIM_WORKLOAD_MAXMEMORY_CLIENT_H
+#ifndef SIM_WORKLOAD_REDIS_MAXMEMORY_CLIENT_H
+#define SIM_WORKLOAD_REDIS_MAXMEMORY_CLIENT_H
 
 #include "sim/workload/sql_client.h"
 

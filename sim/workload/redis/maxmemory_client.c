@@ -1,9 +1,9 @@
 /* maxmemory_client.c: the workload of a Redis cache that evicts. The header has the invariants. */
-#include "sim/workload/maxmemory_client.h"
+#include "sim/workload/redis/maxmemory_client.h"
 
 #include <inttypes.h>
 
-#include "sim/workload/redis_exchange.h"
+#include "sim/workload/redis/redis_exchange.h"
 
 #define PAUSE_US_MAX    10000
 #define VOLATILE_US_MAX 10000 /* The longest time for which the key of a slot keeps its TTL. */
