@@ -290,8 +290,8 @@ static bool find_in(const struct access_input *input, const struct expr *expr, u
     return true;
 }
 
-/* Finds the points of one column in (c, d) IN ((e, f), ..). The whole condition stays a filter,
- * which checks the other columns. */
+/* Finds the points of one column in (c, d) IN ((e, f), ..). They do not enforce the whole
+ * condition, unless the path pairs all of its columns (covers_rows). */
 static bool find_in_rows(const struct access_input *input, const struct expr *expr, uint32_t column,
                          struct found *found) {
     found->is_exact = false;
@@ -490,6 +490,23 @@ static bool follows_constants(const struct access_path *path, const struct acces
     return true;
 }
 
+/* Returns whether the parts up to `last` give exactly the keys of its row-valued IN. */
+static bool covers_rows(const struct access_input *input, const struct access_path *path,
+                        const struct access_part *last) {
+    const struct expr *rows = last->rows;
+    const struct index_part *parts = input->base->definition->indexes[path->index].parts;
+    const uint32_t end = (uint32_t)(last - path->parts) + 1;
+    if (input->locks || rows->arg_count > end) return false;
+    for (uint32_t i = end - rows->arg_count; i < end; i++) {
+        bool is_exact = false;
+        for (uint32_t k = 0; k < rows->arg_count; k++)
+            is_exact |= match_of(input, rows->args[k], rows->args[k]->args[0], parts[i].column) ==
+                        KEY_SAME_ORDER;
+        if (!is_exact || path->parts[i].rows != rows || parts[i].prefix_chars != 0) return false;
+    }
+    return true;
+}
+
 #define INTERSECTED_MAX 8 /* most further conjuncts that narrow one part */
 
 /* ACCESS-INTERVAL-2 describes how several conjuncts are combined. */
@@ -511,7 +528,7 @@ void access_find_part(const struct access_input *input, struct access_path *path
             const struct access_part preferred = other;
             other = *part;
             *part = preferred;
-            exact = bit;
+            exact = i < 64 && part->rows != NULL && covers_rows(input, path, part) ? BIT(i) : bit;
         } else if (!part->is_points && join_halves(part, &found)) {
             exact |= bit;
             continue;

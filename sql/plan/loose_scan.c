@@ -207,7 +207,9 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
     if (!last->is_key && !ends_choose(input.base, last, part, loose)) return false;
     out->decided = loose->suffix->covered;
     uint32_t part_count = MAX(loose->prefix_count, loose->suffix->part_count);
-    if (out->path->arm_count == 0 && out->path->part_count <= part_count)
+    const bool splits_pairs = loose->prefix_count < out->path->part_count &&
+                              out->path->parts[loose->prefix_count].is_paired;
+    if (out->path->arm_count == 0 && out->path->part_count <= part_count && !splits_pairs)
         out->decided |= out->path->covered;
     out->prefixes = prefixes_of(&input, out);
     if (out->prefixes * COST_SEEK >= (double)input.statistics->rows) return false;
