@@ -59,6 +59,7 @@ cluster_sources = files(
     'rpc/route.c',
     'rpc/route_map.c',
     'txn/reroute.c',
+    'scan/scan_bundle.c',
     'scan/scan_divide.c',
     'scan/scan.c',
     'scan/scan_join.c',

@@ -6,8 +6,10 @@
 #define CLUSTER_READ_H
 
 #include "base/status.h"
+#include "wire/bundle.h"
 #include "wire/pack.h"
 
+struct bundled_read;
 struct cluster;
 struct expiry_filter;
 struct partition_set;
@@ -86,6 +88,7 @@ struct scan_spec {
     uint8_t reads_ahead;
     /* The caller needs all rows, so a request for a snapshot may last many steps (T13). */
     uint8_t has_long_reads;
+    uint8_t has_large_replies; /* A long read of few keys, whose rows should fit into one reply. */
     /* The caller of a locking scan may stop at any row, so the scan locks only as many rows as
      * scan_set_demand requests. */
     uint8_t locks_on_demand;
@@ -110,6 +113,8 @@ struct scan_spec {
     struct slice *resume_out;
     /* The joins that the shards perform (cluster/join.h), or NULL. It requires is_collected. */
     const struct scan_join *join;
+    struct bundled_read
+        *bundled; /* A reply of scan_read_bundle that may serve the scan, or NULL. */
 };
 
 struct scan_row {
@@ -149,6 +154,16 @@ void scan_set_demand(struct scan *scan, uint32_t row_count);
  * an earlier batch. */
 void scan_reject(struct scan *scan, const struct scan_row *row);
 void scan_close(struct scan *scan);
+
+/* Returns whether the current statement may call scan_read_bundle. */
+bool txn_may_bundle(const struct txn *txn);
+/* Reads ahead for up to BUNDLE_READS_MAX non-locking scans of co-located tables, with one request
+ * (K6). `extent` applies to all of them together. It sets `bundled` in the specs that got a reply,
+ * which must live as long as `arena`. Such a reply serves any later scan of the statement with the
+ * same program and positions. The reply for one key prefix with READ_WITH_KEYS also serves points
+ * and half-open ranges within that prefix. The statement must write nothing. */
+MUST_USE enum status scan_read_bundle(struct txn *txn, struct scan_spec *specs_io, uint32_t count,
+                                      enum scan_extent extent, struct arena *arena);
 
 /* Returns the number of shards over which the table is spread. It is 0 for a temporary table, and
  * before the first configuration has arrived. */

@@ -1,6 +1,7 @@
 wire_sources = files(
     'binlog_state.c',
     'bucket_set.c',
+    'bundle.c',
     'configuration.c',
     'host.c',
     'join.c',

@@ -73,7 +73,7 @@
  *     program     A filter, projection or aggregate that the shard runs (row/program/program.h).
  *                 If it is empty, the shard returns all columns of all rows.
  *     joins       Joins that run before the program's aggregates or top-n, or empty (K5). They are
- *                 encoded as in row/program/pushed_join.h, and need a snapshot.
+ *                 encoded as in row/program/pushed_join.h. Release 0.9 needs a snapshot for them.
  *     row_limit   The most rows to return. 0 means no limit.
  *     byte_limit  Bounds the size of one reply, not of the whole scan.
  *     resume      The cursor from the previous reply, or empty in the first request.
@@ -81,6 +81,7 @@
  *     may_yield   If it is 1, the sender needs all rows. A snapshot read then goes on for many
  *                 steps, until its reply is full (T13).
  *     omits_lost  If it is 1, a scan omits the rows that no replica can read (R17).
+ *     bundle      Further reads without locks, which share the request (wire/bundle.h).
  *
  * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
  * the position if the entry is empty.
@@ -112,7 +113,9 @@
     F(bytes, resume)                                                                               \
     F(bytes, until)                                                                                \
     F(bytes, buckets)                                                                              \
-    EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) F(u8, omits_lost, FORMAT_LEVEL_0_10) ACCOUNT_FIELDS(F)
+    EXPIRY_FIELDS(F)                                                                               \
+    CACHE_REQUEST_FIELDS(F)                                                                        \
+    F(u8, omits_lost, FORMAT_LEVEL_0_10) ACCOUNT_FIELDS(F) F(bytes, bundle, FORMAT_LEVEL_0_10)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,

@@ -80,6 +80,7 @@ static struct scan *scan_take(struct txn *txn) {
     }
     scan->own_program.program = NULL;
     scan->copy = NULL;
+    scan->bundle = SLICE_EMPTY;
     scan->is_cached = scan->unites_parts = false;
     scan->waited_us = 0;
     scan->examined = 0;
@@ -123,6 +124,8 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
     part->buckets = split->buckets;
     part->reroute.refusal_count = 0;
     part->has_more = part->has_head = part->is_prefetching = part->avoids_nearest = false;
+    part->requests_keys = false;
+    part->replica_flag = 0;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = part->until = SLICE_EMPTY;
     part->since_us = 0;
@@ -209,7 +212,8 @@ static void part_fill_lock(const struct scan_part *part, struct read *read) {
 /* The replies of all shards may arrive in one turn, where short work waits until they are copied.
  * In a contended daemon, they therefore share the size of one large reply. */
 static size_t scan_answer_bytes(const struct scan *scan) {
-    if (!txn_sends_small(scan->txn)) return ANSWER_BYTES;
+    if (!txn_sends_small(scan->txn))
+        return scan->spec.has_large_replies ? ANSWER_BYTES_MAX : ANSWER_BYTES;
     const size_t share = ANSWER_BYTES_MAX / MAX(scan->part_count, 1u);
     return MAX((size_t)ANSWER_BYTES / 4, MIN(share, (size_t)ANSWER_BYTES));
 }
@@ -223,8 +227,8 @@ static uint32_t part_byte_limit(const struct scan_part *part) {
     return SHORT_ROW_BYTES * cluster_batch_rows(part->scan->txn->cluster, bytes / SHORT_ROW_BYTES);
 }
 
-static void part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
-                           struct message *message) {
+void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
+                         struct message *message) {
     const struct scan *scan = part->scan;
     const struct scan_spec *spec = &scan->spec;
     const struct txn *txn = scan->txn;
@@ -233,7 +237,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     message->header.schema_version = scan_schema_version(scan);
     message->header.fence = txn->fence;
     message->header.scheduling = txn_scheduling(txn);
-    if (spec->has_long_reads && message->header.scheduling == SCHEDULING_INTERACTIVE)
+    if ((spec->has_long_reads || scan->bundle.size > 0) &&
+        message->header.scheduling == SCHEDULING_INTERACTIVE)
         message->header.scheduling = SCHEDULING_INTERACTIVE_SCAN + txn->waiter->entry.flow;
     read->incarnation = txn->incarnation;
     read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
@@ -259,6 +264,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
     if (part->until.size > 0) read->until = arena_copy(arena, part->until);
+    read->bundle = scan->bundle;
     read->expiry_kind = scan->expiry.kind;
     read->expiry_column = scan->expiry.column;
     read->expiry_threshold = (uint64_t)scan->expiry.threshold;
@@ -315,7 +321,7 @@ static enum status part_bypass(struct scan_part *part) {
     return STATUS_OK;
 }
 
-static enum status part_request(struct scan_part *part) {
+enum status scan_part_request(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
@@ -335,9 +341,8 @@ static enum status part_request(struct scan_part *part) {
     }
     struct message *message = part_address(part, entry);
     part->requests_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
-    bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
-    part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
-    part_fill_read(part, entry, message);
+    part->statement_below = scan_statement_below(scan);
+    scan_part_fill_read(part, entry, message);
     message->read.omits_lost = txn->omits_lost;
     if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
     part->cache = (struct cache_request){0};
@@ -363,7 +368,7 @@ static enum status scan_request_idle(struct scan *scan) {
     for (uint32_t i = scan->part_first; i < end; i++) {
         if (scan->parts[i]->state != PART_IDLE) continue;
         if (scan->unites_parts && scan_part_must_defer(scan->parts[i])) continue;
-        enum status status = part_request(scan->parts[i]);
+        enum status status = scan_part_request(scan->parts[i]);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -520,7 +525,8 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(txn, spec->table);
     scan->expiry = expiry_filter_of_scan(scan);
-    bool sends_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
+    bool sends_at_once =
+        scan->locking.round == ROUND_NONE && !scan->locks_unique_key && !targets->is_bundled;
     if (status == STATUS_OK && sends_at_once) status = scan_request_idle(scan);
     if (status != STATUS_OK) {
         scan_close(scan);
@@ -574,6 +580,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
         if (status != STATUS_OK) return status;
         if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
     }
+    if (spec->bundled != NULL) return scan_open_bundled(txn, spec, arena, scan_out);
     /* The cache must not claim an exclusive lock that is about to become shared (ROW-CACHE-1). */
     if (spec->abandons_insert) row_cache_forget_keys(txn, spec->table, spec->positions);
     return scan_open_in_shards(txn, spec, arena, scan_out);
@@ -711,7 +718,7 @@ static enum status part_prefetch(struct scan_part *part) {
     const struct arena answered = part->part_arena;
     part->part_arena = part->given_arena;
     part->given_arena = answered;
-    enum status status = part_request(part);
+    enum status status = scan_part_request(part);
     part->state = PART_FULL;
     part->is_prefetching = status == STATUS_OK;
     return status;
@@ -727,6 +734,35 @@ static enum status part_meet_lock(struct scan_part *part) {
     if (status != STATUS_OK) return scan_fail(scan, status);
     part->state = PART_IDLE;
     return STATUS_OK;
+}
+
+enum status scan_part_take_rows(struct scan_part *part, const struct rows *rows) {
+    struct scan *scan = part->scan;
+    if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
+    part->rows = reader_of(rows->rows);
+    part->row_count = rows->row_count;
+    expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
+    if (scan->entries_of == NULL) scan_note_examined(scan, rows->examined);
+    if (scan->spec.join != NULL) scan_join_note_examined(scan, rows->join_examined);
+    part->has_more = rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE &&
+                     rows->more != ROWS_MORE_LOCKED;
+    if (scan->spec.resume_out != NULL && part->has_more) {
+        *scan->spec.resume_out = arena_copy(scan->arena, rows->resume);
+        part->has_more = false;
+    }
+    part->has_keys = part->requests_keys;
+    part->is_unfinished = rows->has_stubs || scan->keeps_program;
+    part->resume = rows->resume;
+    if (part->until.size > 0 && !part->has_more) { /* It has reached another part (DIVIDE-4). */
+        part->resume = part->until;
+        part->has_more = true;
+    }
+    part->has_head = false;
+    part->state = PART_FULL;
+    part->since_us = 0;
+    part->reroute.refusal_count = 0;
+    part_decide_merge(part, rows->more);
+    return part_prefetch(part);
 }
 
 /* Processes the finished READ to one shard. On success it stores the rows in the part. After a
@@ -752,32 +788,8 @@ static enum status part_absorb(struct scan_part *part) {
     /* The row with the unique key is locked. Remember the shard, so that scan_lock_unique_key can
      * release its other locks and then wait there (SCAN-12). */
     if (is_blocked) scan->locking.blocked = part;
-    if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
-    part->rows = reader_of(rows->rows);
-    part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
-    expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
-    if (scan->entries_of == NULL) scan_note_examined(scan, rows->examined);
-    if (scan->spec.join != NULL) scan_join_note_examined(scan, rows->join_examined);
-    part->has_more =
-        rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
-    if (scan->spec.resume_out != NULL && part->has_more) {
-        *scan->spec.resume_out = arena_copy(scan->arena, rows->resume);
-        part->has_more = false;
-    }
-    part->has_keys = part->requests_keys;
-    part->is_unfinished = rows->has_stubs || scan->keeps_program;
-    part->resume = rows->resume;
-    if (part->until.size > 0 && !part->has_more) { /* It has reached another part (DIVIDE-4). */
-        part->resume = part->until;
-        part->has_more = true;
-    }
-    part->has_head = false;
-    part->state = PART_FULL;
-    part->since_us = 0;
-    part->reroute.refusal_count = 0;
-    part_decide_merge(part, rows->more);
-    return part_prefetch(part);
+    return scan_part_take_rows(part, rows);
 }
 
 /* ---- returning rows ---- */
@@ -908,7 +920,7 @@ static enum status scan_await_only_part(struct scan *scan) {
     enum status status = STATUS_OK;
     while (status == STATUS_OK && scan->part_count == 1) {
         switch (part->state) {
-        case PART_IDLE: status = part_request(part); break;
+        case PART_IDLE: status = scan_part_request(part); break;
         case PART_REQUESTED:
             status = part->rpc.state == RPC_SENT ? scan_await(scan) : part_absorb(part);
             break;

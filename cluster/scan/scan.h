@@ -189,6 +189,7 @@ struct scan {
     uint32_t *heap;
     uint32_t heap_count;
     struct scan_program own_program;
+    struct slice bundle; /* The further reads that the request carries (scan_bundle.c). */
     /* The SQL daemon runs the filter and projection itself instead of pushing them down to the
      * shards, because their parameters are too long for a message (OVERFLOW-3), or because the
      * scan must see a rejected row (SCAN-12). */
@@ -231,6 +232,16 @@ struct absent_key scan_absent_key(const struct scan_spec *spec);
 struct scan_split;
 /* Takes an idle part for `split` from the pool. The caller must enter it into scan->parts. */
 struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *split);
+/* These three fill in the part's next READ, send it, and give the part the rows of a reply. */
+void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
+                         struct message *message);
+MUST_USE enum status scan_part_request(struct scan_part *part);
+MUST_USE enum status scan_part_take_rows(struct scan_part *part, const struct rows *rows);
+/* Returns the value of scan_part.statement_below for a request that is sent now. */
+static inline uint32_t scan_statement_below(const struct scan *scan) {
+    return scan->spec.position_kind == POSITION_RANGES ? scan->statement
+                                                       : txn_coming_batch(scan->txn);
+}
 /* Returns the method by which the scan's present parts must be merged. */
 enum scan_merge scan_merge_of(const struct scan *scan);
 /* Sends UNLOCK for the row locks that scan_reject has collected. */
@@ -261,6 +272,12 @@ uint32_t cached_scan_bytes_wanted(const struct scan *scan);
 
 /* Returns whether the scan's definition describes the first `count` of scan->rows (LEASE-3). */
 bool scan_rows_fit(const struct scan *scan, uint32_t count);
+
+/* ---- scan_bundle.c ---- */
+
+/* Works like scan_open_in_shards, but takes the first reply from spec->bundled if that fits. */
+MUST_USE enum status scan_open_bundled(struct txn *txn, const struct scan_spec *spec,
+                                       struct arena *arena, struct scan **scan_out);
 
 /* ---- scan_divide.c ---- */
 
@@ -413,6 +430,7 @@ struct scan_targets {
     /* If this is not NULL, the scan reads the index table for that lookup. It then does not see the
      * transaction's own writes (INDEX-LOOKUP-3). */
     const struct split_spec *entries_of;
+    bool is_bundled; /* The scan's first request is part of a bundle, so opening it sends none. */
 };
 /* Returns true if scan_split would give the whole list to every shard, whatever the keys are. */
 bool scan_split_is_everywhere(const struct split_spec *spec, struct arena *arena);
@@ -427,6 +445,10 @@ MUST_USE enum status scan_open_in_shards(struct txn *txn, const struct scan_spec
 MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
                                        const struct scan_targets *targets, struct arena *arena,
                                        struct scan **scan_out);
+static inline bool txn_may_read_newest(const struct txn *txn) {
+    return txn->snapshot == 0 && txn->shard_count == 0 && !txn->reads_nearest &&
+           (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
+}
 /* Returns whether a non-locking scan may read the newest versions instead of taking a snapshot,
  * provided that it asks only one shard (SCAN-1). */
 static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct scan_spec *spec) {
@@ -435,9 +457,7 @@ static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct s
     if (txn_hides_expired(txn, spec->table) &&
         (spec->position_kind != POSITION_POINTS || spec->position_count > 1))
         return false;
-    return spec->extent == SCAN_WHOLE_STATEMENT && txn->snapshot == 0 && txn->shard_count == 0 &&
-           !txn->reads_nearest &&
-           (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
+    return spec->extent == SCAN_WHOLE_STATEMENT && txn_may_read_newest(txn);
 }
 
 /* Returns OLD_SCHEMA if a shard refused a request as INVALID or CORRUPT and the table has changed

@@ -57,7 +57,9 @@ enum status txn_name_join_index(struct txn *txn, const struct scan_join_table *i
                                 struct pushed_join_index *index_out) {
     const struct table *table = inner->table;
     enum status status = expiry_await_time(txn, table);
-    if (status == STATUS_OK) status = scan_need_snapshot(txn, table);
+    /* If the statement takes its snapshot later, that is new enough for the table. */
+    const bool needs_snapshot = !txn_may_read_newest(txn) || txn_hides_expired(txn, table);
+    if (status == STATUS_OK && needs_snapshot) status = scan_need_snapshot(txn, table);
     if (status != STATUS_OK) return status;
     *index_out =
         (struct pushed_join_index){.table_id = scan_table_id(table, table->partitions != NULL),

@@ -34,6 +34,16 @@ static const char *const part_joins[][2] = {
     {"(SELECT cart AS id, amount AS total FROM items) c", "i.id = c.total AND i.amount < c.id"},
 };
 
+/* Subqueries for the total of the cart `c`. The last two cannot join its bundle. */
+static const char *const cart_sums[] = {
+    "SUM(i.amount) FROM items i WHERE i.cart = c.id",
+    "SUM(ABS(i.amount)) FROM items i WHERE i.cart = c.id",
+    "SUM(i.amount) FROM carts o STRAIGHT_JOIN items i ON i.cart = o.id WHERE o.id = c.id",
+    "SUM(ABS(i.amount)) FROM items o LEFT JOIN items i USING (cart, number) WHERE o.cart = c.id",
+    "SUM(i.amount) FROM items i WHERE i.cart + 0 = c.id",
+    "SUM(i.amount) FROM notes n STRAIGHT_JOIN items i ON i.cart + 0 = n.cart WHERE n.cart = c.id",
+};
+
 static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
     return (uint32_t)random_range(&client->random, low, high);
 }
@@ -125,6 +135,29 @@ static void check_totals(struct sql_client *client) {
         history_violation(sql_history(client), FOUND_JOIN,
                           "the joined items add up to %ld, and the carts to %ld",
                           (long)answer.numbers[0], (long)answer.numbers[1]);
+}
+
+/* JOIN-CLIENT-4 */
+static bool check_cart(struct sql_client_answer *answer) {
+    struct sql_client *client = answer->sql_client;
+    const char *first = cart_sums[random_below(&client->random, ARRAY_COUNT(cart_sums))];
+    const char *second = cart_sums[random_below(&client->random, ARRAY_COUNT(cart_sums))];
+    if (!sql_run(answer,
+                 "SELECT total, CAST(IFNULL((SELECT %s), 0) AS SIGNED), "
+                 "CAST(IFNULL((SELECT %s), 0) AS SIGNED) FROM carts c WHERE id = %u",
+                 first, second, some_number(client, 1, CART_COUNT)))
+        return false;
+    const int64_t *sums = answer->numbers;
+    if (sums[0] != sums[1] || sums[0] != sums[2])
+        history_violation(sql_history(client), FOUND_JOIN,
+                          "a cart has the total %ld, and items for %ld and %ld", (long)sums[0],
+                          (long)sums[1], (long)sums[2]);
+    return true;
+}
+
+static void check_carts(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    for (uint32_t i = 0; i < CART_COUNT / 2 && check_cart(&answer); i++) {}
 }
 
 /* Checks JOIN-CLIENT-2 on two equivalent FROM clauses, and returns whether the rows could be read.
@@ -251,6 +284,8 @@ static void join_turn(struct sql_client *client) {
         change_schema(client);
     else if (choice < 4)
         write_carts(client);
+    else if (choice < 5)
+        check_carts(client);
     else if (choice < 7)
         check_totals(client);
     else

@@ -9,6 +9,7 @@
  *   (JOIN-CLIENT-2) Within a transaction, a join gives the same result in the shards as in the SQL
  *       daemon. That also holds after the transaction's own writes.
  *   (JOIN-CLIENT-3) After `notes` has got another run length, a lookup agrees with a scan (K2).
+ *   (JOIN-CLIENT-4) The scans of a query about one cart see one state, bundled or not (K6).
  */
 #ifndef SIM_WORKLOAD_JOIN_CLIENT_H
 #define SIM_WORKLOAD_JOIN_CLIENT_H

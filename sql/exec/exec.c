@@ -485,6 +485,9 @@ enum status exec_query(struct exec_context *context, struct exec_result *result_
     struct execution execution;
     *result_out = (struct exec_result){0};
     enum status status = execution_open(&execution, context);
+    /* The bundle would read the rows of an early scan again. */
+    if (context->early_scan == NULL || context->early_scan->scan == NULL)
+        execution.bundle_plan = context->plan->bundle;
     if (status == STATUS_OK) status = send_query(&execution, result_out);
     execution_close(&execution);
     return status;

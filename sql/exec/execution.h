@@ -31,6 +31,9 @@ struct execution {
     /* Indexed by plan_node.number: prefetched rows that a scan returns instead of sending a request
      * (exec/gather.c). NULL if the plan has no such scan. */
     const struct scan_batch **gathered;
+    /* The scans that share a request, or NULL, and their replies (exec/bundle.c). */
+    const struct plan_bundle *bundle_plan;
+    struct exec_bundle *bundle;
     struct holds *holds; /* protects the values in eval->arena that rows still use */
     /* what `holds` points to, except while a subquery or lateral table uses its own arena */
     struct holds own_holds;
@@ -214,6 +217,18 @@ MUST_USE enum status exec_partitions(struct execution *execution, const struct b
  * is neither locked nor changed. */
 bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
                          const struct bound_table *table);
+/* Encodes joins with the hash tables of their broadcast steps. `tables` is NULL if there are none.
+ * Returns UNSUPPORTED if the SQL daemon has to join in this execution. */
+MUST_USE enum status exec_joins_encode(const struct plan_shard_join *plan,
+                                       struct execution *execution, const struct slice *tables,
+                                       struct arena *arena, struct scan_join *out);
+/* Sets spec_io->bundled if the scan is in the query's bundle, which the first such call reads. The
+ * caller reports a failure. */
+MUST_USE enum status exec_bundle_serve(struct execution *execution, const struct plan_scan *scan,
+                                       struct scan_spec *spec_io);
+/* The first describes a run of a scan, and the second also opens it. */
+MUST_USE enum status exec_scan_spec(struct execution *execution, const struct plan_scan *plan,
+                                    const struct scan_run *run, struct scan_spec *spec_out);
 MUST_USE enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                                      const struct scan_run *run, struct scan **scan_out);
 /* Finds the key ranges of a skip scan, by enumerating the values of the index's first part

@@ -19,6 +19,7 @@
 #include "sql/exec/collect_spill.h"
 #include "sql/exec/distinct_spill.h"
 #include "sql/exec/sorter.h"
+#include "sql/expr/timezone.h"
 #include "sql/plan/shard_join.h"
 
 struct group_stage {
@@ -81,8 +82,9 @@ void group_merge_partial(struct aggregate_state *states, const struct plan_group
     const struct plan_partial *partial = &plan->partials[place];
     const struct value *count =
         partial->count_slot == UINT32_MAX ? NULL : &execution->slots[partial->count_slot];
-    aggregate_merge(&plan->aggregates[place], &states[place], &execution->slots[partial->slot],
-                    count);
+    struct value value = execution->slots[partial->slot];
+    if (value.kind == VALUE_TIMESTAMP) value = timezone_to_local(execution->eval->zone, &value);
+    aggregate_merge(&plan->aggregates[place], &states[place], &value, count);
 }
 
 static enum status group_add(struct group_stage *self, struct execution *execution,

@@ -3,6 +3,7 @@ sources = files(
     'lookup_batch.c',
     'block_join.c',
     'broadcast.c',
+    'bundle.c',
     'collect_spill.c',
     'derived.c',
     'distinct_spill.c',

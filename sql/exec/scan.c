@@ -141,14 +141,14 @@ size_t exec_limit_bloom_filters(struct execution *execution, const struct plan_s
 /* Returns whether the scan's requests should last many steps (T13). */
 static bool scan_is_long(const struct plan_scan *plan, const struct scan_spec *spec) {
     /* A few keys need only one step, which is cheaper without the state of a long read. */
-    if (plan->path->kind == ACCESS_POINT &&
+    if (plan->path->kind == ACCESS_POINT && spec->join == NULL &&
         (spec->index != 0 || spec->position_count <= STEP_ROWS_MAX))
         return false;
     return plan->has_long_reads && (spec->reads_ahead || spec->is_collected);
 }
 
-enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
-                            const struct scan_run *run, struct scan **scan_out) {
+enum status exec_scan_spec(struct execution *execution, const struct plan_scan *plan,
+                           const struct scan_run *run, struct scan_spec *spec_out) {
     struct buffer parameters = buffer_of(run->arena);
     struct scan_spec spec = {.table = plan->bound->base,
                              .index = plan->path->index,
@@ -173,6 +173,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
     spec.has_long_reads = scan_is_long(plan, &spec);
+    spec.has_large_replies = spec.has_long_reads && plan->has_large_replies;
     exec_limit_bloom_filters(execution, plan, spec.has_long_reads ? SCAN_BLOOM_BYTES_MAX : 0);
     if (plan->is_whole_statement && execution->context->statement_extent && run->join == NULL) {
         spec.extent = SCAN_WHOLE_STATEMENT;
@@ -186,9 +187,19 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
         status = exec_top_parameter(execution, plan, &parameters);
     spec.parameters = buffer_slice(&parameters);
     if (status == STATUS_OK) status = pushed_limit(execution, plan, &spec.row_limit);
+    *spec_out = spec;
+    return status;
+}
+
+enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
+                            const struct scan_run *run, struct scan **scan_out) {
+    struct scan_spec spec;
+    enum status status = exec_scan_spec(execution, plan, run, &spec);
     if (status != STATUS_OK) return status;
     exec_count_read(execution, plan->path, spec.position_count);
-    status = scan_open(execution->context->txn, &spec, run->arena, scan_out);
+    if (execution->bundle_plan != NULL) status = exec_bundle_serve(execution, plan, &spec);
+    if (status == STATUS_OK)
+        status = scan_open(execution->context->txn, &spec, run->arena, scan_out);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 

@@ -121,16 +121,15 @@ static bool parameters_encode(const struct plan_scan *joined, struct execution *
     return discarded.warning_count == 0 && discarded.error.number == 0;
 }
 
-/* Returns UNSUPPORTED if the SQL daemon has to join in this execution. */
-static enum status joins_encode(const struct plan_shard_join *plan, struct execution *execution,
-                                const struct slice *tables, struct arena *arena,
-                                struct scan_join *out) {
+enum status exec_joins_encode(const struct plan_shard_join *plan, struct execution *execution,
+                              const struct slice *tables, struct arena *arena,
+                              struct scan_join *out) {
     struct buffer joins = buffer_of(arena), parameters = buffer_of(arena);
     for (uint32_t i = 0; i < plan->step_count; i++) {
         const struct plan_shard_step *step = &plan->steps[i];
         struct pushed_join join = step->join;
         out->tables[out->table_count++] = step->inner;
-        join.hash_table = tables[i];
+        if (tables != NULL) join.hash_table = tables[i];
         const enum status status =
             step->inner.table == NULL
                 ? STATUS_OK
@@ -187,11 +186,20 @@ static enum status pass_start(struct shard_join_stage *self, struct execution *e
     enum status status = broadcast_next_pass(broadcast, execution, self->pass_arena, &keys, &fits);
     if (status != STATUS_OK) return status;
     struct scan_join *join = arena_new(self->pass_arena, struct scan_join);
-    status =
-        fits ? joins_encode(broadcast->plan, execution, broadcast->tables, self->pass_arena, join)
-             : STATUS_UNSUPPORTED;
+    status = fits ? exec_joins_encode(broadcast->plan, execution, broadcast->tables,
+                                      self->pass_arena, join)
+                  : STATUS_UNSUPPORTED;
     if (status != STATUS_OK && status != STATUS_UNSUPPORTED) return status;
     return scan_start(self, execution, &keys, status == STATUS_OK ? join : NULL);
+}
+
+/* A co-located hash join builds its Bloom filters only for the unjoined rows of one run. */
+static void bloom_filters_clear(const struct plan_shard_step *step, struct execution *execution) {
+    const struct plan_join *join = step->node->join;
+    if (step->inner.table == NULL || join->bloom_filter_slots == NULL) return;
+    for (uint32_t i = 0; i < join->key_count; i++)
+        if (join->bloom_filter_slots[i] != UINT32_MAX)
+            execution->slots[join->bloom_filter_slots[i]] = value_null();
 }
 
 static enum status shard_join_start(struct shard_join_stage *self, struct execution *execution) {
@@ -200,12 +208,13 @@ static enum status shard_join_start(struct shard_join_stage *self, struct execut
     exec_null_slots(execution, self->stage.node);
     if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
         return STATUS_OK;
+    for (uint32_t i = 0; i < plan->step_count; i++) bloom_filters_clear(&plan->steps[i], execution);
     enum status status = broadcast_open(plan, execution, self->arena, &self->broadcast);
     exec_null_slots(execution, self->stage.node); /* The inner rows have passed through them. */
     if (status == STATUS_OK && self->broadcast.is_probed) return pass_start(self, execution);
     if (status != STATUS_OK || !self->broadcast.fits) return status;
     struct scan_join *join = arena_new(self->pass_arena, struct scan_join);
-    status = joins_encode(plan, execution, self->broadcast.tables, self->pass_arena, join);
+    status = exec_joins_encode(plan, execution, self->broadcast.tables, self->pass_arena, join);
     if (status != STATUS_OK) return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
     struct access_positions positions;
     status =

@@ -14,7 +14,7 @@
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shard_key.h"
 
 void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input) {
@@ -26,10 +26,21 @@ void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
 
 void plan_repeat_end(struct planner *planner) { planner->gathering = planner->gathering->outer; }
 
+static bool is_one_row(const struct plan_node *node) {
+    for (; node != NULL; node = node->input) {
+        const struct plan_node *table = node->input == NULL ? node : node->inner;
+        if (table != NULL && (table->kind != PLAN_SCAN || table->scan->path->kind != ACCESS_POINT ||
+                              !access_is_batched(table->scan->path)))
+            return false;
+    }
+    return true;
+}
+
 void plan_gather_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input, const uint64_t *known) {
     plan_repeat_begin(planner, gathering, input);
     gathering->known = known;
+    gathering->has_one_row = input != NULL && is_one_row(input);
     if (input != NULL) gathering->rows = node_slots(planner, input);
 }
 
@@ -62,6 +73,10 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
                       slots_contain(planner, gathering->known, scan->path->slots) &&
                       parameters_are_known(planner, scan);
     if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;
+    /* With one outer row there is nothing to batch, and the shard can aggregate the key's rows. */
+    if (gathering->has_one_row && plan_scan_keys(scan, planner->sets) == KEYS_ONE &&
+        table_shares_shard_keys(scan->bound->base))
+        return;
     gathering->scans = array_grow(planner->arena, gathering->scans, gathering->count,
                                   &gathering->capacity, sizeof(struct plan_node *));
     gathering->scans[gathering->count++] = node;

@@ -199,6 +199,9 @@ static uint32_t output_of(const struct plan_node *grouped, const struct expr *ex
         const struct bound_aggregate *aggregate = &group->aggregates[i];
         if (aggregate->slot != expr->slot) continue;
         if (aggregate->is_distinct || aggregate_kind_of(aggregate) == AGGREGATE_KIND_AVG) break;
+        if (aggregate->arg_count > 0 && aggregate->args[0]->type.kind == COLUMN_TIMESTAMP &&
+            aggregate_kind_of(aggregate) != AGGREGATE_KIND_COUNT)
+            break; /* The partial result is in UTC. */
         for (uint32_t column = group->key_count; column < scan->column_count; column++)
             if (scan->columns[column]->slot == group->partials[i].slot) return column;
     }

@@ -531,6 +531,8 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     struct join_relation inner = *relation;
     status = join_inner_subqueries(joining, &inner);
     if (status != STATUS_OK) return status;
+    if (!step->is_lookup && inner.node == NULL)
+        join_propagate_shard_keys(planner, joining->where, relation);
     status = step->is_lookup && inner.node == NULL ? join_by_lookup(joining, relation, relation->on)
                                                    : join_read(joining, &inner, relation->on);
     if (status != STATUS_OK) return status;

@@ -161,6 +161,9 @@ MUST_USE enum status join_add_semijoins(struct planner *planner, struct conditio
                                         const uint64_t *known, struct join_relations *relations);
 /* Adds the equalities that follow from others (sql/plan/rewrite/equality_propagation.c). */
 void join_propagate_equalities(struct planner *planner, struct conditions *where);
+/* Adds the shard keys that WHERE names for its outer side to the ON of a relation. */
+void join_propagate_shard_keys(struct planner *planner, const struct conditions *where,
+                               const struct join_relation *relation);
 /* Turns correlated scalar subqueries that compute an aggregate into joins with a grouped table
  * (sql/plan/rewrite/decorrelate_aggregate.c). */
 MUST_USE enum status join_decorrelate_aggregates(struct planner *planner, struct conditions *where,

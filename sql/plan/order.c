@@ -164,7 +164,8 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
                                         const struct bound_select *select) {
     const struct access_path *chosen = scan->path;
     bool goes_back = false;
-    if (query->limit == NULL || scan->bound->lock_mode == LOCK_NONE || scan->want == NULL) return;
+    if (query->limit == NULL || scan->bound->lock_mode == LOCK_NONE || scan_path_is_final(scan))
+        return;
     if (chosen->kind == ACCESS_POINT || chosen->match != NULL || scan->bloom_filter_count > 0)
         return;
     if (scan->limit != NULL || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;

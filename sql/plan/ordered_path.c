@@ -25,7 +25,7 @@ struct access_path *plan_path_through(struct planner *planner, const struct plan
     struct access_path *path = arena_new(planner->arena, struct access_path);
     *path = *scan->path;
     path->index = index;
-    if (scan->want == NULL || access_is_inverted(path)) return path;
+    if (scan_path_is_final(scan) || access_is_inverted(path)) return path;
     const struct access_input input = plan_access_input(planner, scan->want);
     struct access_path *bounded = access_of_index(&input, index);
     if (bounded->kind != ACCESS_RANGE) return path;
@@ -34,7 +34,7 @@ struct access_path *plan_path_through(struct planner *planner, const struct plan
 }
 
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
-    return scan->want != NULL && is_plain_read(planner, scan->want) && !scan->is_gathered &&
+    return !scan_path_is_final(scan) && is_plain_read(planner, scan->want) && !scan->is_gathered &&
            scan->bloom_filter_count == 0 && scan->trial == NULL && scan->limit == NULL &&
            !scan->is_top && scan->path->match == NULL;
 }

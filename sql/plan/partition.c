@@ -13,7 +13,7 @@
  */
 #include "row/table/partition.h"
 #include "sql/parse/parse.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shard_key.h"
 
 static struct access_path *path_of(const struct access_input *input) {
     struct access_path *path = access_of_index(input, 0);
@@ -106,18 +106,9 @@ static struct plan_pruning pruning_of(struct planner *planner, const struct scan
     return pruning;
 }
 
-/* Returns whether each key or range of the path fixes the shard key, and so selects its shard. */
-static bool path_is_routed(const struct access_path *path, struct arena *arena) {
-    const uint32_t needed = table_routing_part_count(path->table, path->index, arena);
-    if (needed == 0 || needed > path->part_count || path->skips) return false;
-    for (uint32_t i = 0; i < needed; i++)
-        if (!path->parts[i].is_points) return false;
-    return true;
-}
-
 static const struct plan_partitions *
 shards_of(struct planner *planner, const struct access_path *path, const struct scan_goal *want) {
-    if (path_is_routed(path, planner->arena)) return NULL;
+    if (plan_path_keys(path, planner->arena) != KEYS_UNNAMED) return NULL;
     const struct access_input input = input_on(planner, want, want->table->base->partition_key);
     const struct access_path *keys = path_of(&input);
     if (keys == NULL || keys->kind != ACCESS_POINT) return NULL;

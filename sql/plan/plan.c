@@ -17,6 +17,7 @@
 #include "base/work_budget.h"
 #include "sql/common/stack.h"
 #include "sql/expr/node.h"
+#include "sql/plan/shard_key.h"
 
 #define PLAN_DEPTH_MAX  4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
 #define NODE_WORK       512
@@ -250,11 +251,9 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     if (status != STATUS_OK) return status;
     plan_gather(planner, node);
     const struct access_path *path = node->scan->path;
-    if (path->kind != ACCESS_POINT) {
-        struct scan_goal *kept = arena_new(planner->arena, struct scan_goal);
-        *kept = want;
-        node->scan->want = kept;
-    }
+    struct scan_goal *kept = arena_new(planner->arena, struct scan_goal);
+    *kept = want;
+    node->scan->want = kept;
     node->rows = path->rows;
     node->cost = cost_read(path, path->rows);
     if (path->kind != ACCESS_POINT && want.conjunct_count > 0)
@@ -775,6 +774,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
         if (status == STATUS_OK) plan_prune(&planner, plan->query);
         if (status == STATUS_OK) plan_push_joins(&planner, plan->query);
         if (status == STATUS_OK) mark_whole_statement(&planner, plan->query->root);
+        if (status == STATUS_OK) plan->bundle = plan_bundle_scans(&planner, plan->query);
         break;
     case BOUND_INSERT: status = plan_insert(&planner, bound->insert, plan); break;
     case BOUND_MODIFY:

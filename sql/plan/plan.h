@@ -114,9 +114,10 @@ struct plan_scan {
     /* This is the statement's only scan, so under autocommit a read of one shard may need no
      * snapshot (SCAN_WHOLE_STATEMENT). */
     uint8_t is_whole_statement;
-    uint8_t has_long_reads; /* a request may last many steps if all rows are needed (T13) */
-    uint8_t is_one_enough;  /* one row per key is enough, as for a semi-join */
-    uint8_t is_gathered;    /* fetched for many runs of a subquery at once (plan/gather.c) */
+    uint8_t has_long_reads;    /* a request may last many steps if all rows are needed (T13) */
+    uint8_t has_large_replies; /* as in scan_spec */
+    uint8_t is_one_enough;     /* one row per key is enough, as for a semi-join */
+    uint8_t is_gathered;       /* fetched for many runs of a subquery at once (plan/gather.c) */
     /* For UPDATE and DELETE, the slot that receives the whole stored row, so that it passes through
      * sorts and joins like any value. Otherwise UINT32_MAX. */
     uint32_t row_slot;
@@ -399,11 +400,13 @@ struct plan_skipping {
     uint32_t conjunct_count;
 };
 
+struct plan_bundle;
 struct plan {
     const struct bound_statement *bound;
     enum bound_kind kind;
     struct plan_query *query; /* of a SELECT, or the source of INSERT .. SELECT */
     struct plan_modify *modify;
+    const struct plan_bundle *bundle; /* the scans that share a request (bundle.h), or NULL */
     /* The subqueries in an INSERT's expressions. An entry is NULL if one of the lists below
      * runs that subquery. */
     struct plan_query **subquery_plans;

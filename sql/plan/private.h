@@ -13,6 +13,7 @@
 /* The context of a subquery that runs repeatedly. It collects the scans whose lookups can be
  * batched over the outer rows (plan/gather.c). */
 struct gathering {
+    bool has_one_row; /* The input is certain to have at most one row. */
     /* the columns of the outer rows, as a set of slots; NULL if no scan may be batched */
     const uint64_t *rows;
     double runs;           /* estimated number of times that the subquery runs */
@@ -425,6 +426,8 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
                         struct plan_query *query);
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan);
 
+/* Returns the column of a base table that the expression selects through any views, or NULL. */
+const struct expr *plan_base_column(const struct expr *expr);
 /* Returns the query with the ORDER BY that grouping by an index implies in MySQL, or the query
  * itself (rewrite/implicit_order.c). */
 const struct bound_query *plan_with_implicit_order(struct planner *planner,
@@ -536,6 +539,10 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
 /* Returns a skip scan path if one costs less than `best`, or else NULL (plan/skip.c). */
 struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best);
+/* Returns whether the consumer of a scan's rows is no reason to choose another path. */
+static inline bool scan_path_is_final(const struct plan_scan *scan) {
+    return scan->want == NULL || scan->path->kind == ACCESS_POINT;
+}
 /* Plans partition pruning for a scan through `path`, or the pruning of shards for an NDB table.
  * Returns NULL if all of them must be read. */
 const struct plan_partitions *plan_partitions_of(struct planner *planner,

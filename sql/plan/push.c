@@ -121,8 +121,10 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return is_summed_exactly(&arg->type);
     case AGGREGATE_KIND_MIN:
-    case AGGREGATE_KIND_MAX: /* shards compare TIMESTAMPs in UTC, but SQL in local time */
-        return !is_named(&arg->type) && arg->type.kind != COLUMN_TIMESTAMP;
+    case AGGREGATE_KIND_MAX: /* UTC has the order of local time only in a fixed time zone. */
+        return !is_named(&arg->type) &&
+               (arg->type.kind != COLUMN_TIMESTAMP ||
+                (arg->eval == expr_eval_timestamp && rule_is_on(planner, RULE_TIMESTAMP_KEYS)));
     case AGGREGATE_KIND_BIT_AND:
     case AGGREGATE_KIND_BIT_OR:
     case AGGREGATE_KIND_BIT_XOR:
@@ -302,8 +304,7 @@ bool plan_may_push_joined_group(struct planner *planner, const struct bound_tabl
 bool plan_push_joined_group(struct planner *planner, struct plan_scan *scan,
                             struct plan_group *group) {
     struct scan_push push = {.group = group};
-    if (!plan_may_push_joined_group(planner, scan->bound, group) || !push_list_keys(planner, &push))
-        return false;
+    if (!push_list_keys(planner, &push) || !group_may_push(planner, &push, scan)) return false;
     group->partials = arena_array(planner->arena, struct plan_partial, group->aggregate_count + 1);
     if (plan_scan_push(planner, scan, &push) != STATUS_OK) return false;
     group_read_pushed_keys(planner, group, scan, &push);

@@ -8,7 +8,7 @@
 #include "cluster/statistics.h"
 #include "sql/expr/aggregate.h"
 #include "sql/plan/cost.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shard_key.h"
 
 bool plan_may_lock(const struct planner *planner, const struct bound_table *table) {
     const struct plan_input *input = planner->input;
@@ -132,7 +132,10 @@ static void scan_split(struct planner *planner, struct plan_scan *scan,
     for (uint32_t i = 0; i < want->conjunct_count; i++) {
         if (is_covered(scan, i)) continue;
         struct expr *condition = plan_guarded(planner, scan->bound, want->conjuncts[i]);
-        if (plan_is_pushable(planner, scan->bound, condition)) {
+        /* The scan could not share a request with a subquery whose result it has to send. */
+        const bool stays =
+            (condition->flags & EXPR_HAS_SUBQUERY) != 0 && plan_reads_small_key(planner, scan);
+        if (!stays && plan_is_pushable(planner, scan->bound, condition)) {
             scan->pushed[scan->pushed_count++] = condition;
         } else {
             scan->filter[scan->filter_count++] = condition;

@@ -12,6 +12,9 @@
  *   (SHARD-JOIN-2) A join is co-located if it equates the shard key of its inner table with that of
  *       a table whose rows are known to be in the scanned row's bucket (K5). Any other hash
  *       join may be broadcast. The execution decides that when it has read the inner side.
+ *   (SHARD-JOIN-3) If the scan names its shard keys, and some table has several rows for each,
+ *       round trips cost more than the work in the shards. Such a chain accepts more co-located
+ *       joins.
  */
 #include "sql/plan/shard_join_private.h"
 
@@ -28,6 +31,8 @@
 #define CANDIDATES_NEGLIGIBLE 16000.0
 /* A shard waits for each cold inner row by itself, whereas a batched lookup overlaps the reads. */
 #define COLD_SHARE_MAX 0.1
+/* SHARD-JOIN-3 does not apply to a larger scan. */
+#define NAMED_ROWS_MAX (128.0 * STEP_ROWS_MAX)
 
 struct expr_list {
     struct expr **items;
@@ -57,6 +62,19 @@ static bool scan_is_plain(const struct planner *planner, const struct plan_scan 
            !scan->is_descending && plan_table_is_in_shards(scan->bound->base);
 }
 
+static enum named_keys chain_named_keys(const struct join_chain *chain) {
+    const struct plan_shard_join *plan = chain->plan;
+    const struct plan_scan *outer = plan->outer->scan;
+    const enum named_keys keys = plan_scan_keys(outer, chain->planner->sets);
+    if (keys == KEYS_UNNAMED || outer->path->rows > NAMED_ROWS_MAX) return KEYS_UNNAMED;
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct plan_node *inner = plan->steps[i].node->inner;
+        if (inner->kind == PLAN_SCAN && table_shares_shard_keys(inner->scan->bound->base))
+            return keys;
+    }
+    return table_shares_shard_keys(outer->bound->base) ? keys : KEYS_UNNAMED;
+}
+
 /* Lists the joins from `top` down to their scan. Returns false if there is another operator. */
 static bool chain_find(struct join_chain *chain, struct plan_node *top) {
     const struct plan_node *joins[PUSHED_JOIN_COUNT_MAX];
@@ -78,6 +96,7 @@ static bool chain_find(struct join_chain *chain, struct plan_node *top) {
         plan->steps[i].node = joins[plan->step_count - 1 - i];
     chain->top = top;
     plan->outer = node;
+    chain->named_keys = chain_named_keys(chain);
     return scan_is_plain(chain->planner, node->scan);
 }
 
@@ -262,7 +281,9 @@ static bool index_choose(const struct join_chain *chain, uint32_t place, struct 
     const struct table *table = scan->bound->base;
     const struct table_statistics *statistics = plan_statistics(chain->planner, table);
     const struct access_input input = {.base = table, .table = scan->bound};
-    *out = (struct index_keys){.rows = SHARD_JOIN_ROWS_PER_KEY_MAX};
+    *out = (struct index_keys){.rows = chain->named_keys == KEYS_UNNAMED
+                                           ? SHARD_JOIN_ROWS_PER_KEY_MAX
+                                           : SHARD_JOIN_NAMED_ROWS_PER_KEY_MAX};
     for (uint32_t i = 0; i < table->definition->index_count; i++) {
         struct index_keys keys = {.index = i};
         const struct index_definition *index = &table->definition->indexes[i];
@@ -270,10 +291,15 @@ static bool index_choose(const struct join_chain *chain, uint32_t place, struct 
             !access_allows_index(&input, i) || !index_keys_find(chain, place, &keys))
             continue;
         keys.rows = rows_per_key(table, statistics, &keys);
+        if (chain->named_keys != KEYS_UNNAMED)
+            keys.rows = MIN(keys.rows, plan_rows_per_shard_key(chain->planner, table));
         if (keys.rows < out->rows || (keys.rows == out->rows && keys.count > out->count))
             *out = keys;
     }
-    return out->count > 0 && search_is_affordable(chain->planner, node, out);
+    /* A lookup of ranges would make a round trip for each key of a list. */
+    const bool saves_round_trips = chain->named_keys == KEYS_LIST && node->kind == PLAN_LOOKUP &&
+                                   !access_is_batched(scan->path);
+    return out->count > 0 && (saves_round_trips || search_is_affordable(chain->planner, node, out));
 }
 
 bool plan_may_search_in_shards(struct planner *planner, const struct bound_table *table) {
@@ -293,9 +319,11 @@ static bool step_colocate(struct join_chain *chain, uint32_t place, struct expr_
         !plan_may_search_in_shards(planner, scan->bound) ||
         !tables_are_colocated(chain->program.table->base, scan->bound->base))
         return false;
-    /* A Bloom filter is cheaper than a search for every outer row. */
+    /* A Bloom filter or a few broadcast rows are cheaper than a search for every outer row. */
     const bool is_hash = step->node->kind == PLAN_HASH;
-    if (is_hash && (scan->want == NULL || plan_join_has_bloom_filter(step->node->join)))
+    const bool is_cheap =
+        plan_join_has_bloom_filter(step->node->join) || scan->path->kind == ACCESS_POINT;
+    if (is_hash && (scan->want == NULL || (is_cheap && chain->named_keys == KEYS_UNNAMED)))
         return false;
     struct index_keys keys;
     if (!index_choose(chain, place, &keys)) return false;
@@ -322,6 +350,12 @@ static bool step_broadcast(struct join_chain *chain, uint32_t place) {
     const struct plan_join *join = node->join;
     if (!rule_is_on(chain->planner, RULE_BROADCAST_JOINS) || node->kind != PLAN_HASH ||
         node->inner->rows > SHARD_JOIN_BROADCAST_ROWS_MAX)
+        return false;
+    /* The scan could not share a request with the inner side that it has to send. */
+    const struct plan_scan *scan = chain->plan->outer->scan;
+    if (plan_scan_keys(scan, chain->planner->sets) == KEYS_ONE &&
+        rule_is_on(chain->planner, RULE_BUNDLED_READS) &&
+        (scan->path->kind == ACCESS_POINT || plan_reads_small_key(chain->planner, scan)))
         return false;
     uint32_t count = 0;
     for (uint32_t i = 0; i < join->key_count && count < PUSHED_JOIN_KEY_COUNT_MAX; i++) {
@@ -438,12 +472,6 @@ struct plan_node *join_chain_finish(const struct join_chain *chain) {
 
 /* ---- the pass ---- */
 
-struct node_queue {
-    struct plan_node **nodes;
-    bool *is_listed; /* by node number, because several references may share the node of a CTE */
-    uint32_t count;
-};
-
 static void queue_add(struct node_queue *queue, struct plan_node *node) {
     if (node == NULL || queue->is_listed[node->number]) return;
     queue->is_listed[node->number] = true;
@@ -460,16 +488,23 @@ static void queue_add_children(struct node_queue *queue, const struct plan_node 
         queue_add(queue, node->set.arms[i].plan->root);
 }
 
-void plan_push_joins(struct planner *planner, const struct plan_query *query) {
+bool plan_list_nodes(struct planner *planner, const struct plan_query *query,
+                     struct node_queue *out) {
     const struct bound_statement *bound = planner->input->bound;
     /* A stored function could write between two reads of the statement. */
-    if (planner->scan_count < 2 || planner->locks_rows || bound->has_routine ||
-        planner->node_count > NODE_COUNT_MAX || bound->operator_count > OPERATOR_COUNT_MAX)
-        return;
-    struct node_queue queue = {
+    if (planner->locks_rows || bound->has_routine || planner->node_count > NODE_COUNT_MAX ||
+        bound->operator_count > OPERATOR_COUNT_MAX)
+        return false;
+    *out = (struct node_queue){
         .nodes = arena_array(planner->sets, struct plan_node *, planner->node_count),
         .is_listed = arena_alloc_zeroed(planner->sets, planner->node_count)};
-    queue_add(&queue, query->root);
-    for (uint32_t i = 0; i < queue.count; i++) queue_add_children(&queue, queue.nodes[i]);
+    queue_add(out, query->root);
+    for (uint32_t i = 0; i < out->count; i++) queue_add_children(out, out->nodes[i]);
+    return true;
+}
+
+void plan_push_joins(struct planner *planner, const struct plan_query *query) {
+    struct node_queue queue;
+    if (planner->scan_count < 2 || !plan_list_nodes(planner, query, &queue)) return;
     for (uint32_t i = 0; i < queue.count; i++) plan_push_joins_below(planner, queue.nodes[i]);
 }

@@ -4,8 +4,9 @@
  * The shards return their results in no particular order. Applications rely on InnoDB's order even
  * where SQL promises none (SCAN-5), so these rules keep the results as they are without pushdown:
  *
- *   (SHARD-JOIN-CONSUMER-1) If the order of the joined rows can show in the groups, the scan must
- *       be so large that it would not keep that order anyway.
+ *   (SHARD-JOIN-CONSUMER-1) If the order of the joined rows can show in the groups, each group must
+ *       lie within one of the shard keys that the scan names (SHARD-JOIN-3). Otherwise the scan
+ *       must be so large that it would not keep that order anyway.
  *   (SHARD-JOIN-CONSUMER-2) The keys of a top-n sort must tell any two joined rows apart, because
  *       a sort leaves equal rows in the order of its input.
  */
@@ -73,25 +74,106 @@ static bool groups_show_order(const struct planner *planner, const struct plan_n
     return false;
 }
 
+/* Returns whether the shards may group by the arguments of the DISTINCT aggregates too (PUSH-3).
+ * That pays only for few keys, and adds the rows to the other aggregates in another order. */
+static bool distinct_may_join(const struct join_chain *chain, const struct plan_group *group) {
+    bool has_distinct = false, may = chain->named_keys != KEYS_UNNAMED;
+    for (uint32_t i = 0; i < group->aggregate_count; i++) {
+        const struct bound_aggregate *aggregate = &group->aggregates[i];
+        has_distinct |= aggregate->is_distinct;
+        may &= !aggregate_shows_order(aggregate) ||
+               aggregate_kind_of(aggregate) == AGGREGATE_KIND_ANY_VALUE;
+        for (uint32_t k = 0; aggregate->is_distinct && k < aggregate->arg_count; k++)
+            may &= aggregate->args[k]->kind == EXPR_COLUMN;
+    }
+    return may || !has_distinct;
+}
+
+/* Returns whether a shard joins the rows of one key in the order of the compiled joins'
+ * operators. */
+static bool steps_keep_order(const struct plan_shard_join *plan) {
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct plan_shard_step *step = &plan->steps[i];
+        if (step->inner.table == NULL ||
+            (table_shares_shard_keys(step->inner.table) &&
+             step->inner.index != step->node->inner->scan->path->index))
+            return false;
+    }
+    return table_is_one_fragment(plan->outer->scan->bound->base);
+}
+
+/* Returns whether all rows of co-located joins have that part of their shard key in the
+ * expression. */
+static bool is_shard_key_part(const struct plan_shard_join *plan, const struct expr *key,
+                              uint32_t part) {
+    if (key->kind != EXPR_COLUMN) return false;
+    bool is_joined = key->table == plan->outer->scan->bound;
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct plan_node *node = plan->steps[i].node;
+        is_joined |= node->join->kind == JOIN_INNER && node->inner->scan->bound == key->table;
+    }
+    return is_joined && key->table->base->partition_key->parts[part].column == key->column;
+}
+
+/* Lists the group keys by which a stable sort puts the shards' groups into the order of the scan.
+ * Returns false unless the scan is ordered by the shard key, and each group has only one. */
+static bool find_key_order(const struct join_chain *chain, const struct plan_group *group,
+                           struct plan_node *sort_out) {
+    const struct access_path *path = chain->plan->outer->scan->path;
+    const struct key_layout *key = path->table->partition_key,
+                            *index = path->table->index_keys[path->index];
+    struct bound_order *order =
+        arena_array(chain->planner->arena, struct bound_order, key->part_count);
+    sort_out->sort.order = order;
+    for (uint32_t part = 0; chain->named_keys == KEYS_LIST && part < key->part_count; part++) {
+        if (part >= path->used_columns || index->parts[part].column != key->parts[part].column)
+            return false;
+        if (access_part_is_single(path, part)) continue;
+        uint32_t i = 0;
+        while (i < group->key_count && !is_shard_key_part(chain->plan, group->keys[i], part)) i++;
+        if (i == group->key_count) return false;
+        *order = plan_group_order(chain->planner, group->keys[i], group->key_slots[i]);
+        order++->is_descending = (index->parts[part].flags & INDEX_PART_DESCENDING) != 0;
+        sort_out->sort.order_count++;
+    }
+    return true;
+}
+
+/* Turns the GROUP into a SORT of its groups, because its parent is not known here. */
+static void sort_groups(struct planner *planner, struct plan_node *grouped,
+                        const struct plan_node *order) {
+    struct plan_node *moved = node_new(planner, PLAN_GROUP, grouped);
+    moved->group = grouped->group;
+    moved->input = grouped->input;
+    grouped->kind = PLAN_SORT;
+    grouped->input = moved;
+    grouped->sort = order->sort;
+}
+
 static void push_below_group(struct planner *planner, struct plan_node *grouped,
                              const struct plan_node *sort) {
     struct plan_node *above = is_first_apply(grouped->input) ? grouped->input : grouped;
     struct join_chain chain;
     if (!join_chain_open(&chain, planner, above->input)) return;
     struct plan_shard_join *plan = chain.plan;
-    const struct plan_scan *scan = plan->outer->scan;
+    const bool is_small = plan->outer->scan->path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX;
     plan->shows_order = groups_show_order(planner, grouped, sort);
-    if (plan->shows_order && scan->path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX) return;
-    plan->joined = *scan;
+    if (plan->shows_order && is_small && chain.named_keys == KEYS_UNNAMED) return;
+    plan->joined = *plan->outer->scan;
     plan->group = *grouped->group;
-    if (!join_chain_compile(&chain, NULL)) return;
+    if (!distinct_may_join(&chain, grouped->group) || !join_chain_compile(&chain, NULL)) return;
+    struct plan_node order = {.sort.order_count = 0};
+    if (plan->shows_order && chain.named_keys != KEYS_UNNAMED && steps_keep_order(plan))
+        plan->shows_order = !find_key_order(&chain, grouped->group, &order);
+    if (plan->shows_order && is_small) return;
     const struct column_type type = column_type_bigint(0);
-    const struct bound_column *is_partial = plan_slot_new(planner, scan->bound, &type);
+    const struct bound_column *is_partial = plan_slot_new(planner, plan->joined.bound, &type);
     if (is_partial == NULL) return;
     plan->is_partial_slot = is_partial->slot;
     plan->joined.is_grouped = 1;
     grouped->group->shard_join = plan;
     above->input = join_chain_finish(&chain);
+    if (!plan->shows_order && order.sort.order_count > 0) sort_groups(planner, grouped, &order);
     if (above == grouped) return;
     uint64_t *slots = node_slots(planner, above); /* The GROUP spills its input's slots. */
     slots_add(planner, slots, node_slots(planner, above->input));

@@ -62,6 +62,8 @@ struct shard_search {
     uint64_t *grouped_slots; /* the values that the aggregation reads */
     double *row_bytes;       /* for each set of relations, the size of a broadcast row, or 0 */
     uint32_t driver;
+    bool
+        has_listed_groups; /* The driver is read and grouped by listed shard keys (SHARD-JOIN-3). */
     struct shard_path *paths; /* for each set of relations; `local` is 0 if there is no path */
     double cost_max;          /* the cost of the best plan so far */
 };
@@ -253,7 +255,10 @@ static void try_colocated(struct shard_search *search, uint64_t set, uint32_t re
     /* No statistics count the rows for a prefix of a key, so that estimate may be far too low. */
     if (candidates > 1) candidates = MAX(candidates, search->facts[relation].rows_per_key);
     struct shard_path next = path_extend(search, set, BIT(relation));
-    if (candidates > SHARD_JOIN_ROWS_PER_KEY_MAX || next.rows == 0) return;
+    if (candidates > (search->has_listed_groups ? SHARD_JOIN_NAMED_ROWS_PER_KEY_MAX
+                                                : SHARD_JOIN_ROWS_PER_KEY_MAX) ||
+        next.rows == 0)
+        return;
     next.local |= BIT(relation);
     const double search_cost = candidates > 1 ? COST_SHARD_RANGE : COST_SHARD_SEARCH;
     next.cost += path->rows * (search_cost + candidates * COST_SHARD_MATCH);
@@ -264,7 +269,8 @@ static void try_broadcast(struct shard_search *search, uint64_t set, uint64_t in
     const struct shard_path *path = &search->paths[set];
     const struct join_path side = join_orders_inner(search->orders, inner);
     const double side_cost = side.cost + side.rows * COST_HASH_BUILD;
-    if (!side.is_found || side.rows > SHARD_JOIN_BROADCAST_ROWS_MAX ||
+    /* A small driver must keep the order of its rows, which only co-located joins do. */
+    if (search->has_listed_groups || !side.is_found || side.rows > SHARD_JOIN_BROADCAST_ROWS_MAX ||
         side_cost >= search->cost_max || !rule_is_on(search->planner, RULE_BROADCAST_JOINS))
         return;
     struct shard_path next = path_extend(search, set, inner);
@@ -283,8 +289,19 @@ static void try_broadcast(struct shard_search *search, uint64_t set, uint64_t in
 
 /* ---- the search ---- */
 
+static bool groups_by_shard_key(const struct shard_search *search, const struct table *driver) {
+    const uint32_t last = driver->partition_key->part_count - 1;
+    for (uint32_t i = 0; i < search->group.key_count; i++) {
+        const struct expr *key = plan_base_column(search->group.keys[i]);
+        if (key != NULL && tables_are_colocated(driver, key->table->base) &&
+            key->table->base->partition_key->parts[last].column == key->column)
+            return true;
+    }
+    return false;
+}
+
 /* Returns the path that only scans the driver. Its `local` is 0 if the relation cannot drive. */
-static struct shard_path path_begin(const struct shard_search *search) {
+static struct shard_path path_begin(struct shard_search *search) {
     const struct join_orders *orders = search->orders;
     struct bound_table *table = join_relation_table(&orders->relations->items[search->driver]);
     if (search->facts[search->driver].table == NULL || !plan_table_is_in_shards(table->base) ||
@@ -293,7 +310,11 @@ static struct shard_path path_begin(const struct shard_search *search) {
     struct scan_goal want;
     const struct access_path *path =
         join_access_path(search->planner, orders->where, table, orders->known, &want);
-    if (path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX) return (struct shard_path){0};
+    const bool is_small = path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX;
+    search->has_listed_groups = is_small &&
+                                plan_path_keys(path, search->planner->sets) == KEYS_LIST &&
+                                groups_by_shard_key(search, table->base);
+    if (is_small && !search->has_listed_groups) return (struct shard_path){0};
     return (struct shard_path){.rows = orders->best[BIT(search->driver)].rows,
                                .cost = COST_REQUEST + plan_scan_cost_in_shards(path),
                                .local = BIT(search->driver)};
@@ -380,6 +401,7 @@ bool join_order_for_shards(const struct join_orders *orders, struct join_step *s
         if (search.paths[all].local == 0) continue;
         search.cost_max = search.paths[all].cost;
         steps_write(&search, all, steps_io);
+        if (search.has_listed_groups) break; /* It needs only one request for each shard. */
     }
     return search.cost_max < cost_to_beat;
 }

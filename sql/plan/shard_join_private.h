@@ -2,11 +2,13 @@
 #ifndef SQL_PLAN_SHARD_JOIN_PRIVATE_H
 #define SQL_PLAN_SHARD_JOIN_PRIVATE_H
 
-#include "sql/plan/private.h"
 #include "sql/plan/shard_join.h"
+#include "sql/plan/shard_key.h"
 
 /* With more rows for each key, many outer rows would exceed the work budget of a step. */
 #define SHARD_JOIN_ROWS_PER_KEY_MAX 128.0
+/* The same for the few outer rows of SHARD-JOIN-3, each of which may take a whole step. */
+#define SHARD_JOIN_NAMED_ROWS_PER_KEY_MAX (0.6 * STEP_ROWS_MAX)
 /* No more rows than this fit into the hash table of a request, even if the estimate is too high. */
 #define SHARD_JOIN_BROADCAST_ROWS_MAX 150000.0
 
@@ -15,7 +17,8 @@ struct join_chain {
     struct planner *planner;
     struct plan_shard_join *plan;
     struct plan_node *top;
-    struct plan_node *gated; /* The operator that has a one-time filter, or NULL. */
+    enum named_keys named_keys; /* SHARD-JOIN-3 */
+    struct plan_node *gated;    /* The operator that has a one-time filter, or NULL. */
     /* The parameters of the programs that have been compiled so far, which all of them share. */
     struct expr_program program;
     uint64_t *joined_slots; /* The columns of the inner sides of those joins. */
@@ -56,6 +59,18 @@ bool plan_is_probe_key(const struct expr *condition, const struct bound_table *t
 /* Sets the probe's path and asks_all_shards. Returns false if no index serves the equalities. */
 bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities,
                      struct plan_shard_probe *probe_io);
+
+struct node_queue {
+    struct plan_node **nodes;
+    bool *is_listed; /* by node number, because several references may share the node of a CTE */
+    uint32_t count;
+};
+
+/* Lists the query's nodes, each before its inputs, but not those of recursive steps and of
+ * subqueries in ON. Returns false if the query locks, may write, or is too large for a pass that
+ * never yields. */
+bool plan_list_nodes(struct planner *planner, const struct plan_query *query,
+                     struct node_queue *out);
 
 /* Pushes the joins below a GROUP or SORT down if it can. It ignores other nodes. */
 void plan_push_joins_below(struct planner *planner, struct plan_node *node);

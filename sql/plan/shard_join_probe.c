@@ -92,7 +92,7 @@ void join_chain_add_probe(struct join_chain *chain) {
     struct planner *planner = chain->planner;
     struct plan_shard_join *plan = chain->plan;
     const struct plan_scan *scan = plan->outer->scan;
-    if (scan->want == NULL || scan->path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX) return;
+    if (scan_path_is_final(scan) || scan->path->rows <= SHARD_JOIN_ORDERED_ROWS_MAX) return;
     struct plan_shard_probe best = {0}, probe;
     double best_cost = ESTIMATE_ERROR_MAX * plan_scan_cost_in_shards(scan->path);
     for (uint32_t i = 0; i < plan->step_count; i++) {

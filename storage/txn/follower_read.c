@@ -33,6 +33,7 @@
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
 #include "storage/txn/participant_join.h"
+#include "wire/bundle.h"
 #include "wire/pack.h"
 
 #define PATIENCE_US       100000 /* the longest that a read waits for the backup to catch up */
@@ -108,8 +109,9 @@ static const struct shard_txn *undecided_up_to(const struct shard *shard, uint64
 static bool read_is_of_one_key(const struct read *read) {
     struct reader points = reader_of(read->positions);
     struct slice key;
-    return read->index_id == 0 && read->position_kind == POSITION_POINTS &&
-           unpack_point(&points, &key) && reader_left(&points) == 0;
+    return read->joins.size + read->bundle.size == 0 && read->index_id == 0 &&
+           read->position_kind == POSITION_POINTS && unpack_point(&points, &key) &&
+           reader_left(&points) == 0;
 }
 
 /* Returns whether the rows are consistent enough for this read of the newest versions
@@ -167,9 +169,15 @@ static bool read_is_covered(struct shard *shard, const struct message *message,
     if (PLANTED(READ_UNCOVERED)) return true;
     if (read->snapshot == 0 || read->snapshot > shard->follower_reads->snapshot_covered)
         return false;
-    const struct shard_table *table = schema_peek(&shard->schema, read->table_id);
-    return table != NULL && table->version >= message->header.schema_version &&
-           participant_join_has_tables(shard, read, scratch);
+    struct message each = *message;
+    struct reader bundle = reader_of(read->bundle);
+    do {
+        const struct shard_table *table = schema_peek(&shard->schema, each.read.table_id);
+        if (table == NULL || table->version < each.header.schema_version ||
+            !participant_join_has_tables(shard, &each.read, scratch))
+            return false;
+    } while (bundle_unpack_read(&bundle, &each));
+    return true;
 }
 
 /* Queues the read until the backup has caught up. Returns false if the queue is full, or if a

@@ -10,6 +10,7 @@ struct long_read {
     uint32_t work_left_before; /* the shard's budget when the current step began */
     struct program_run *program_run;
     struct read_answer answer;
+    struct slice bundle_replies;
     struct buffer cursor;
     struct position_mark mark;
     uint32_t range_length, accepted, examined;
@@ -83,12 +84,17 @@ enum status long_read_open_scan(const struct long_read *read, struct position_sc
     return status;
 }
 
+static struct slice bundle_replies_of(const struct run *run) {
+    return run->bundle_replies == NULL ? SLICE_EMPTY : buffer_slice(run->bundle_replies);
+}
+
 static void long_read_save(struct long_read *read, const struct position_scan *scan,
                            const struct read_answer *answer) {
     read->answer = *answer;
     if (!read->has_yielded) { /* The rows of the first step are in the arena of its effects. */
         read->answer.rows = buffer_of(&read->progress.arena);
         buffer_append(&read->answer.rows, buffer_slice(&answer->rows));
+        read->bundle_replies = arena_copy(&read->progress.arena, bundle_replies_of(scan->run));
     }
     read->has_yielded = true;
     read->program_run = scan->program_run;
@@ -105,7 +111,8 @@ static bool long_read_reserve(struct long_read *read, const struct run *run,
     const struct read *request = &run->message->read;
     const size_t bytes = read->progress.arena.used_bytes + ARENA_CHUNK_BYTES +
                          request->program.size + request->parameters.size + request->joins.size +
-                         request->positions.size + (read->has_yielded ? 0 : answer->rows.size);
+                         request->positions.size + request->bundle.size +
+                         (read->has_yielded ? 0 : answer->rows.size + bundle_replies_of(run).size);
     return request_progress_count(&read->progress, bytes,
                                   run->shard->store->budget.long_read_bytes);
 }
@@ -133,6 +140,22 @@ void long_read_end_step(struct run *run) {
     if (run->new_progress == NULL || long_read_of(run->new_progress)->has_yielded) return;
     request_progress_close(run->new_progress);
     run->new_progress = NULL;
+}
+
+static struct request_progress *progress_of(const struct run *run) {
+    return run->new_progress != NULL || run->request == NULL ? run->new_progress
+                                                             : run->request->progress;
+}
+
+const struct slice *long_read_saved_replies(const struct run *run) {
+    const struct long_read *read = long_read_of(progress_of(run));
+    return read == NULL ? NULL : &read->bundle_replies;
+}
+
+void long_read_forget(struct run *run) {
+    if (progress_of(run) != NULL) request_progress_close(progress_of(run));
+    run->new_progress = NULL;
+    if (run->request != NULL) run->request->progress = NULL;
 }
 
 /* ---- the queue ---- */

@@ -47,6 +47,11 @@ struct read_answer {
     uint32_t join_examined[PUSHED_JOIN_COUNT_MAX];
 };
 
+/* Runs one step of a READ without the further reads of its bundle. */
+struct run_end participant_read_one(struct run *run);
+/* Sends the reply to a READ, or adds it to run->bundle_replies. */
+void participant_answer_rows(struct run *run, const struct rows *rows);
+
 struct long_read;
 
 /* Returns the state of a READ that may last many steps, or NULL for any other. For a request that
@@ -65,6 +70,10 @@ struct run_end long_read_yield(struct long_read *read, const struct position_sca
                                const struct read_answer *answer);
 /* Frees the state unless the request has yielded. The reply must not refer to it. */
 void long_read_end_step(struct run *run);
+/* Returns run->bundle_replies as they were when the read yielded, or NULL if it has not. */
+const struct slice *long_read_saved_replies(const struct run *run);
+/* Frees the state, so that the request can go on with the next read of its bundle. */
+void long_read_forget(struct run *run);
 
 /* Returns the request of `run`, which is copied into `queue` if this was its first step. The
  * request then owns the state of a long read. Returns NULL if the queue is full. */

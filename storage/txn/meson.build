@@ -15,6 +15,7 @@ sources = files(
     'lost_write.c',
     'orphan_resolver.c',
     'participant.c',
+    'participant_bundle.c',
     'participant_cache.c',
     'participant_commit.c',
     'participant_end.c',

@@ -1,7 +1,7 @@
 /* participant_join.c: the index searches of co-located joins (row/program/pushed_join.h, K5).
  *
  *   (PARTICIPANT-JOIN-1) An inner row is read in the view of its outer row. Only a snapshot read
- *       may join, because the SQL daemon must see the same rows if it joins an outer row itself.
+ *       may return an outer row unjoined, because the SQL daemon must then see the same inner rows.
  *   (PARTICIPANT-JOIN-2) The key of a search contains the shard key, so all rows that it finds are
  *       in the outer row's bucket. The check of the request's buckets thus covers them (E3a).
  *   (PARTICIPANT-JOIN-3) A prepared or cold inner row stops the scan before the outer row, as if
@@ -257,7 +257,7 @@ enum status participant_join_open(struct position_scan *scan, uint32_t *examined
     const struct read *read = &scan->run->message->read;
     const struct store_options *options = &scan->run->shard->store->options;
     struct arena *arena = scan->run->out->arena;
-    if (read->lock_mode != LOCK_NONE || read->snapshot == 0 || scan->program == NULL ||
+    if (read->lock_mode != LOCK_NONE || scan->program == NULL ||
         scan->table->layout->is_index_table)
         return STATUS_INVALID; /* PARTICIPANT-JOIN-1 */
     struct participant_join *join = arena_new(arena, struct participant_join);

@@ -33,6 +33,7 @@
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_join.h"
 #include "storage/txn/participant_parts.h"
+#include "wire/bundle.h"
 #include "wire/pack.h"
 
 #define COLLECTED_BYTES_MAX ((size_t)2 * MIB)
@@ -434,10 +435,11 @@ static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop)
     return adds_row ? ROWS_MORE_LOCKED_ROW : ROWS_MORE_LOCKED;
 }
 
-static void read_give(struct run *run, struct position_scan *scan, struct read_answer *rows,
-                      enum scan_stop stop) {
-    CHECK(stop != SCAN_STOP_FAILED && stop != SCAN_STOP_LOCK);
-    enum rows_more more = read_more(scan, stop);
+void participant_answer_rows(struct run *run, const struct rows *rows) {
+    if (run->bundle_replies != NULL) {
+        bundle_pack_rows(run->bundle_replies, rows);
+        return;
+    }
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     run_report_awaited(run, &answer);
@@ -446,22 +448,30 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
      * because the reply reveals no later commit (T4). */
     if (read->snapshot != 0 && read->lock_mode == LOCK_NONE)
         answer.header.timestamp_seen = MAX(read->snapshot, run->message->header.timestamp_seen);
-    answer.rows = (struct rows){.status = STATUS_OK,
-                                .more = (uint8_t)more,
-                                .has_stubs = rows->has_stubs,
-                                .row_count = rows->row_count,
-                                .rows = buffer_slice(&rows->rows),
-                                .locked_rows = buffer_slice(&scan->locked_rows.packed),
-                                .waits = run_waits_encoded(run)};
-    if (rows->rows.arena != run->out->arena) /* A long read's arena is freed first. */
-        answer.rows.rows = arena_copy(run->out->arena, answer.rows.rows);
-    answer.rows.expiry_min = (uint64_t)scan->expiry_min;
-    answer.rows.examined = position_scan_examined(scan);
-    if (rows->join != NULL) answer.rows.join_examined = participant_join_examined(rows->join);
-    if (read->cache_bytes_max > 0)
-        answer.rows.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
-    if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);
+    answer.rows = *rows;
+    answer.rows.waits = run_waits_encoded(run);
     leader_check_answer(run->shard, &answer, read_leader_check(run), run->out);
+}
+
+static void read_give(struct run *run, struct position_scan *scan, struct read_answer *rows,
+                      enum scan_stop stop) {
+    CHECK(stop != SCAN_STOP_FAILED && stop != SCAN_STOP_LOCK);
+    enum rows_more more = read_more(scan, stop);
+    struct rows reply = {.status = STATUS_OK,
+                         .more = (uint8_t)more,
+                         .has_stubs = rows->has_stubs,
+                         .row_count = rows->row_count,
+                         .rows = buffer_slice(&rows->rows),
+                         .locked_rows = buffer_slice(&scan->locked_rows.packed)};
+    if (rows->rows.arena != run->out->arena) /* A long read's arena is freed first. */
+        reply.rows = arena_copy(run->out->arena, reply.rows);
+    reply.expiry_min = (uint64_t)scan->expiry_min;
+    reply.examined = position_scan_examined(scan);
+    if (rows->join != NULL) reply.join_examined = participant_join_examined(rows->join);
+    if (run->message->read.cache_bytes_max > 0)
+        reply.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
+    if (more != ROWS_MORE_NONE) reply.resume = position_scan_resume(scan);
+    participant_answer_rows(run, &reply);
 }
 
 /* Refuses the read. Only the statement fails, and the transaction stays open (X9). */
@@ -670,8 +680,7 @@ static struct run_end read_step(struct run *run) {
     return read_scan(&scan, long_read);
 }
 
-struct run_end participant_read(struct run *run) {
-    CHECK(run->message->header.kind == MESSAGE_READ);
+struct run_end participant_read_one(struct run *run) {
     const struct run_end end = read_step(run);
     long_read_end_step(run);
     return end;

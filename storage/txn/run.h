@@ -41,6 +41,7 @@ struct run {
     struct slice stub_key;  /* the long row for whose parts a scan has to wait */
     /* The state of a long read in its first step, until the queued request takes it over. */
     struct request_progress *new_progress;
+    struct buffer *bundle_replies; /* The replies to the earlier reads of a bundle (K6), or NULL. */
     uint32_t job_rows; /* The budget if a quantum has made it smaller than usual, or else 0. */
 };
 

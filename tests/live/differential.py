@@ -37,7 +37,7 @@ from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
-                                           shard_joins.ShardJoins, shard_joins.Probes,
+                                           shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys,
                                            windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")

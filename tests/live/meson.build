@@ -191,6 +191,7 @@ live_tests = {
     'sql/plan_cost': [],
     'sql/replicated_tables': [],
     'sql/routing': [],
+    'sql/one_key': [],
     'sql/shard_joins': [],
     'sql/shard_key': [],
     'sql/spatial': [],

@@ -9,8 +9,14 @@
  *   (EQUALITY-PROPAGATION-2) An added equality must not lower the estimated number of rows. So
  *       join_order.c counts each equivalence class once, and ignores an equality whose sides both
  *       equal a constant.
+ *   (EQUALITY-PROPAGATION-3) If WHERE names shard keys of the outer side of a left join,
+ *       semi-join or anti-join, its ON gets them for a co-located inner side that would be read
+ *       whole. That changes the matches only of rows that WHERE rejects.
  */
+#include "cluster/join.h"
+#include "sql/expr/node.h"
 #include "sql/plan/join.h"
+#include "sql/plan/shard_key.h"
 
 #define EQUALITIES_MAX 48 /* the rule is skipped for more equalities */
 
@@ -99,6 +105,59 @@ void join_propagate_equalities(struct planner *planner, struct conditions *where
             if (!is_equality(&where->items[k])) continue;
             if (is_of_columns(a)) combine(planner, where, i, k);
             if (is_of_columns(b)) combine(planner, where, k, i);
+        }
+    }
+}
+
+/* ---- outer joins (EQUALITY-PROPAGATION-3) ---- */
+
+static bool are_colocated_keys(struct planner *planner, const struct expr *a,
+                               const struct expr *b) {
+    a = plan_base_column(a);
+    b = plan_base_column(b);
+    if (a == NULL || b == NULL || plan_may_lock(planner, a->table) ||
+        plan_may_lock(planner, b->table))
+        return false;
+    const struct table *x = a->table->base, *y = b->table->base;
+    for (uint32_t i = 0; tables_are_colocated(x, y) && i < x->partition_key->part_count; i++)
+        if (x->partition_key->parts[i].column == a->column &&
+            y->partition_key->parts[i].column == b->column)
+            return table_shares_shard_keys(x) || table_shares_shard_keys(y);
+    return false;
+}
+
+/* Returns whether the condition is `column = constant` or `column IN (constants)`. */
+static bool names_values(const struct expr *condition, const struct expr *column) {
+    const bool is_list = condition->kind == EXPR_IN && (condition->flags & EXPR_IS_NEGATED) == 0;
+    if (!is_list && (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ))
+        return false;
+    for (uint32_t i = 1; i < condition->arg_count; i++)
+        if ((condition->args[i]->flags &
+             (EXPR_STATEMENT_CONSTANT | EXPR_HAS_SUBQUERY | EXPR_WAITS)) != EXPR_STATEMENT_CONSTANT)
+            return false;
+    return is_column(condition->args[0]) && condition->args[0]->slot == column->slot;
+}
+
+void join_propagate_shard_keys(struct planner *planner, const struct conditions *where,
+                               const struct join_relation *relation) {
+    struct conditions *on = relation->on;
+    if (!rule_is_on(planner, RULE_EQUALITY_PROPAGATION) || planner->barriers != NULL) return;
+    for (uint32_t i = 0; i < on->count && on->count < EQUALITIES_MAX; i++) {
+        const struct expr *equality = on->items[i].expr;
+        if (!is_equality(&on->items[i]) || !is_of_columns(equality)) continue;
+        const uint32_t side = slots_are_read_by(planner, equality->args[1], relation->slots);
+        struct expr *inner = equality->args[side], *outer = equality->args[1 - side];
+        if (slots_are_read_by(planner, outer, relation->slots) ||
+            !are_colocated_keys(planner, inner, outer))
+            continue;
+        for (uint32_t k = 0; k < where->count; k++) {
+            const struct expr *named = where->items[k].expr;
+            if (!names_values(named, outer) || named->collation != equality->collation) continue;
+            struct expr *copy = expr_copy(planner->arena, named);
+            copy->args[0] = inner;
+            conditions_add(planner, on, copy);
+            rule_fired(planner, RULE_EQUALITY_PROPAGATION);
+            break;
         }
     }
 }

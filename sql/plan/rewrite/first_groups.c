@@ -138,7 +138,7 @@ void plan_first_groups_scan(struct planner *planner, struct plan_node *from) {
     struct first_groups *groups = planner->first_groups;
     const struct plan_node *first = plan_leading_scan(from);
     struct bound_query query = *groups->query;
-    if (first == NULL || first->scan->want == NULL || first->scan->path->skips) return;
+    if (first == NULL || scan_path_is_final(first->scan) || first->scan->path->skips) return;
     query.order_count = keys_in_index(planner, first->scan->want, first->scan->path, query);
     if (query.order_count == 0) return; /* no index has the order (FIRST-GROUPS-2) */
     groups->trial = plan_trial_scan(planner, from, &query);

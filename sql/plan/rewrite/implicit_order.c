@@ -15,21 +15,21 @@
 
 enum key_rank { RANK_NOT_INDEXED, RANK_IN_INDEX, RANK_LEADS_INDEX };
 
-/* Returns the column of a base table that the expression selects through any views, or NULL. */
-static const struct expr *base_column(const struct expr *expr) {
+const struct expr *plan_base_column(const struct expr *expr) {
     while (expr->kind == EXPR_COLUMN && expr->table->kind != BOUND_BASE) {
         const struct bound_table *table = expr->table;
         const struct bound_query *query = table->kind == BOUND_CTE       ? table->cte->query
                                           : table->kind == BOUND_DERIVED ? table->query
                                                                          : NULL;
         if (query == NULL || query->arm_count != 1 || query->arms[0].select == NULL) return NULL;
+        if (expr->column >= query->arms[0].select->item_count) return NULL;
         expr = query->arms[0].select->items[expr->column].expr;
     }
     return expr->kind == EXPR_COLUMN ? expr : NULL;
 }
 
 static enum key_rank rank_of(const struct expr *key) {
-    const struct expr *column = base_column(key);
+    const struct expr *column = plan_base_column(key);
     if (column == NULL) return RANK_NOT_INDEXED;
     const struct table_definition *definition = column->table->base->definition;
     enum key_rank rank = RANK_NOT_INDEXED;

@@ -215,3 +215,70 @@ class Probes:
             fired.update(rule for rule in self.RULES if rule in plan)
         if is_plain and fired != set(self.RULES):
             raise Difference(["a case in which some rules have no part"], sorted(fired), sorted(self.RULES))
+
+
+class NamedKeys(ShardJoins):
+    """Queries about one shard key or a list of them (K6). They keep their rows without any pushdown, and also their order
+    without bundles and pushed joins."""
+    name = "keys"
+    UNBUNDLED = "SET tessera_switch = 'bundled_reads=off,colocated_joins=off,broadcast_joins=off'"
+    UNPUSHED = ("SET tessera_switch = 'aggregate_pushdown=off,first_rows_pushdown=off,equality_propagation=off,gathered_keys=off', "
+                "optimizer_switch = 'engine_condition_pushdown=off'")
+    # Each <name> is replaced by one of its texts. The results are exact numbers, and every LIMIT has a total order.
+    GRAMMAR = {
+        "table": TABLES,
+        "one": ("= <key>", "= <key>", "= <key>", "= @key", "= <other>"),
+        "some": ("<one>", "IN (<key>, <other>, <other>, <other>)"),
+        "join": ("JOIN", "LEFT JOIN", "STRAIGHT_JOIN"),
+        "on": ("y.id = x.id<and>", "y.id = x.id<and>", "x.id = y.id<and><and>", "y.id <one><and>"),
+        "and": ("", "", " AND y.n = x.n", " AND y.n = x.a", " AND y.a = x.n", " AND y.n > x.a", " AND y.n IN (x.a, 3)", " AND y.n < 3", " AND y.a > 0"),
+        "third": ("", "", " <join> <table> z ON z.id = y.id AND z.n = x.n", " <join> t z ON z.id = x.id", " <join> t z ON z.id = y.k"),
+        "sum": ("COUNT(*)", "SUM(IF(y.n > 2, y.price, 0))", "AVG(y.a)", "MAX(y.n)", "MIN(y.price)", "COUNT(DISTINCT y.s)", "BIT_OR(y.a)"),
+        "way": ("", " DESC"),
+        "pairs": ("(<other>, 1), (<other>, 2), (<other>, 3), (<other>, 4), (<other>, 9)",),
+        "newest": ("SELECT * FROM <table> WHERE id <one> ORDER BY n<way> LIMIT 2",),
+        "from": ("<table> x <join> <table> y ON <on><third> WHERE x.id <some>",) * 3 + (
+            "<table> x <join> <table> y ON <on> WHERE (x.id, x.n) IN (<pairs>, <pairs>, <pairs>, <pairs>)",
+            "<table> x JOIN <table> y ON y.id = x.id<and> WHERE y.id <some>", "(<newest>) x <join> <table> y ON <on>"),
+        "scalar": ("(SELECT <sum> FROM <table> y WHERE <on>)", "(SELECT y.n FROM <table> y WHERE <on> ORDER BY y.n<way> LIMIT 1)",
+                   "EXISTS (SELECT * FROM <table> y WHERE <on>)", "NOT EXISTS (SELECT * FROM <table> y WHERE <on>)"),
+        "query": ("SELECT x.n, y.n, y.price FROM <from>", "SELECT <sum>, <sum> FROM <from>", "SELECT <sum>, <sum> FROM <from> GROUP BY x.id",
+                  "SELECT y.a, <sum> FROM <from> GROUP BY y.a, y.id", "SELECT x.a, <sum> FROM <from> GROUP BY x.a HAVING COUNT(*) > 1",
+                  "SELECT x.n, y.n FROM <from> ORDER BY x.n<way>, y.n LIMIT 3", "SELECT y.n, SUM(y.price) OVER (ORDER BY y.n) FROM <from>",
+                  "SELECT x.n, <scalar>, <scalar> FROM <table> x WHERE x.id <some>", "SELECT x.price FROM <table> x WHERE x.id <some> AND <scalar>",
+                  "SELECT x.price FROM <table> x WHERE x.id <one> AND x.n >= (<scalar>)",
+                  "SELECT x.n, d.c FROM <table> x, LATERAL (SELECT <sum> c FROM <table> y WHERE <on>) d WHERE x.id <one>",
+                  "SELECT x.n, d.c FROM t x <join> (SELECT id, <sum> c FROM <table> y GROUP BY id) d ON d.id = x.id WHERE x.id <some>",
+                  "WITH y AS (<newest>) SELECT <sum> FROM y UNION ALL SELECT a FROM y UNION ALL SELECT a FROM <table> WHERE id <one>"),
+    }
+
+    def case(self, client, number):
+        rng = random.Random(f"{self.seed} keys {number}")
+        statements, is_bundled = self.tables(client, rng, number % 4 == 0), False
+        client.execute("SELECT @@tmp_table_size < 100000")
+        spills = client.fetchall()[0][0]  # Spilled groups come in the order of their hashes.
+        client.execute("SELECT QUOTE(CAST(id AS CHAR)) FROM t UNION ALL SELECT QUOTE(CAST(id AS CHAR)) FROM u")
+        keys = [re.sub(r"^'([\d.]+)'$", r"\1", key) if number % 4 == 0 else key for key, in client.fetchall()]
+        for at in range(QUERIES):
+            grammar, query = {**self.GRAMMAR, "key": [rng.choice(keys)], "other": [*keys, "NULL"]}, "<query>"
+            while re.search(r"<\w+>", query):
+                query = re.sub(r"<(\w+)>", lambda hole: rng.choice(grammar[hole[1]]), query)
+            writes = ["BEGIN", *(write.format(x=rng.choice(TABLES[1:])) for write in WRITES)] if at == QUERIES // 2 else []
+            statements += writes
+            default = f"SET tessera_switch = 'default', optimizer_switch = 'default', @key = {grammar['key'][0]}"
+            results = []
+            for statement in (*writes, default):
+                client.execute(statement)
+            is_bundled = is_bundled or "bundled_reads" in str(outcome(client, f"EXPLAIN FORMAT=TREE {query}"))
+            for switch in (self.UNBUNDLED, self.UNPUSHED, default):
+                results.append(outcome(client, query)[0])
+                client.execute(switch)
+            self.asked += 1
+            unordered = [rows if isinstance(rows, int) else sorted(rows, key=str) for rows in results]
+            for got, expected, switch in ((*(unordered if spills and "GROUP BY" in query else results)[:2], self.UNBUNDLED), (*unordered[1:], self.UNPUSHED)):
+                if got != expected or got == 1064:
+                    client.execute("ROLLBACK")
+                    raise Difference([*statements, default, query, f"the same after {switch}"], got, expected)
+        client.execute("ROLLBACK")
+        if number % 4 == 0 and not is_bundled:
+            raise Difference(["a case without a bundle"], [], ["bundled_reads"])
