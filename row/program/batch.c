@@ -246,6 +246,9 @@ static bool batch_execute(struct program_batch *batch, const struct program_code
         program_code_has_d(code) ? program_batch_values(batch, code->d, rows) : NULL,
         result->values};
     result->filled |= rows;
+    for (; code->op == PROGRAM_MOVE && rows != 0; rows &= rows - 1)
+        vectors.out[rows_first(rows)] = vectors.a[rows_first(rows)];
+    if (rows == 0) return true;
     const uint32_t model = rows_first(rows);
     if (vectors.out == vectors.a || vectors.out == vectors.b) return false; /* It loses `model`. */
     if (!interpret(batch->run, &vectors, model)) return false;

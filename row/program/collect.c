@@ -318,6 +318,66 @@ enum status collect_accumulate(struct program_run *run, struct accumulator *accu
     return status;
 }
 
+/* These two return the rows that accumulator_add must still see. */
+static uint64_t sum_small_rows(struct accumulator *a, const struct value *values, uint64_t rows) {
+    int64_t sum = a->small, next;
+    uint64_t others = 0, count = 0;
+    for (uint64_t left = rows; left != 0; left &= left - 1) {
+        const struct value *value = &values[rows_first(left)];
+        if (value_head(value) == a->small_head && !__builtin_add_overflow(sum, value->i, &next)) {
+            sum = next;
+            count++;
+        } else {
+            others |= BIT(rows_first(left));
+        }
+    }
+    a->small = sum;
+    a->count += count;
+    return others;
+}
+
+static uint64_t drop_beaten_rows(enum aggregate_function function, const struct value *values,
+                                 uint64_t rows) {
+    const struct value *best = &values[rows_first(rows)];
+    if (!value_orders_by_int(best, best)) return rows;
+    const uint64_t head = value_head(best);
+    const int64_t flip =
+        function == AGGREGATE_MIN ? -1 : 0; /* The complement reverses the order. */
+    uint64_t others = 0;
+    for (; rows != 0; rows &= rows - 1) {
+        const struct value *value = &values[rows_first(rows)];
+        if (value_head(value) != head)
+            others |= BIT(rows_first(rows));
+        else if ((value->i ^ flip) > (best->i ^ flip))
+            best = value;
+    }
+    return others | BIT(best - values);
+}
+
+enum status collect_accumulate_rows(struct program_run *run, const struct value *const *inputs,
+                                    uint64_t rows, struct accumulator *accumulators) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < run->program->aggregate_count; i++) {
+        const struct program_aggregate *item = &run->program->aggregates[i];
+        const struct value *values = inputs[run->program->group_count + i];
+        struct accumulator *a = &accumulators[i];
+        uint64_t left = rows;
+        if (item->function <= AGGREGATE_COUNT) {
+            a->count += (uint64_t)__builtin_popcountll(rows);
+            for (; item->function == AGGREGATE_COUNT && left != 0; left &= left - 1)
+                a->count -= value_is_null(&values[rows_first(left)]);
+            continue;
+        }
+        if (a->small_head != 0) left = sum_small_rows(a, values, rows);
+        if (item->function == AGGREGATE_MIN || item->function == AGGREGATE_MAX)
+            left = drop_beaten_rows(item->function, values, rows);
+        for (; left != 0 && status == STATUS_OK; left &= left - 1)
+            if (!value_is_null(&values[rows_first(left)]))
+                status = accumulator_add(run, item, a, &values[rows_first(left)]);
+    }
+    return status;
+}
+
 static enum status collect_group(struct program_run *run, struct slice row) {
     struct group *group = run->program->group_count == 0 ? collected_of(run)->first : NULL;
     enum status status = collect_evaluate(run, row);
@@ -330,10 +390,15 @@ enum status program_collect_batch(struct program_run *run, const struct value *c
     const uint32_t key_count = run->program->group_count;
     struct group *group = NULL;
     enum status status = STATUS_OK;
+    if (key_count == 0 && rows != 0) {
+        status = group_of_row(run, &group);
+        return status == STATUS_OK ? collect_accumulate_rows(run, inputs, rows, group->accumulators)
+                                   : status;
+    }
     for (; rows != 0 && status == STATUS_OK; rows &= rows - 1) {
         const uint32_t row = rows_first(rows);
         for (uint32_t i = 0; i < key_count; i++) run->output_values[i] = inputs[i][row];
-        if (key_count > 0 || group == NULL) status = group_of_row(run, &group);
+        status = group_of_row(run, &group);
         if (status == STATUS_OK)
             status = collect_accumulate_row(run, inputs, row, group->accumulators);
     }

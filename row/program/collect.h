@@ -58,6 +58,10 @@ MUST_USE static inline enum status collect_accumulate_row(struct program_run *ru
     }
     return STATUS_OK;
 }
+/* Adds some rows of a batch to one group's aggregates, one aggregate after the other. */
+MUST_USE enum status collect_accumulate_rows(struct program_run *run,
+                                             const struct value *const *inputs, uint64_t rows,
+                                             struct accumulator *accumulators);
 /* Computes a group's aggregates. `values_io` has a place for each output column, and begins with
  * the group's keys. */
 MUST_USE enum status collect_results(struct program_run *run, struct value *values_io,

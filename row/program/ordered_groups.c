@@ -133,20 +133,30 @@ enum status program_group_in_order(struct program_run *run, struct slice row,
                                : status;
 }
 
+/* Returns the rows before the first one whose value is not identical to those before it. */
+static uint64_t rows_like_first(const struct value *values, uint64_t rows) {
+    const struct value *first = &values[rows_first(rows)];
+    uint64_t left = rows & (rows - 1);
+    for (; left != 0; left &= left - 1) {
+        const struct value *value = &values[rows_first(left)];
+        if (value_head(value) != value_head(first)) break;
+        if (value->u != first->u &&
+            (first->kind != VALUE_STRING || !values_are_identical(value, first, 1)))
+            break;
+    }
+    return rows & ~left;
+}
+
 FLATTEN enum status program_group_batch(struct program_run *run, const struct value *const *inputs,
                                         uint64_t *rows_io, struct group_change *change_out) {
     const uint32_t key_count = run->program->group_count, first = rows_first(*rows_io);
     for (uint32_t i = 0; i < key_count; i++) run->output_values[i] = inputs[i][first];
-    enum status status = group_enter(run, change_out);
-    for (; *rows_io != 0 && status == STATUS_OK; *rows_io &= *rows_io - 1) {
-        const uint32_t row = rows_first(*rows_io);
-        for (uint32_t i = 0; i < key_count; i++)
-            if (value_head(&inputs[i][row]) != value_head(&inputs[i][first]) ||
-                inputs[i][row].u != inputs[i][first].u)
-                return STATUS_OK;
-        status = collect_accumulate_row(run, inputs, row, run->ordered_groups->accumulators);
-    }
-    return status;
+    const enum status status = group_enter(run, change_out);
+    if (status != STATUS_OK) return status;
+    uint64_t rows = *rows_io;
+    for (uint32_t i = 0; i < key_count; i++) rows = rows_like_first(inputs[i], rows);
+    *rows_io &= ~rows;
+    return collect_accumulate_rows(run, inputs, rows, run->ordered_groups->accumulators);
 }
 
 enum status program_cut_group(struct program_run *run, struct slice *group_out) {

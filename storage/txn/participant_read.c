@@ -583,8 +583,7 @@ static enum status read_open_joins(struct position_scan *scan, struct read_answe
 static void read_open_batches(struct position_scan *scan, const struct read_answer *answer) {
     if (!(scan->has_filter || answer->is_collected) || scan->lock_mode != LOCK_NONE ||
         scan->only_counts || scan->row_limit != 0 || (scan->flags & READ_ONE_OF_EACH) != 0 ||
-        scan->is_inverted || scan->expiry.kind != EXPIRY_ALL_ROWS ||
-        scan->table->layout->is_index_table)
+        scan->is_inverted || scan->table->layout->is_index_table)
         return;
     scan->accept_batch = read_accept_batch;
     scan->combines_ranges =

@@ -601,6 +601,8 @@ static enum scan_stop scan_select(struct position_scan *scan, const struct fragm
     if (scan->accept_batch == NULL || count < VECTOR_ROWS_MIN ||
         scan->examined + count < VECTOR_EXAMINED_MIN || scan_is_over_work_budget(scan))
         return SCAN_STOP_NONE;
+    for (uint32_t i = 0; scan->expiry.kind != EXPIRY_ALL_ROWS && i < count; i++)
+        if (scan_expiry_rejects(scan, rows[i].row)) return SCAN_STOP_NONE;
     if (scan->batch == NULL) scan->batch = program_batch_open(scan->program_run, scan->work_max);
     const uint8_t *bytes[SCAN_BATCH_ROWS];
     for (uint32_t i = 0; i < count; i++) bytes[i] = rows[i].row.data;
