@@ -17,7 +17,7 @@
 
 #include "cluster/statistics.h"
 #include "sql/plan/cost.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shard_key.h"
 
 #define NEEDS_MAX 16
 /* The cost of finding one key prefix. Each seek is a request to all shards, and must wait for the
@@ -233,6 +233,8 @@ static bool scan_make_loose(struct planner *planner, struct plan_node *node,
                             const struct needs *needs) {
     struct plan_scan *scan = node->scan;
     struct candidate best = {.cost = scan->path->rows}, other;
+    /* The shards read their listed keys in parallel, but each seek would ask all of them. */
+    if (plan_scan_keys(scan, planner->sets) == KEYS_LIST) best.cost /= SHARDS_ASSUMED;
     for (uint32_t i = 0; i < scan->bound->base->definition->index_count; i++) {
         if (!candidate_make(planner, needs, i, &other)) continue;
         planner->depends_on_ranges = true;

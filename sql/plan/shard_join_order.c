@@ -388,13 +388,34 @@ static double groups_cost(const struct shard_search *search, double rows) {
     return fmin(rows, groups * SHARDS_ASSUMED) * COST_SHARD_GROUP;
 }
 
+/* Returns the cost of reading a frequent shard key that the first lookup of the ordinary order
+ * finds for a single outer row. That order has assumed a key of average size. */
+static double frequent_key_cost(const struct join_orders *orders, const struct join_step *steps) {
+    const struct join_relation *relations = orders->relations->items;
+    if (orders->relations->count < 2 || !steps[1].is_lookup ||
+        orders->best[BIT(steps[0].relation)].rows > 1)
+        return 0;
+    struct bound_table *table = join_relation_table(&relations[steps[1].relation]);
+    if (!table_shares_shard_keys(table->base)) return 0;
+    struct scan_goal want;
+    const struct access_path *own =
+        join_access_path(orders->planner, orders->where, table, orders->known, &want);
+    const struct access_path *joined = join_access_path(orders->planner, orders->where, table,
+                                                        relations[steps[0].relation].slots, &want);
+    const bool is_same = plan_path_keys(own, orders->planner->sets) == KEYS_ONE &&
+                         plan_path_keys(joined, orders->planner->sets) == KEYS_ONE &&
+                         joined->part_count <= own->part_count;
+    return is_same ? own->histogram_rows * COST_KEY : 0;
+}
+
 bool join_order_for_shards(const struct join_orders *orders, struct join_step *steps_io) {
     const uint64_t all = BIT(orders->relations->count) - 1;
     const struct join_path *ordinary = &orders->best[all];
     struct shard_search search = {.orders = orders, .planner = orders->planner};
-    if (ordinary->cost < ORDINARY_COST_MIN || !block_may_push(orders) || !search_open(&search))
-        return false;
-    const double cost_to_beat = ordinary->cost - groups_cost(&search, ordinary->rows);
+    if (!block_may_push(orders)) return false;
+    const double cost = fmax(ordinary->cost, frequent_key_cost(orders, steps_io));
+    if (cost < ORDINARY_COST_MIN || !search_open(&search)) return false;
+    const double cost_to_beat = cost - groups_cost(&search, ordinary->rows);
     search.cost_max = cost_to_beat;
     for (search.driver = 0; search.driver < orders->relations->count; search.driver++) {
         search_driver(&search, all);

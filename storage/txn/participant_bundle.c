@@ -54,8 +54,9 @@ static bool bundle_run_reads(struct bundle_run *bundle, struct run *run, struct 
         run->scope = NULL;
         *left = budget;
         *end_out = participant_read_one(run);
-        spent += budget - MIN(budget, *left);
-        *left = budget - MIN(budget, spent);
+        const uint32_t granted = run->job_rows != 0 ? run->job_rows : budget;
+        spent += granted - MIN(granted, *left);
+        *left = granted - MIN(granted, spent);
         if (end_out->result != RUN_DONE && bundle_may_wait(bundle, run, end_out->result))
             return false;
         long_read_forget(run);

@@ -80,7 +80,7 @@ MANY_KEYS = {
     "windows": f"SELECT card, {WINDOWS} FROM events WHERE card IN {KEYS} GROUP BY card",
     "last": f"SELECT card, MAX(at) FROM events WHERE card IN {KEYS} GROUP BY card",
     "seen": f"SELECT card, MIN(seen) m FROM events WHERE card IN {KEYS} GROUP BY card HAVING m > NOW() - INTERVAL 201 MINUTE",
-    "statistics": f"SELECT card, ROUND(STDDEV(cents)), COUNT(DISTINCT shop), MAX(at) FROM events WHERE card IN {KEYS} GROUP BY card",
+    "statistics": f"SELECT card, ROUND(STDDEV(cents)), COUNT(DISTINCT shop), MAX(at) FROM events WHERE card IN {KEYS} AND risk > 0.1 GROUP BY card",
     "range": f"SELECT card, SUM(cents) FROM events WHERE card IN {KEYS} AND at > NOW() - INTERVAL 1 DAY GROUP BY card",
     "join": f"SELECT c.id, name, {WINDOWS} FROM {JOIN} WHERE c.id IN {KEYS} GROUP BY c.id",
     "join_by_child": f"SELECT card, SUM(risk * most) FROM {JOIN} WHERE e.card IN {KEYS} GROUP BY card ORDER BY card",
@@ -144,6 +144,14 @@ def test_only_the_aggregates_leave_the_shard(connection, name):
 def test_the_scans_that_a_bundle_cannot_finish_continue_by_themselves(connection):
     assert requests_of(connection, " UNION ALL ".join(["SELECT SUM(cents) FROM events WHERE card = 7"] * 20)) > 1
     assert requests_of(connection, "SELECT h.id, name FROM history h LEFT JOIN cards c ON c.id = card WHERE card = 7 LIMIT 2500") > 1
+
+
+def test_a_frequent_key_keeps_the_number_of_requests(connection):
+    run(connection, "CREATE TABLE skewed LIKE history")
+    run(connection, "INSERT INTO skewed SELECT IF(a.i <= 20, b.i, 7), a.i * 200 + b.i FROM n a, n b")
+    run(connection, "ANALYZE TABLE skewed")
+    assert requests_of(connection, "SELECT name, SUM(s.id) FROM cards c JOIN skewed s ON s.card = c.id WHERE c.id = 7 GROUP BY c.id") == 1
+    assert requests_of(connection, f"SELECT card, MAX(id) FROM skewed WHERE card IN {KEYS[:60]} GROUP BY card") == SHARDS
 
 
 def test_a_scan_that_never_runs_raises_nothing(connection):
