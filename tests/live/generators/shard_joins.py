@@ -236,7 +236,7 @@ class NamedKeys(ShardJoins):
         "sum": ("COUNT(*)", "SUM(IF(y.n > 2, y.price, 0))", "AVG(y.a)", "MAX(y.n)", "MIN(y.price)", "COUNT(DISTINCT y.s)", "BIT_OR(y.a)"),
         "way": ("", " DESC"),
         "pairs": ("(<other>, 1), (<other>, 2), (<other>, 3), (<other>, 4), (<other>, 9)",),
-        "newest": ("SELECT * FROM <table> WHERE id <one> ORDER BY n<way> LIMIT 2",),
+        "newest": ("SELECT * FROM <table> WHERE id <one> ORDER BY n<way>, id LIMIT 2",),
         "from": ("<table> x <join> <table> y ON <on><third> WHERE x.id <some>",) * 3 + (
             "<table> x <join> <table> y ON <on> WHERE (x.id, x.n) IN (<pairs>, <pairs>, <pairs>, <pairs>)",
             "<table> x JOIN <table> y ON y.id = x.id<and> WHERE y.id <some>", "(<newest>) x <join> <table> y ON <on>"),
