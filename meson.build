@@ -72,9 +72,9 @@ elif get_option('optimization') not in ['0', 'plain']
     add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
 endif
 
-# Other processors must compute what x86-64 does. On arm64, a char would be unsigned, and a * b + c
-# would be rounded once instead of twice.
-if host_machine.cpu_family() != 'x86_64'
+# Other processors must compute what plain x86-64 does. On arm64, a char would be unsigned. There and
+# with an option such as -march=native, a * b + c would be rounded once instead of twice.
+if host_machine.cpu_family() != 'x86_64' or cc.get_define('__AVX__') != ''
     add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
 endif
 

@@ -38,7 +38,8 @@
     S(SNAPSHOT_ENDED, 28, "old rows that the transaction sees are no longer kept")                 \
     S(DISK_FULL, 29, "the disk of a storage daemon is full")                                       \
     S(NOT_CACHED, 30, "a block must first be read from disk")                                      \
-    S(DAMAGED, 31, "a file of a storage daemon is damaged")
+    S(DAMAGED, 31, "a file of a storage daemon is damaged")                                        \
+    S(NO_DISTANCE, 32, "it needs finite vectors of one dimension, and EUCLIDEAN, COSINE or DOT")
 
 #define STATUS_ENUM(name, number, text) STATUS_##name = (number),
 enum status { STATUS_LIST(STATUS_ENUM) };

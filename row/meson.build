@@ -2,6 +2,7 @@ row_sources = files(
     'type/arithmetic.c',
     'type/convert.c',
     'type/decimal.c',
+    'type/distance.c',
     'json/json.c',
     'json/json_build.c',
     'json/json_histogram.c',
@@ -60,6 +61,7 @@ row_sources = files(
     'type/type.c',
     'type/value.c',
     'type/value_text.c',
+    'type/vector.c',
 )
 
 # Generates the collation weights from the Unicode table (DUCET) that is installed with Perl.

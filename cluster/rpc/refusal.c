@@ -33,6 +33,7 @@ enum refusal refusal_of(enum status status) {
     case STATUS_UNSUPPORTED:
     case STATUS_DENIED:
     case STATUS_DIVISION_BY_ZERO:
+    case STATUS_NO_DISTANCE:
     case STATUS_TRUNCATED:
     case STATUS_END:
     case STATUS_NOT_CACHED:

@@ -145,6 +145,14 @@ program_operand program_emit_text(struct program_builder *builder,
                                                       .d = text->d});
 }
 
+program_operand program_emit_distance(struct program_builder *builder, program_operand a,
+                                      program_operand b, program_operand metric) {
+    note_operand(builder, b);
+    note_operand(builder, metric);
+    return emit_result(builder,
+                       (struct program_code){.op = PROGRAM_DISTANCE, .a = a, .b = b, .d = metric});
+}
+
 /* Returns the index of a type in the program's type list, adding the type if it is new. */
 static uint16_t type_number(struct program_builder *builder, const struct column_type *type) {
     uint32_t count = (uint32_t)(builder->types.size / sizeof(*type));

@@ -5,7 +5,8 @@
  * first rows.
  *
  * Sorted rows are in an array. Once the array reaches the limit, it becomes a binary max-heap. A
- * row that does not beat the heap's top is then dropped after one key comparison.
+ * row that does not beat the heap's top is then dropped after one key comparison. If the first sort
+ * column is a number or a time, that usually happens before the row is encoded.
  *
  *   (PROGRAM-COLLECT-1) Collected values are copied into the run's arena, because the caller may
  *       reset the scratch arena between rows.
@@ -51,6 +52,8 @@ struct collected {
     uint64_t row_count, row_capacity;
     uint64_t next; /* the index of the row that program_next returns next */
     bool is_heap;
+    /* The first sort column of the heap's top, or NULL. Its bytes, if it has any, are not kept. */
+    struct value cutoff;
     /* Only one row is collected, so no group key is built. The key of a long string would be even
      * longer than the string. */
     bool is_alone;
@@ -469,6 +472,10 @@ static struct slice kept_key(const struct kept_row *row) {
     return slice_of(row->data, row->key_size);
 }
 
+static struct slice kept_bytes(const struct kept_row *row) {
+    return slice_of(row->data + row->key_size, row->row_size);
+}
+
 static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
                       const struct program_run *run) {
     size_t size = key.size + row.size;
@@ -512,6 +519,28 @@ static void rows_grow(struct collected *c, struct arena *arena) {
     c->row_capacity = capacity;
 }
 
+static void cutoff_update(struct program_run *run) {
+    const struct key_layout *order = run->program->order;
+    struct collected *c = run->collected;
+    c->cutoff = row_value(order->row, kept_bytes(c->rows[0]), order->parts[0].column, run->scratch);
+}
+
+/* Returns whether the first sort column alone shows that the current row is not among the first. */
+static bool is_beyond_cutoff(struct program_run *run, const struct value *cutoff) {
+    const struct program *program = run->program;
+    const struct key_part *first = &program->order->parts[0];
+    if (cutoff->kind != VALUE_DOUBLE && !value_orders_by_int(cutoff, cutoff)) return false;
+    struct value place;
+    const struct value *own =
+        program->output_count > 0
+            ? program_operand_value(run, program->outputs[first->column].operand, &place)
+            : program_column_value(run, first->column, &place);
+    const bool is_descending = (first->flags & INDEX_PART_DESCENDING) != 0;
+    const struct value *low = is_descending ? own : cutoff, *high = is_descending ? cutoff : own;
+    if (own->kind == VALUE_DOUBLE && cutoff->kind == VALUE_DOUBLE) return low->d < high->d;
+    return value_orders_by_int(low, high) && low->i < high->i;
+}
+
 static void keep_row(struct program_run *run, struct slice row, uint64_t limit) {
     struct collected *c = collected_of(run);
     if (limit == 0) return;
@@ -526,10 +555,14 @@ static void keep_row(struct program_run *run, struct slice row, uint64_t limit) 
         c->rows[c->row_count++] = kept;
         return;
     }
-    if (!c->is_heap) heap_make(c);
+    if (!c->is_heap) {
+        heap_make(c);
+        cutoff_update(run);
+    }
     if (slice_compare(key, kept_key(c->rows[0])) >= 0) return;
     kept_fill(c->rows[0], key, row, run);
     heap_sink(c->rows, c->row_count, 0);
+    cutoff_update(run);
 }
 
 /* Merges the sorted runs rows[0, middle) and rows[middle, end) into `to`. */
@@ -580,9 +613,12 @@ enum status program_collect(struct program_run *run, struct slice row) {
     CHECK(program_is_collected(run->program));
     if (program_has_groups(run->program)) return collect_group(run, row);
     struct collected *c = collected_of(run);
+    enum status status = program_run_section(run, SECTION_OUTPUT, row);
+    if (status != STATUS_OK) return status;
+    if (is_beyond_cutoff(run, &c->cutoff)) return program_spend(run, WORK_PER_ITEM);
     struct slice output;
     c->scratch_row.size = 0;
-    enum status status = program_output(run, row, &c->scratch_row, &output);
+    status = program_encode_output(run, row, &c->scratch_row, &output);
     if (status == STATUS_OK) status = program_spend(run, order_work(run, output));
     if (status != STATUS_OK) return status;
     work_budget_add(&run->work_budget, work_of_copy(output.size));
@@ -640,7 +676,6 @@ enum status program_next(struct program_run *run, struct slice *row_out) {
     struct collected *c = collected_of(run);
     *row_out = SLICE_EMPTY;
     if (c->next == c->row_count) return STATUS_END;
-    const struct kept_row *kept = c->rows[c->next++];
-    *row_out = slice_of(kept->data + kept->key_size, kept->row_size);
+    *row_out = kept_bytes(c->rows[c->next++]);
     return STATUS_OK;
 }

@@ -49,11 +49,12 @@ static inline uint32_t program_orders_of(uint8_t op) {
 /* These two return whether the field is an operand with one value. */
 static inline bool program_code_has_b(const struct program_code *code) {
     return (code->op >= PROGRAM_EQ && code->op <= PROGRAM_XOR) || code->op == PROGRAM_LIKE ||
-           code->op == PROGRAM_ARITHMETIC ||
+           code->op == PROGRAM_ARITHMETIC || code->op == PROGRAM_DISTANCE ||
            (code->op >= PROGRAM_IN_BLOOM_FILTER && code->op <= PROGRAM_SUBSTRING);
 }
 static inline bool program_code_has_d(const struct program_code *code) {
-    return code->op == PROGRAM_SUBSTRING && code->d != OPERAND_NONE;
+    return (code->op == PROGRAM_SUBSTRING || code->op == PROGRAM_DISTANCE) &&
+           code->d != OPERAND_NONE;
 }
 
 struct program_output_item { /* an output or a group key */
@@ -96,6 +97,7 @@ struct program {
     uint32_t work_costs[SECTION_COUNT];
     bool collects_long_texts; /* whether a group key or aggregate argument can be a long string */
     bool has_ordered_groups;
+    bool outputs_distances;
     const struct program *finisher; /* the program for finished groups, or NULL */
 };
 
@@ -127,6 +129,9 @@ struct program_run {
  * leaves the results in the registers. */
 MUST_USE enum status program_run_section(struct program_run *run, enum program_section section,
                                          struct slice row);
+/* Works like program_output for a row on which SECTION_OUTPUT has just run. */
+MUST_USE enum status program_encode_output(struct program_run *run, struct slice row,
+                                           struct buffer *out, struct slice *row_out);
 struct program_operands {
     const struct value *a, *b, *d; /* `b` and `d` are NULL if the instruction lacks them. */
 };

@@ -148,6 +148,8 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_SUBSTRING:
         return a_legal && b_legal && dst_legal(program, code) && collation_legal(code->c) &&
                (code->d == OPERAND_NONE || operand_legal(program, code->d));
+    case PROGRAM_DISTANCE:
+        return a_legal && b_legal && dst_legal(program, code) && operand_legal(program, code->d);
     case PROGRAM_LOWER:
     case PROGRAM_UPPER: return a_legal && dst_legal(program, code) && collation_legal(code->c);
     case PROGRAM_CAST: return a_legal && dst_legal(program, code) && code->d < program->type_count;
@@ -292,6 +294,9 @@ static void derive_work_costs(struct program *program) {
         uint32_t code_count = (uint32_t)(program->sections[i].end - program->sections[i].start);
         program->work_costs[i] = WORK_PER_ITEM * code_count;
     }
+    const struct program_section_range output = program->sections[SECTION_OUTPUT];
+    for (uint32_t i = output.start; i < output.end; i++)
+        program->outputs_distances |= program->code[i].op == PROGRAM_DISTANCE;
     program->work_costs[SECTION_OUTPUT] +=
         WORK_PER_ITEM * (uint32_t)(program->group_count + program->aggregate_count);
     for (uint32_t i = 0; i < program->group_count; i++)
@@ -359,6 +364,7 @@ bool program_only_counts(const struct program *program) {
 bool program_has_ordered_groups(const struct program *program) {
     return program->has_ordered_groups;
 }
+bool program_outputs_distances(const struct program *program) { return program->outputs_distances; }
 const struct program *program_finisher(const struct program *program) { return program->finisher; }
 uint32_t program_param_count(const struct program *program) { return program->param_count; }
 const struct row_layout *program_input_layout(const struct program *program) {

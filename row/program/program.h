@@ -95,12 +95,13 @@ static inline program_operand operand_column(uint32_t index) {
     O(QUARTER, 36)                                                                                 \
     O(MONTH, 37)                                                                                   \
     O(DAY, 38)                                                                                     \
-    O(DATE, 39)
+    O(DATE, 39)                                                                                    \
+    O(DISTANCE, 40) /* dst = DISTANCE(a, b, d); only from FORMAT_LEVEL_0_10 on */
 
 #define PROGRAM_OP_ENUM(name, number) PROGRAM_##name = (number),
 enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
-#define PROGRAM_OP_COUNT 40
+#define PROGRAM_OP_COUNT 41
 
 /* The sections of a pushed-down program. Each has its own range of instructions and runs
  * separately. */
@@ -177,6 +178,8 @@ struct program_text {
     uint16_t collation; /* the result's collation; `a` must be in its character set */
 };
 program_operand program_emit_text(struct program_builder *builder, const struct program_text *text);
+program_operand program_emit_distance(struct program_builder *builder, program_operand a,
+                                      program_operand b, program_operand metric);
 program_operand program_emit_cast(struct program_builder *builder, program_operand a,
                                   const struct column_type *type);
 
@@ -237,6 +240,8 @@ bool program_is_collected(const struct program *program);
 bool program_only_counts(const struct program *program);
 /* Returns whether the caller may use program_group_in_order instead of program_collect. */
 bool program_has_ordered_groups(const struct program *program);
+/* Returns whether the outputs compute a distance, which is bound by the speed of memory. */
+bool program_outputs_distances(const struct program *program);
 /* Returns the program that filters and sorts finished groups, or NULL. */
 const struct program *program_finisher(const struct program *program);
 uint32_t program_param_count(const struct program *program);
@@ -286,7 +291,7 @@ struct work_budget *program_work(struct program_run *run);
 uint32_t program_warnings(const struct program_run *run, enum status *first_out);
 
 /* Evaluates the filter on a row. Returns OUT_OF_RANGE for an arithmetic overflow, which is
- * ER_DATA_OUT_OF_RANGE (1690), and INVALID for values that cannot be compared. */
+ * ER_DATA_OUT_OF_RANGE (1690), INVALID for values that cannot be compared, and NO_DISTANCE. */
 MUST_USE enum status program_accepts(struct program_run *run, struct slice row, bool *accepts_out);
 /* Appends the output row to `out` and points *row_out at it. A program without outputs copies the
  * input row. */

@@ -15,6 +15,7 @@
 #include "row/program/bloom_filter.h"
 #include "row/program/private.h"
 #include "row/text/collation.h"
+#include "row/type/distance.h"
 #include "row/type/temporal.h"
 
 void program_warn(struct program_run *run, enum status status) {
@@ -335,6 +336,7 @@ static uint64_t text_work(const struct program_code *code, const struct value *a
     case PROGRAM_LEFT:
         if (b == NULL || !number_of(b, &chars)) return 0;
         return (uint64_t)MIN(MAX(chars, INT64_C(0)), (int64_t)a->size);
+    case PROGRAM_DISTANCE: return distance_work(a);
     default: return a->size;
     }
 }
@@ -379,6 +381,7 @@ enum status program_execute(struct program_run *run, const struct program_code *
     case PROGRAM_MONTH:
     case PROGRAM_DAY:
     case PROGRAM_DATE: *dst = date_part(code->op, a); return STATUS_OK;
+    case PROGRAM_DISTANCE: return distance_compute(a, b, operands->d, dst);
     case PROGRAM_MOVE: *dst = *a; return STATUS_OK;
     case PROGRAM_NOT: {
         int is_true = truth_in(a);
@@ -556,25 +559,37 @@ static enum status output_values(struct program_run *run) {
     return STATUS_OK;
 }
 
-enum status program_output(struct program_run *run, struct slice row, struct buffer *out,
-                           struct slice *row_out) {
+/* Returns whether the output row consists of bytes of the input row, which are copied at once. */
+static bool output_is_copied(const struct program_run *run, struct slice row) {
+    const struct program *program = run->program;
+    const bool may_yield = run->work_budget.waiter != NULL && row.size > YIELDING_COPY_CHUNK_BYTES;
+    return program->output == program->input || (program->plain_columns != NULL && !may_yield);
+}
+
+enum status program_encode_output(struct program_run *run, struct slice row, struct buffer *out,
+                                  struct slice *row_out) {
     const struct program *program = run->program;
     size_t start = out->size;
-    bool may_yield = run->work_budget.waiter != NULL && row.size > YIELDING_COPY_CHUNK_BYTES;
     CHECK(!program_has_groups(program));
     if (program->output == program->input) {
         buffer_append(out, row);
-    } else if (program->plain_columns != NULL && !may_yield) {
+    } else if (output_is_copied(run, row)) {
         row_project(program->input, row, program->plain_columns, program->output, out);
     } else {
-        enum status status = program_run_section(run, SECTION_OUTPUT, row);
-        if (status == STATUS_OK) status = output_values(run);
+        const enum status status = output_values(run);
         if (status != STATUS_OK) return status;
         return row_encode_yielding(program->output, run->output_values, run->work_budget.waiter,
                                    out, row_out);
     }
     *row_out = slice_of(out->data + start, out->size - start);
     return STATUS_OK;
+}
+
+enum status program_output(struct program_run *run, struct slice row, struct buffer *out,
+                           struct slice *row_out) {
+    const enum status status =
+        output_is_copied(run, row) ? STATUS_OK : program_run_section(run, SECTION_OUTPUT, row);
+    return status == STATUS_OK ? program_encode_output(run, row, out, row_out) : status;
 }
 
 static bool row_changed(struct program_run *run, struct slice row) {

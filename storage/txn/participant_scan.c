@@ -614,12 +614,23 @@ static enum scan_stop scan_select(struct position_scan *scan, const struct fragm
     return status == STATUS_OK ? SCAN_STOP_NONE : scan_fail(scan, status);
 }
 
+/* The shards' rows are mixed in memory, so the processor cannot guess where the next one begins.
+ * The compiler would drop a call of a function that only prefetches. */
+__attribute__((always_inline)) static inline void prefetch_row(struct slice row) {
+    enum { LINE_BYTES = 64, BYTES_MAX = 2048 };
+    for (size_t at = 0; at < MIN(row.size, (size_t)BYTES_MAX); at += LINE_BYTES)
+        __builtin_prefetch(row.data + at);
+}
+
 static enum scan_stop scan_selected_rows(struct position_scan *scan,
                                          const struct fragment_batch *batch, uint64_t rows) {
+    const bool prefetches = program_outputs_distances(scan->program);
     scan->is_unfiltered = false;
     for (; rows != 0 && rows_first(rows) < batch->row_count; rows &= rows - 1) {
         const uint32_t at = rows_first(rows);
         const struct fragment_row *row = &batch->rows[at];
+        const uint64_t later = rows & (rows - 1);
+        if (prefetches && later != 0) prefetch_row(batch->rows[rows_first(later)].row);
         scan->has_progress |= at > 0;
         const enum scan_stop stop = scan_is_over_work_budget(scan)
                                         ? SCAN_STOP_FULL

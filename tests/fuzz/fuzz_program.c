@@ -8,7 +8,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { COLUMN_COUNT = 4, PARAM_COUNT = 8, ROW_COUNT = 3 };
+enum { COLUMN_COUNT = 4, PARAM_COUNT = 10, ROW_COUNT = 3 };
 
 static const struct column_type types[COLUMN_COUNT] = {
     {.kind = COLUMN_INT, .flags = COLUMN_NOT_NULL, .collation = 63},
@@ -96,7 +96,9 @@ static void run(const struct program *program, struct slice joins, const struct 
                                         value_null(),
                                         value_of_int(5),
                                         value_of_string(SLICE_LITERAL("12x"), 45),
-                                        value_of_temporal(VALUE_TIME, 3600000000, 0)};
+                                        value_of_temporal(VALUE_TIME, 3600000000, 0),
+                                        value_of_binary(SLICE_LITERAL("a vector")),
+                                        value_of_binary(SLICE_LITERAL("COSINE"))};
     struct program_run *run;
     struct slice row;
     if (program_start(program, params, PARAM_COUNT, arena, &run) != STATUS_OK) return;

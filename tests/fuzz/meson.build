@@ -21,6 +21,7 @@ fuzzers = {
     'ring': io_dep,
     'row': row_dep,
     'sorted_file': storage_dep,
+    'vector': row_dep,
     'xml': sql_dep,
 }
 

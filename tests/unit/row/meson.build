@@ -5,6 +5,7 @@ row_tests = [
     'text/sort_key',
     'text/stability',
     'type/decimal',
+    'type/distance',
     'json/json',
     'json/json_build',
     'text/like',

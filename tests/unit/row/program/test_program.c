@@ -650,3 +650,20 @@ Test(program, an_abandoned_row_is_not_aggregated) {
     cr_assert_str_eq(results(&b), "(1, 'ANN')");
     bench_close(&b);
 }
+
+Test(program, a_distance_is_charged_to_the_work_budget) {
+    struct bench b;
+    bench_open(&b);
+    b.params[0] = value_of_binary(slice_of(arena_alloc_zeroed(b.arena, 64000), 64000));
+    b.params[1] = text_value("DOT", 255);
+    program_begin(&b.builder, SECTION_FILTER);
+    program_set_filter(&b.builder, program_emit_distance(&b.builder, operand_param(0),
+                                                         operand_param(0), operand_param(1)));
+    bench_start(&b);
+    program_work(b.run)->limit = 12000;
+    const struct slice row = bench_row(&b, 1, 1, "a", 1);
+    bool is_accepted;
+    cr_assert_eq(program_accepts(b.run, row, &is_accepted), STATUS_OK);
+    cr_assert_eq(program_accepts(b.run, row, &is_accepted), STATUS_BUSY);
+    bench_close(&b);
+}
