@@ -11,6 +11,7 @@
 #include "sql/bind/private.h"
 #include "sql/function/function.h"
 
+#include "base/format_level.h"
 #include "row/type/temporal.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/geometry/args.h"
@@ -324,9 +325,11 @@ static enum status report_no_function(struct binder *binder, const struct ast_ex
 }
 
 /* Builds a call of a stored function. The call runs in the SQL daemon and is never pushed down to a
- * shard. Two calls count as equal only if the function is DETERMINISTIC. */
+ * shard. Two calls count as equal only if the function is DETERMINISTIC. `args` has the arguments
+ * if they are bound already, and is otherwise NULL. */
 static enum status call_routine(struct binder *binder, const struct ast_expr *ast,
-                                const struct bind_routine *routine, struct expr **out) {
+                                const struct bind_routine *routine, struct expr **args,
+                                struct expr **out) {
     if (ast->arg_count != routine->parameter_count)
         return diagnostics_error(binder->diagnostics, ER_SP_WRONG_NO_OF_ARGS, "FUNCTION",
                                  bind_text(binder, ast->call.name), routine->parameter_count,
@@ -335,7 +338,9 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
     struct expr *expr = expr_new(binder->arena, EXPR_ROUTINE, ast->arg_count);
     for (uint32_t i = 0; i < ast->arg_count; i++)
         bind_derive(binder, ast->args[i], &routine->parameter_types[i], PLACEHOLDER_STORED);
-    enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
+    if (args != NULL) expr->args = args;
+    enum status status =
+        args != NULL ? STATUS_OK : bind_exprs(binder, ast->args, ast->arg_count, expr->args);
     if (status != STATUS_OK) return status;
     bool is_text = column_kind_is_string(routine->returns.kind) ||
                    routine->returns.member_count > 0 || routine->returns.kind == COLUMN_JSON;
@@ -359,7 +364,7 @@ static bool has_named_args(const struct ast_expr *ast) {
 }
 
 static enum status bind_stored(struct binder *binder, const struct ast_expr *ast,
-                               struct expr **out) {
+                               struct expr **args, struct expr **out) {
     const struct bind_catalog *catalog = binder->input->catalog;
     struct slice schema = ast->call.schema.size > 0 ? ast->call.schema : binder->input->database;
     const struct ast_name name = {.schema = schema, .object = ast->call.name};
@@ -382,7 +387,7 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     *BIND_PUSH(binder->arena, &binder->statement->calls, &binder->statement->call_count) =
         (struct bound_call){binder->security, bind_copy(binder, schema),
                             bind_copy(binder, ast->call.name)};
-    return call_routine(binder, ast, &routine, out);
+    return call_routine(binder, ast, &routine, args, out);
 }
 
 /* Finds a function of the sys schema. They are built in, under names that begin with "SYS.". A
@@ -401,13 +406,42 @@ static const struct function *sys_function_of(struct binder *binder, const struc
         slice_of_text(arena_printf(binder->arena, "SYS.%s", bind_text(binder, name.object))));
 }
 
+static bool has_stored_namesake(struct binder *binder, const struct ast_expr *ast) {
+    const struct bind_catalog *catalog = binder->input->catalog;
+    const struct ast_name name = {.schema = binder->input->database, .object = ast->call.name};
+    struct bind_routine stored;
+    return !binder->is_stored_text && name.schema.size > 0 && catalog->find_function != NULL &&
+           catalog->find_function(catalog, &name, binder->arena, &stored) == STATUS_OK;
+}
+
+/* Binds a call that may also mean a stored function (function_is_of_vectors). */
+static enum status bind_vector_call(struct binder *binder, const struct ast_expr *ast,
+                                    const struct function *function, struct expr **out) {
+    const bool is_usable = binder->input->format_level >= FORMAT_LEVEL_0_10;
+    const bool is_distance =
+        function_is_distance(function) && takes_count(function, ast->arg_count);
+    struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
+    binder->scope->distance_depth += is_distance;
+    const enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
+    binder->scope->distance_depth -= is_distance;
+    if (status != STATUS_OK) return status;
+    if (!(is_usable && function_vector_takes(function, args, ast->arg_count)) &&
+        has_stored_namesake(binder, ast))
+        return bind_stored(binder, ast, args, out);
+    if (!is_usable)
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "this function before the upgrade is finished");
+    binder->statement->in_set_count += is_distance; /* for in_sets_eval_once */
+    return call_scalar(binder, function, args, ast->arg_count, out);
+}
+
 enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const struct function *function =
         ast->call.schema.size > 0 ? NULL : function_find(ast->call.name);
     if (function == NULL) function = sys_function_of(binder, ast);
     bool is_hidden =
         function != NULL && (function->flags & FUNCTION_INTERNAL) != 0 && !binder->is_stored_text;
-    if (function == NULL || is_hidden) return bind_stored(binder, ast, out);
+    if (function == NULL || is_hidden) return bind_stored(binder, ast, NULL, out);
     if (has_named_args(ast))
         return diagnostics_error(binder->diagnostics, ER_WRONG_PARAMETERS_TO_NATIVE_FCT,
                                  function_name(function));
@@ -423,6 +457,7 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
             function_name(function));
     if (has_window) return bind_window_call(binder, ast, function, out);
     if (function->class == FUNCTION_AGGREGATE) return bind_aggregate(binder, ast, function, out);
+    if (function_is_of_vectors(function)) return bind_vector_call(binder, ast, function, out);
     for (uint32_t i = 0; i < ast->arg_count && strcmp(function->name, "NAME_CONST") == 0; i++)
         if (ast->args[i]->kind == AST_EXPR_COLUMN)
             return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, function->name);

@@ -94,11 +94,13 @@ static bool is_assigned(const struct ast_expr *ast) {
 }
 
 /* Returns whether a user variable may be treated as constant during the statement, so that an index
- * lookup can use its value. That holds in WHERE and ON if the statement does not assign it. */
+ * lookup or a shard can use its value. That holds in WHERE, in ON and in the arguments of DISTANCE,
+ * if the statement does not assign it. */
 static bool is_constant_variable(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
-    return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&
-           !is_assigned(ast);
+    if (scope == NULL || is_assigned(ast)) return false;
+    return scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON ||
+           (scope->distance_depth > 0 && scope->select != NULL);
 }
 
 static enum status bind_user_variable(struct binder *binder, const struct ast_expr *ast,

@@ -58,6 +58,8 @@ static const struct {
     {"|sb", "JSON_OBJECT"},
     {"|j", "JSON_MERGE JSON_MERGE_PATCH JSON_MERGE_PRESERVE"},
     {"j|sj", "JSON_ARRAY_APPEND JSON_ARRAY_INSERT JSON_INSERT JSON_REPLACE JSON_SET"},
+    /* Vectors, which MySQL 8.4 lacks */
+    {"|b", "DISTANCE FROM_VECTOR VECTOR_DIM VECTOR_DISTANCE VECTOR_TO_STRING"},
     /* Spatial values. bind_signature_of has the rule for the remaining ST_ and MBR functions. */
     {"|g", "GEOMCOLLECTION GEOMETRYCOLLECTION LINESTRING MULTILINESTRING MULTIPOINT MULTIPOLYGON "
            "POLYGON"},

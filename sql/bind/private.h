@@ -65,6 +65,7 @@ struct scope {
     uint32_t any_value_depth;    /* nonzero while the argument of ANY_VALUE is bound */
     uint8_t allows_aggregates;   /* The current clause may contain aggregates. */
     uint8_t are_aliases_visible; /* The select list is bound, so names may refer to its aliases. */
+    uint16_t distance_depth;     /* nonzero while the arguments of DISTANCE are bound */
     /* the syntax tree of `select`, set when binding reaches the select list */
     const struct ast_select *ast;
     struct cte_scope *ctes; /* the CTEs that the select list sees */

@@ -154,6 +154,9 @@ static enum mysql_error status_error_with_text(enum status status) {
 
 enum status diagnostics_status(struct diagnostics *diagnostics, enum status status) {
     CHECK(status != STATUS_OK && status != STATUS_END);
+    if (status == STATUS_NO_DISTANCE)
+        return diagnostics_error_text(diagnostics, ER_WRONG_ARGUMENTS,
+                                      "Incorrect arguments to distance: %s", status_text(status));
     if (diagnostics->cause == STATUS_OK || diagnostics->cause == STATUS_INVALID) {
         diagnostics->cause = status;
     }

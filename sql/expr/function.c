@@ -13,6 +13,14 @@ bool expr_is_call_of(const struct expr *expr, const char *name) {
     return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
 }
 
+struct expr *expr_find_distance(struct expr *expr) {
+    if (expr->kind == EXPR_CALL && function_is_distance(expr->function)) return expr;
+    struct expr *found = NULL;
+    for (uint32_t i = 0; i < expr->arg_count && found == NULL; i++)
+        found = expr_find_distance(expr->args[i]);
+    return found;
+}
+
 const char *function_lower_case(const struct function *function, struct arena *arena) {
     char *name = arena_printf(arena, "%s", function->name);
     for (char *c = name; *c != 0; c++) {

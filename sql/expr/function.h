@@ -54,6 +54,11 @@ struct function {
 const char *function_name(const struct function *function);
 /* Returns whether the expression is a call of the built-in function with this name. */
 bool expr_is_call_of(const struct expr *expr, const char *name);
+static inline bool function_is_distance(const struct function *function) {
+    return function->class == FUNCTION_SCALAR && function->kind == PROGRAM_DISTANCE;
+}
+/* Returns the first call of DISTANCE in the expression, or NULL. */
+struct expr *expr_find_distance(struct expr *expr);
 /* Returns the function's name in lower case, as some MySQL messages show it. */
 const char *function_lower_case(const struct function *function, struct arena *arena);
 

@@ -9,7 +9,8 @@
 #include "sql/expr/function_read.h"
 #include "sql/expr/value_table.h"
 
-#define VALUE_WORK 32 /* WAIT-7 */
+#define VALUE_WORK         32 /* WAIT-7 */
+#define CONSTANT_COUNT_MAX 16
 
 struct in_set {
     struct value_table whole, with_null;
@@ -20,7 +21,9 @@ struct in_set {
 struct in_sets {
     struct arena *arena;
     struct in_set *sets;
-    uint32_t count;
+    uint32_t count, constant_count;
+    const struct expr *constants[CONSTANT_COUNT_MAX];
+    struct value values[CONSTANT_COUNT_MAX];
 };
 
 struct in_sets *in_sets_open(struct arena *arena, uint32_t count) {
@@ -30,6 +33,22 @@ struct in_sets *in_sets_open(struct arena *arena, uint32_t count) {
     sets->sets = arena_alloc_zeroed(arena, count * sizeof *sets->sets);
     sets->count = count;
     return sets;
+}
+
+enum status in_sets_eval_once(const struct expr *expr, struct eval_context *context,
+                              struct value *out) {
+    struct in_sets *sets = context->in_sets;
+    if (sets == NULL || expr->arg_count == 0 || (expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
+        return expr_eval(expr, context, out);
+    for (uint32_t i = 0; i < sets->constant_count; i++) {
+        *out = sets->values[i];
+        if (sets->constants[i] == expr) return STATUS_OK;
+    }
+    const enum status status = expr_eval(expr, context, out);
+    if (status != STATUS_OK || sets->constant_count == CONSTANT_COUNT_MAX) return status;
+    sets->values[sets->constant_count] = value_copy_yielding(out, sets->arena, context->waiter);
+    sets->constants[sets->constant_count++] = expr;
+    return STATUS_OK;
 }
 
 /* Returns the number of compared columns: 1 for EXPR_IN, and the row's width for EXPR_IN_ROWS. */

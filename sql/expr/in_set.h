@@ -1,4 +1,4 @@
-/* in_set.h: hash sets for long constant IN lists, which are built once per execution. */
+/* in_set.h: hash sets of long IN lists, and other constants that an execution computes once. */
 #ifndef SQL_EXPR_IN_SET_H
 #define SQL_EXPR_IN_SET_H
 
@@ -14,5 +14,9 @@ struct in_sets *in_sets_open(struct arena *arena, uint32_t count);
  * -1 for NULL. */
 MUST_USE enum status in_set_truth(const struct expr *expr, struct eval_context *context,
                                   int *truth_out);
+/* Works like expr_eval, but keeps the values of the first few statement constants in the cache. The
+ * binder must have counted the caller in in_set_count, or there may be no cache. */
+MUST_USE enum status in_sets_eval_once(const struct expr *expr, struct eval_context *context,
+                                       struct value *out);
 
 #endif

@@ -473,10 +473,22 @@ static enum status emit_date_part(const struct expr *expr, struct expr_program *
     return STATUS_OK;
 }
 
+/* The binder refuses the call before FORMAT_LEVEL_0_10, so every shard knows the instruction. */
+static enum status emit_distance(const struct expr *expr, struct expr_program *program,
+                                 program_operand *operand_out) {
+    program_operand vectors[2], metric;
+    enum status status = emit_two(expr, program, vectors);
+    if (status == STATUS_OK) status = emit(expr->args[2], program, &metric);
+    if (status == STATUS_OK)
+        *operand_out = program_emit_distance(program->builder, vectors[0], vectors[1], metric);
+    return status;
+}
+
 static enum status emit_call(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
     bool is_known = expr->function->class == FUNCTION_SCALAR && expr->function->kind != 0;
     if (!is_known) return STATUS_UNSUPPORTED;
+    if (function_is_distance(expr->function)) return emit_distance(expr, program, operand_out);
     return expr->function->kind >= PROGRAM_YEAR ? emit_date_part(expr, program, operand_out)
                                                 : emit_text(expr, program, operand_out);
 }

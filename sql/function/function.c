@@ -35,6 +35,7 @@ static const struct function_list *const lists[] = {
     &function_monitoring,
     &function_gtids,
     &function_xml,
+    &function_vectors,
     &function_full_texts,
     &function_spatial_casts,
     &function_spatial_formats,

@@ -51,7 +51,14 @@ extern const struct function_list function_strings, function_numbers, function_t
     function_json_texts, function_json_value, function_compress, function_monitoring,
     function_gtids, function_spatial_formats, function_spatial_measures, function_spatial_parts,
     function_spatial_casts, function_spatial_geohashes, function_spatial_lines,
-    function_spatial_operators, function_xml;
+    function_spatial_operators, function_xml, function_vectors;
+
+/* MySQL 8.4 and release 0.9 lack the vector functions, and their users have stored functions with
+ * these names. So a call means the stored function unless the built-in one takes its arguments. It
+ * never does otherwise, because CREATE FUNCTION could then capture the calls of other accounts. */
+bool function_is_of_vectors(const struct function *function);
+bool function_vector_takes(const struct function *function, struct expr *const *args,
+                           uint32_t count);
 
 /* A cache of compiled regular expressions for one execution of a statement. It holds the patterns
  * that are the same for all rows. regexps_close must be called, because ICU allocates outside the

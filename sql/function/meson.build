@@ -32,6 +32,7 @@ sources = files(
     'spatial_parts.c',
     'strings.c',
     'times.c',
+    'vectors.c',
     'xml.c',
     'zones.c',
 )

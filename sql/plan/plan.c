@@ -9,6 +9,7 @@
  * the place of one column or computed value in the array in which operators pass rows. A set of
  * slots is a bit set of planner->slot_words words.
  */
+#include "sql/expr/function.h"
 #include "sql/plan/cardinality.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
@@ -466,8 +467,19 @@ static void add_ons_with_subqueries(struct planner *planner, const struct bound_
     add_ons_with_subqueries(planner, from->right, conditions);
 }
 
-/* Plans the uncorrelated scalar subqueries of WHERE and ON. They run before any table is read, so
- * that their results can be keys. */
+static void add_distances_with_subqueries(struct planner *planner,
+                                          const struct bound_select *select,
+                                          struct conditions *conditions) {
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
+        struct expr *item = select->items[i].expr;
+        struct expr *distance =
+            (item->flags & EXPR_HAS_SUBQUERY) != 0 ? expr_find_distance(item) : NULL;
+        if (distance != NULL) conditions_add(planner, conditions, distance);
+    }
+}
+
+/* Plans the uncorrelated scalar subqueries of WHERE, of ON and of distances. They run before any
+ * table is read, so that their results can be keys, or go to the shards. */
 static enum status plan_first_subqueries(struct planner *planner, const struct conditions *where,
                                          const uint64_t *known, struct plan_node **out) {
     struct conditions all = {0};
@@ -475,6 +487,7 @@ static enum status plan_first_subqueries(struct planner *planner, const struct c
         if (!where->items[i].is_used && (where->items[i].expr->flags & EXPR_HAS_SUBQUERY) != 0)
             conditions_add(planner, &all, where->items[i].expr);
     add_ons_with_subqueries(planner, where->block->from, &all);
+    add_distances_with_subqueries(planner, where->block, &all);
     const struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &all};
     return plan_apply_make(planner, &want, out);
 }

@@ -215,6 +215,9 @@ bool slots_intersect(const struct planner *planner, const uint64_t *a, const uin
 bool slots_are_read_by(struct planner *planner, const struct expr *expr, const uint64_t *slots);
 void slots_add(const struct planner *planner, uint64_t *set, const uint64_t *more);
 void slots_set(uint64_t *set, uint32_t slot);
+static inline bool slots_have(const uint64_t *slots, uint32_t slot) {
+    return (slots[slot / 64] >> slot % 64 & 1) != 0;
+}
 void slots_of_table(const struct bound_table *table, uint64_t *set);
 
 /* Allocates a node above `input`, which may be NULL. The node inherits the input's slots and

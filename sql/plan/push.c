@@ -18,6 +18,7 @@
  */
 #include "cluster/statistics.h"
 #include "sql/expr/aggregate.h"
+#include "sql/expr/function.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
@@ -342,10 +343,55 @@ bool plan_push_joined_top(struct planner *planner, struct plan_scan *scan,
     return plan_scan_push(planner, scan, push) == STATUS_OK;
 }
 
+static struct plan_node *below_first_subqueries(struct plan_node *node) {
+    return node->kind == PLAN_APPLY && node->apply.is_first ? node->input : node;
+}
+
+/* Returns whether nothing but the sort and its PROJECT reads the columns of the scan below them. */
+static bool is_only_reader(const struct planner *planner, const struct plan_node *sort,
+                           const struct bound_select *select) {
+    const struct bound_statement *bound = planner->input->bound;
+    const struct plan_node *project = sort->input;
+    if (bound->kind == BOUND_INSERT && bound->insert->reads_source_columns) return false;
+    return project->kind == PLAN_PROJECT && project->project.items == select->items &&
+           below_first_subqueries(project->input)->kind == PLAN_SCAN;
+}
+
+/* Pushes a top-N whose first key is a distance, and lets the select list take that from the shards.
+ * The vectors then stay there, instead of filling the replies before the limit is reached. */
+static enum status push_nearest(struct planner *planner, struct plan_node *sort,
+                                struct plan_scan *scan, const struct scan_push *push) {
+    struct plan_node *project = sort->input;
+    struct expr *key = push->order_exprs[0];
+    uint64_t *read = slots_new(planner);
+    for (uint32_t i = 0; i < push->order_count; i++) expr_slots(push->orders[i].expr, read);
+    for (uint32_t i = 0; i < project->project.count; i++)
+        if (!expr_equal(project->project.items[i].expr, key))
+            expr_slots(project->project.items[i].expr, read);
+    struct plan_scan narrow = *scan;
+    narrow.columns = arena_array(planner->arena, struct bound_column *, scan->column_count + 1);
+    narrow.column_count = 0;
+    for (uint32_t i = 0; i < scan->column_count; i++)
+        if (scan->columns[i] != NULL && slots_have(read, scan->columns[i]->slot))
+            narrow.columns[narrow.column_count++] = scan->columns[i];
+    const uint32_t place = narrow.column_count;
+    if (plan_scan_push(planner, &narrow, push) != STATUS_OK)
+        return plan_scan_push(planner, scan, push);
+    *scan = narrow;
+    struct bound_item *items =
+        arena_array(planner->arena, struct bound_item, project->project.count);
+    for (uint32_t i = 0; i < project->project.count; i++) {
+        items[i] = project->project.items[i];
+        if (expr_equal(items[i].expr, key)) items[i].expr = pushed_key(planner, scan, place, key);
+    }
+    project->project.items = items;
+    return STATUS_OK;
+}
+
 void plan_push_top(struct planner *planner, struct plan_node *sort,
                    const struct bound_select *select) {
     struct plan_node *node = sort->input;
-    while (node->kind == PLAN_PROJECT) node = node->input;
+    while (node->kind == PLAN_PROJECT) node = below_first_subqueries(node->input);
     if (sort->sort.limit == NULL || select == NULL || !scan_may_push(planner, node)) return;
     if (!rule_is_on(planner, RULE_FIRST_ROWS_PUSHDOWN)) return;
     struct expr **exprs = arena_array(planner->arena, struct expr *, sort->sort.order_count + 1);
@@ -355,7 +401,12 @@ void plan_push_top(struct planner *planner, struct plan_node *sort,
     }
     const struct scan_push push = {
         .orders = sort->sort.order, .order_exprs = exprs, .order_count = sort->sort.order_count};
-    if (plan_scan_push(planner, node->scan, &push) != STATUS_OK) return;
+    const bool is_nearest = exprs[0]->type.kind == COLUMN_DOUBLE &&
+                            expr_find_distance(exprs[0]) != NULL &&
+                            is_only_reader(planner, sort, select);
+    const enum status status = is_nearest ? push_nearest(planner, sort, node->scan, &push)
+                                          : plan_scan_push(planner, node->scan, &push);
+    if (status != STATUS_OK) return;
     rule_fired(planner, RULE_FIRST_ROWS_PUSHDOWN);
     node->scan->is_top = 1;
     node->scan->top_limit = sort->sort.limit;

@@ -8,9 +8,11 @@
  *       lie within one of the shard keys that the scan names (SHARD-JOIN-3). Otherwise the scan
  *       must be so large that it would not keep that order anyway.
  *   (SHARD-JOIN-CONSUMER-2) The keys of a top-n sort must tell any two joined rows apart, because
- *       a sort leaves equal rows in the order of its input.
+ *       a sort leaves equal rows in the order of its input. A sort by DISTANCE is exempt, because
+ *       MySQL 8.4 has no such order to keep.
  */
 #include "sql/expr/aggregate.h"
+#include "sql/expr/function.h"
 #include "sql/expr/node.h"
 #include "sql/plan/shard_join_private.h"
 
@@ -255,19 +257,38 @@ static void columns_add(struct plan_scan *joined, const struct plan_scan *scan) 
         if (scan->columns[i] != NULL) joined->columns[joined->column_count++] = scan->columns[i];
 }
 
-/* Lets plan->joined return the columns of all tables. */
-static void columns_list(const struct join_chain *chain) {
+/* Returns the slots that the sort keeps, and those that it and its PROJECTs read. */
+static uint64_t *slots_sorted(const struct join_chain *chain, const struct plan_node *sort) {
+    uint64_t *read = node_slots(chain->planner, sort);
+    for (uint32_t i = 0; i < sort->sort.order_count; i++)
+        expr_slots(sort->sort.order[i].expr, read);
+    for (const struct plan_node *node = sort; node != chain->top; node = node->input)
+        for (uint32_t i = 0; node->kind == PLAN_PROJECT && i < node->project.count; i++)
+            expr_slots(node->project.items[i].expr, read);
+    return read;
+}
+
+/* Lets plan->joined return the columns of all tables. Returns false if the sort needs a value of an
+ * inner side that is no table. */
+static bool columns_list(const struct join_chain *chain, const struct plan_node *sort) {
     struct plan_shard_join *plan = chain->plan;
     uint32_t count = plan->outer->scan->column_count;
-    for (uint32_t i = 0; i < plan->step_count; i++)
-        if (step_returns_columns(&plan->steps[i]))
-            count += plan->steps[i].node->inner->scan->column_count;
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct plan_node *inner = plan->steps[i].node->inner;
+        if (!step_returns_columns(&plan->steps[i])) continue;
+        if (inner->kind == PLAN_SCAN)
+            count += inner->scan->column_count;
+        else if (slots_intersect(chain->planner, node_slots(chain->planner, inner),
+                                 slots_sorted(chain, sort)))
+            return false;
+    }
     plan->joined.columns = arena_array(chain->planner->arena, struct bound_column *, count + 1);
     plan->joined.column_count = 0;
     columns_add(&plan->joined, plan->outer->scan);
     for (uint32_t i = 0; i < plan->step_count; i++)
-        if (step_returns_columns(&plan->steps[i]))
+        if (step_returns_columns(&plan->steps[i]) && plan->steps[i].node->inner->kind == PLAN_SCAN)
             columns_add(&plan->joined, plan->steps[i].node->inner->scan);
+    return true;
 }
 
 static void push_below_sort(struct planner *planner, struct plan_node *sort) {
@@ -287,11 +308,10 @@ static void push_below_sort(struct planner *planner, struct plan_node *sort) {
         push.order_exprs[i] = key_resolve(sort->sort.order[i].expr, sort->input, chain.top);
     for (const struct plan_node *node = sort; node != chain.top; node = node->input)
         if (node->kind == PLAN_PROJECT && !items_are_plain(node, &push)) return;
-    if (!order_is_total(&chain, &push)) return;
+    if (expr_find_distance(push.order_exprs[0]) == NULL && !order_is_total(&chain, &push)) return;
     struct plan_scan *joined = &chain.plan->joined;
     *joined = *chain.plan->outer->scan;
-    columns_list(&chain);
-    if (!join_chain_compile(&chain, &push)) return;
+    if (!columns_list(&chain, sort) || !join_chain_compile(&chain, &push)) return;
     joined->is_top = 1;
     joined->top_limit = sort->sort.limit;
     joined->top_offset = sort->sort.offset;

@@ -5,7 +5,8 @@
  * either co-located with it or small enough to be broadcast (shard_join.c). For a block that
  * aggregates, this file repeats the dynamic programming of join_order.c with each possible driver
  * and with the costs of the shards. A broadcast side may itself be a join, for which the first
- * search has found the best plan.
+ * search has found the best plan. A search for the nearest vectors counts as one group, and its
+ * driver is the table that has the vectors.
  *
  *   (SHARD-JOIN-ORDER-1) The result is an ordinary join order, in which lookups stand for the
  *       co-located joins and hash joins for the broadcast ones. It is correct wherever it runs, so
@@ -16,6 +17,7 @@
 #include <math.h>
 
 #include "row/program/broadcast_table.h"
+#include "sql/expr/function.h"
 #include "sql/plan/cardinality.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/shard_join_private.h"
@@ -76,13 +78,21 @@ static const struct conditions *conditions_for(const struct shard_search *search
     return on != NULL ? on : search->orders->where;
 }
 
+/* Returns the distance by which the block is sorted and limited, or NULL. */
+static const struct expr *block_distance(const struct join_orders *orders) {
+    const struct bound_query *query = orders->planner->limited;
+    const struct bound_select *block = orders->where->block;
+    if (query == NULL || query->arms[0].select != block || query->order_count == 0) return NULL;
+    return expr_find_distance(plan_order_expr(orders->planner, block, query->order[0].expr));
+}
+
 static bool block_may_push(const struct join_orders *orders) {
     const struct planner *planner = orders->planner;
     const struct bound_select *block = orders->where->block;
     const struct bound_statement *bound = planner->input->bound;
-    if (block == NULL || !block->is_grouped || bound->kind != BOUND_QUERY || bound->has_routine ||
-        !bound->is_deterministic || subqueries_wait(planner))
-        return false;
+    if (block == NULL || bound->kind != BOUND_QUERY || bound->has_routine) return false;
+    if (block->is_grouped ? !bound->is_deterministic : block_distance(orders) == NULL) return false;
+    if (subqueries_wait(planner)) return false;
     if (orders->relations->count > RELATIONS_MAX || orders->relations->late != 0) return false;
     for (uint32_t i = 0; i < orders->relations->count; i++) {
         const struct join_relation *relation = &orders->relations->items[i];
@@ -132,7 +142,8 @@ static bool expressions_note(struct shard_search *search, const struct bound_tab
     search->shared = arena_array(planner->arena, struct shared_condition, count + 1);
     const struct expr_program program = {.joined = all};
     planner->joins_program = &program;
-    bool may_push = plan_may_push_joined_group(planner, any_table, &search->group) &&
+    bool may_push = (!search->orders->where->block->is_grouped ||
+                     plan_may_push_joined_group(planner, any_table, &search->group)) &&
                     conditions_note(search, search->orders->where, any_table);
     for (uint32_t i = 0; i < relations->count && may_push; i++)
         may_push = relations->items[i].on == NULL ||
@@ -323,6 +334,9 @@ static struct shard_path path_begin(struct shard_search *search) {
 static void search_driver(struct shard_search *search, uint64_t all) {
     const struct join_orders *orders = search->orders;
     memset(search->paths, 0, (all + 1) * sizeof *search->paths);
+    const struct expr *distance = block_distance(orders);
+    const uint64_t *own = orders->relations->items[search->driver].slots;
+    if (distance != NULL && !slots_are_read_by(search->planner, distance, own)) return;
     search->paths[BIT(search->driver)] = path_begin(search);
     for (uint64_t set = 1; set < all; set++) {
         const struct shard_path *path = &search->paths[set];

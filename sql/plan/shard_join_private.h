@@ -26,10 +26,6 @@ struct join_chain {
     const struct expr *keys[PUSHED_JOIN_KEY_COUNT_MAX]; /* The outer keys of the current join. */
 };
 
-static inline bool slots_have(const uint64_t *slots, uint32_t slot) {
-    return (slots[slot / 64] >> slot % 64 & 1) != 0;
-}
-
 /* Finds the joins from `top` down to their scan. Returns false if they have the wrong form. */
 bool join_chain_open(struct join_chain *chain, struct planner *planner, struct plan_node *top);
 /* Compiles the joins, and then plan->joined with `top`, or with plan->group if that is NULL. The

@@ -2,6 +2,7 @@
  *
  *     the subquery                                    runs
  *     is uncorrelated, scalar, in WHERE or an ON key  once, before the first table (APPLY, first)
+ *     is uncorrelated, scalar, in a DISTANCE          likewise
  *     is in an outer join's ON, reads the outer side  above the outer side
  *     is in an outer join's ON, reads the inner side  for each pair of rows (plan_join.apply)
  *     is in an assigned value                         before that assignment (plan_modify.applies)

@@ -115,11 +115,15 @@ uint64_t *query_rand_states(struct arena *arena, uint32_t count) {
     return arena_alloc_zeroed(arena, (2 * (size_t)count + 1) * sizeof(uint64_t));
 }
 
+static bool may_call_stored(const struct ast_expr *call) {
+    const struct function *function = function_find(call->call.name);
+    return call->call.schema.size > 0 || function == NULL || function_is_of_vectors(function);
+}
+
 bool query_is_needed(const struct ast_expr *expr) {
     bool is_query = expr->kind == AST_EXPR_SUBQUERY || expr->kind == AST_EXPR_EXISTS ||
                     expr->kind == AST_EXPR_IN_QUERY || expr->kind == AST_EXPR_QUANTIFIED;
-    bool is_stored = expr->kind == AST_EXPR_CALL &&
-                     (expr->call.schema.size > 0 || function_find(expr->call.name) == NULL);
+    bool is_stored = expr->kind == AST_EXPR_CALL && may_call_stored(expr);
     for (uint32_t i = 0; i < expr->arg_count && !is_query && !is_stored; i++)
         is_query = query_is_needed(expr->args[i]);
     return is_query || is_stored;

@@ -12,6 +12,7 @@ them.
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
     views    statements on a view, with and without an expression that betrays the rows it hides
+    nearest  searches for the nearest vectors, with and without pushdown, compared with a model
 
 The tables draw variants and the connections draw settings (lib/variants.py). The cluster has eight
 shards and two SQL daemons, unless you give --embedded.
@@ -31,13 +32,13 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, shard_joins, view_filters, windows  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
-                                           shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys,
+                                           shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
                                            windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")

@@ -186,6 +186,7 @@ live_tests = {
     'sql/grouping': [],
     'sql/index_lookups': [],
     'sql/manual': [],
+    'sql/nearest': [],
     'sql/parameters': [],
     'sql/pipelining': [],
     'sql/plan_cost': [],

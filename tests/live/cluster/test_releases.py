@@ -147,6 +147,23 @@ def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
             cluster.tool(*restore, name)
 
 
+def test_only_a_stored_function_computes_a_distance_before_the_upgrade_is_finished():
+    """The shards of release 0.9 lack the instruction, and its SQL daemons lack the functions."""
+    call = "distance(v, v, 'DOT')"
+    refused = (f"SELECT * FROM spots ORDER BY {call} LIMIT 1", "CREATE VIEW sizes AS SELECT VECTOR_DIM(v) FROM spots",
+               *(f"CREATE TABLE early (v BLOB, d DOUBLE {use} ({call} < 1))" for use in ("AS", "DEFAULT", ", CHECK")))
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster()
+        start(cluster, fixtures.FOLDER / "0.9.0/encrypted.tar.xz", stack)
+        answer = stack.enter_context(fixtures.Session(cluster)).answer
+        assert answer("USE shop") == answer("CREATE TABLE spots (v BLOB) SELECT x'0000803F' AS v") == []
+        assert [answer(text) for text in refused] == [["ERROR 1235"]] * len(refused)
+        assert answer("CREATE FUNCTION distance(a BLOB, b BLOB, unit TEXT) RETURNS INT NO SQL RETURN 7") == []
+        assert answer(f"SELECT {call} FROM spots") == ["7"]
+        cluster.tool("upgrade", "--finish")
+        assert wait_until(lambda: answer(f"SELECT {call} = -1, distance(1, 2, 'km') FROM spots") == ["1|7"])
+
+
 def test_only_new_ujis_columns_lose_the_full_width_backslash():
     columns = "(code CHAR(1) PRIMARY KEY, member ENUM('＼')) CHARSET ujis SELECT '＼' AS code, '＼' AS member"
     with contextlib.ExitStack() as stack:

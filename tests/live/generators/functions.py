@@ -97,6 +97,10 @@ JSON_VALUE({a}, '$[0]' ERROR ON ERROR)
 {a} = {b} COLLATE utf8mb4_cs_0900_ai_ci
 {a} = {b} COLLATE utf8mb4_ja_0900_as_cs_ks
 CONVERT({a} USING cp1251) < CONVERT({b} USING koi8r)
+DISTANCE({a}, TO_VECTOR('[1]'), 'COSINE')
+DISTANCE(CAST({a} AS BINARY(36)), CAST({b} AS BINARY(36)), 'EUCLIDEAN')
+DISTANCE(x'0000803F', x'000080FF', {a})
+FROM_VECTOR(TO_VECTOR(CONCAT('[', {a}, ',', {b}, ']')))
 JSON_ARRAYAGG({a})
 JSON_OBJECTAGG({a}, {b})
 {a} COLLATE utf8mb4_bin
