@@ -19,6 +19,7 @@ foreach script : [
     'binlog/import_mysql.py',
     'binlog/relayed_gtids.py',
     'clients/benchmarks_under_kills.py',
+    'clients/feast_mysql.py',
     'clients/gdal_layers.py',
     'clients/mediawiki.py',
     'clients/oracle_drivers.py',

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """redis_programs.py [SECONDS]: unmodified Redis tools, client libraries and Feast work against a cluster.
 
-The programs are in tests/live/programs/redis. They log in as an account that has privileges only on the database of
+The programs are in tests/live/programs. They log in as an account that has privileges only on the database of
 the Redis keys. SECONDS is ignored. The last line is "N passed, M failed".
 
     FEAST_DIRECTORY=DIR   use this installation of Feast, instead of one that micromamba makes
@@ -19,7 +19,7 @@ from live import PROGRAMS, Cases, Cluster, conda_installation, expect, free_port
 
 USER, PASSWORD = "app", "secret"
 SOURCES = os.path.join(PROGRAMS, "redis")
-FEAST_PACKAGES = ("feast=0.59.0", "redis-py=7.4.0")
+FEAST_PACKAGES = ("feast=0.59.0", "redis-py=7.4.0", "pymysql=1.2.0", "cryptography")
 
 
 class Server:
@@ -105,7 +105,7 @@ def main():
     }
     if feast := conda_installation("FEAST_DIRECTORY", "feast", *FEAST_PACKAGES):
         programs["redis-py with RESP 3"] = (script, f"{feast}/bin/python", "client.py", "3")
-        programs["Feast"] = (script, f"{feast}/bin/python", "feast_store.py")
+        programs["Feast"] = (Server.run, f"{feast}/bin/python", f"{PROGRAMS}/feast_store.py", "redis")
     else:
         print("skipped Feast: install micromamba, or set FEAST_DIRECTORY to a directory that has bin/feast")
     with start_server() as server:
