@@ -100,7 +100,7 @@ enum tessera_type {
     TESSERA_DOUBLE = 3,   /* as.f64: FLOAT and DOUBLE. */
     TESSERA_DECIMAL = 4,  /* as.bytes: DECIMAL, as text such as "-12.50". */
     TESSERA_TEXT = 5,     /* as.bytes: CHAR, VARCHAR, TEXT, ENUM, SET and JSON, in UTF-8. */
-    TESSERA_BYTES = 6,    /* as.bytes: BINARY, VARBINARY, BLOB and the spatial types. */
+    TESSERA_BYTES = 6,    /* as.bytes: BINARY, VARBINARY, BLOB, VECTOR and the spatial types. */
     TESSERA_DATETIME = 7, /* as.datetime: DATE, DATETIME and TIMESTAMP. */
     TESSERA_TIME = 8      /* as.i64: TIME, in microseconds. */
 };
@@ -152,6 +152,10 @@ static inline struct tessera_value tessera_bytes_of(const void *data, size_t siz
     value.as.bytes.data = (const char *)data;
     value.as.bytes.size = size;
     return value;
+}
+/* A VECTOR is the bytes of its floats. Those of a result may be unaligned, so memcpy them. */
+static inline struct tessera_value tessera_vector(const float *elements, size_t count) {
+    return tessera_bytes_of(elements, count * sizeof(float));
 }
 static inline struct tessera_value tessera_text_of(const char *utf8, size_t size) {
     struct tessera_value value = tessera_bytes_of(utf8, size);

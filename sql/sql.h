@@ -466,6 +466,8 @@ bool session_is_in_doubt(const struct session *session);
 uint16_t session_status_flags(const struct session *session);
 void session_set_multi_statements(struct session *session, uint32_t is_on);
 uint64_t session_packet_bytes_max(const struct session *session);
+/* Returns whether results may describe a column as MYSQL_TYPE_VECTOR. Otherwise it is a BLOB. */
+bool session_knows_vectors(const struct session *session);
 /* Returns after how many idle seconds the caller must close the connection (wait_timeout or
  * interactive_timeout). */
 uint32_t session_idle_timeout_s(const struct session *session);

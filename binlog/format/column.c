@@ -96,6 +96,7 @@ static uint64_t string_bytes_max(const struct binlog_column *column) {
 /* Compares characters where the length is declared in characters, because the replica's column may
  * have another character set. */
 static bool string_fits(const struct binlog_column *from, const struct column_type *local) {
+    if (column_type_is_vector(local)) return true; /* The applier checks each value. */
     const struct collation *collation = collation_find(from->collation);
     if (collation == NULL || from->type == MYSQL_TYPE_BLOB || column_kind_is_blob(local->kind) ||
         !column_kind_is_text(local->kind))

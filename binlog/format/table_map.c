@@ -370,7 +370,8 @@ enum status binlog_table_decode(struct slice body, struct arena *arena,
     table_out->columns = arena_array(arena, struct binlog_column, types.size);
     for (size_t i = 0; i < types.size; i++) {
         struct binlog_column *column = &table_out->columns[i];
-        column->type = types.data[i];
+        /* MySQL 9 describes and encodes a VECTOR like a BLOB. */
+        column->type = types.data[i] == MYSQL_TYPE_VECTOR ? MYSQL_TYPE_BLOB : types.data[i];
         column->is_nullable = bitmap_has(nullable, i);
         const enum status status = read_parameters(&parameters, column);
         if (status != STATUS_OK) return status;

@@ -30,7 +30,8 @@ static bool type_is_kept(const struct column_type *from, const struct column_typ
 }
 
 static bool fixed_width_is_kept(const struct column_type *from, const struct column_type *to) {
-    if (from->kind == COLUMN_BINARY || from->kind == COLUMN_BIT) return from->length == to->length;
+    if (from->kind == COLUMN_BINARY || from->kind == COLUMN_BIT || column_type_is_vector(from))
+        return from->length == to->length;
     if (from->kind == COLUMN_ENUM) return (from->member_count < 256) == (to->member_count < 256);
     if (from->kind == COLUMN_SET) return (from->member_count + 7) / 8 == (to->member_count + 7) / 8;
     return true;

@@ -36,10 +36,13 @@ struct rest_shape {
     uint32_t index;            /* The shape's number in its request, from 0. */
 };
 
+/* The JSON form of a column's strings. A vector is an array of numbers. */
+enum rest_form { REST_TEXT, REST_BASE64, REST_NUMBERS };
+
 struct rest_column {
     struct slice name;
     uint32_t place; /* The index of the column's value in a row. */
-    bool is_binary; /* A string in this column is printed in Base64. */
+    enum rest_form form;
 };
 
 enum rest_verb { REST_READ, REST_WRITE, REST_INSERT, REST_UPDATE, REST_DELETE };
@@ -132,7 +135,7 @@ enum http_code rest_parse_scan(struct rest_request *request, const struct slice 
 
 /* ---- rest_value.c ---- */
 
-bool rest_type_is_binary(const struct column_type *type);
+enum rest_form rest_form_of(const struct column_type *type);
 /* Decodes a value for a column of this type, which is NULL if the column is unknown. Binary strings
  * and bits arrive in Base64, and a TIMESTAMP in UTC. Returns NULL, or what the value should have
  * been. */

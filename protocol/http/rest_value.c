@@ -10,12 +10,15 @@
 #include "protocol/http/rest.h"
 #include "row/json/json.h"
 #include "row/type/temporal.h"
+#include "row/type/vector.h"
 
 /* A long binary value is encoded in pieces of this size, which is a multiple of 3. */
 #define PIECE_BYTES ((size_t)48 * KIB)
 
-bool rest_type_is_binary(const struct column_type *type) {
-    return column_kind_is_string(type->kind) && !column_kind_is_text(type->kind);
+enum rest_form rest_form_of(const struct column_type *type) {
+    if (column_type_is_vector(type)) return REST_NUMBERS;
+    return column_kind_is_string(type->kind) && !column_kind_is_text(type->kind) ? REST_BASE64
+                                                                                 : REST_TEXT;
 }
 
 /* ---- values from the client ---- */
@@ -55,6 +58,18 @@ static const char *read_document(const struct rest_request *request, const struc
     return writer.status == STATUS_OK ? NULL : "a shorter document";
 }
 
+/* The numbers pass through their text, so that they are rounded as by STRING_TO_VECTOR. */
+static const char *read_vector(const struct rest_request *request, const struct json *given,
+                               struct value *value_out) {
+    struct buffer bytes = buffer_of(request->arena);
+    struct value text;
+    if (read_document(request, given, &text) != NULL ||
+        vector_from_text(value_slice(&text), &bytes) != STATUS_OK)
+        return "an array of 1 to 16,383 numbers in the range of FLOAT";
+    *value_out = value_of_binary(buffer_slice(&bytes));
+    return NULL;
+}
+
 const char *rest_read_value(const struct rest_request *request, const struct json *given,
                             const struct column_type *type, struct value *value_out) {
     static const struct column_type unknown = {.kind = COLUMN_NULL};
@@ -64,8 +79,10 @@ const char *rest_read_value(const struct rest_request *request, const struct jso
     const bool is_nested = given->kind == JSON_ARRAY || given->kind == JSON_OBJECT;
     if (type->kind == COLUMN_JSON || (type == &unknown && is_nested))
         return read_document(request, given, value_out);
+    if (column_type_is_vector(type) && given->kind != JSON_STRING)
+        return read_vector(request, given, value_out);
     if (is_nested) return "a number or a string";
-    if (rest_type_is_binary(type) ||
+    if (rest_form_of(type) != REST_TEXT ||
         (type->kind == COLUMN_BIT && (given->kind == JSON_STRING || given->kind == JSON_DECIMAL)))
         return read_binary(given, type, request->arena, value_out);
     if (type->kind == COLUMN_TIMESTAMP) return read_timestamp(given, value_out);
@@ -115,15 +132,29 @@ static void put_binary(struct json_writer *writer, struct slice bytes) {
     put(writer, "\"");
 }
 
+static void put_float(struct json_writer *writer, float number) {
+    char text[VALUE_TEXT_BYTES_MAX];
+    buffer_append(writer->text, slice_of(text, text_format_whole_float(text, number)));
+}
+
+static void put_vector(struct json_writer *writer, struct slice vector) {
+    put(writer, "[");
+    for (size_t at = 0; at < vector.size && has_room(writer, 0); at += VECTOR_ELEMENT_SIZE) {
+        float element;
+        memcpy(&element, vector.data + at, sizeof element);
+        if (at > 0) put(writer, ",");
+        put_float(writer, element);
+        waiter_count(writer->waiter, VALUE_TEXT_BYTES_MAX);
+    }
+    put(writer, "]");
+}
+
 static void put_value(struct json_writer *writer, const struct rest_column *column,
                       const struct value *value) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     switch ((enum value_kind)value->kind) {
     case VALUE_NULL: put(writer, "null"); return;
-    case VALUE_FLOAT:
-        buffer_append(writer->text,
-                      slice_of(memory, text_format_whole_float((char *)memory, (float)value->d)));
-        return;
+    case VALUE_FLOAT: put_float(writer, (float)value->d); return;
     case VALUE_INT:
     case VALUE_UINT:
     case VALUE_DOUBLE:
@@ -144,7 +175,11 @@ static void put_value(struct json_writer *writer, const struct rest_column *colu
     case VALUE_ENUM:
     case VALUE_SET: break;
     }
-    (column->is_binary ? put_binary : put_string)(writer, value_text(value, memory));
+    const struct slice text = value_text(value, memory);
+    if (column->form == REST_NUMBERS && vector_is_valid(text))
+        put_vector(writer, text);
+    else
+        (column->form == REST_TEXT ? put_string : put_binary)(writer, text);
 }
 
 /* ---- responses ---- */

@@ -75,6 +75,7 @@ static const struct wire_type wire_types[UINT8_MAX + 1] = {
     [MYSQL_TYPE_MEDIUM_BLOB] = {ENCODING_BYTES, 0},
     [MYSQL_TYPE_LONG_BLOB] = {ENCODING_BYTES, 0},
     [MYSQL_TYPE_BLOB] = {ENCODING_BYTES, 0},
+    [MYSQL_TYPE_VECTOR] = {ENCODING_BYTES, 0},
 };
 
 /* Looks up the two bytes that a client sends as a parameter's type (PARAMETER-3). */

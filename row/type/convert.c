@@ -16,6 +16,7 @@
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
+#include "row/type/vector.h"
 
 #define DECIMAL_INLINE_PRECISION 18
 
@@ -290,6 +291,29 @@ static enum status to_string(const struct conversion *c, struct value *out) {
     if (c->type->kind == COLUMN_BINARY) text = padded_binary(text, c->type->length, c->arena);
     *out = value_of_string(text, c->type->collation);
     return read != STATUS_OK ? read : cut;
+}
+
+/* Drivers send bytes as character strings, and data files have text as bytes. So only its content
+ * tells the text '[1, 2, 3.25]' from a vector of 12 bytes. */
+static bool is_list_text(struct slice bytes) {
+    const struct slice text = slice_trim_end(bytes);
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] < ' ' || text.data[i] > '~') return false;
+    return text.size > 0 && text.data[0] == '[' && text.data[text.size - 1] == ']';
+}
+
+static enum status to_vector(const struct conversion *c, struct value *out) {
+    /* A short hexadecimal literal is a BIT value. */
+    const bool has_bytes = c->value->kind == VALUE_STRING || c->value->kind == VALUE_BIT;
+    struct slice bytes;
+    *out = column_type_zero(c->type);
+    if (!has_bytes || text_of(c, &bytes) != STATUS_OK || !vector_is_valid(bytes) ||
+        is_list_text(bytes))
+        return STATUS_INVALID;
+    if (c->type->length != 0 && bytes.size != c->type->length)
+        return bytes.size > c->type->length ? STATUS_TOO_LARGE : STATUS_TRUNCATED;
+    *out = value_of_binary(bytes);
+    return STATUS_OK;
 }
 
 /* Returns the 1-based number of the ENUM or SET member with this name, or 0 if there is none. */
@@ -573,6 +597,7 @@ enum status value_convert(const struct value *value, const struct column_type *t
         return STATUS_OK;
     }
     if (column_kind_is_integer(type->kind)) return to_integer(&c, out);
+    if (column_type_is_vector(type)) return to_vector(&c, out);
     if (column_kind_is_string(type->kind)) return to_string(&c, out);
     switch (type->kind) {
     case COLUMN_FLOAT:

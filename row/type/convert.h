@@ -13,6 +13,9 @@
  *   - INVALID: the value is no number or date at all, or the column's character set lacks one of
  *     its characters. This is ER_TRUNCATED_WRONG_VALUE_FOR_FIELD (1366) or ER_TRUNCATED_WRONG_VALUE
  *     (1292).
+ *
+ * A VECTOR has no substitute for a wrong value, so the caller must fail in every mode. The status
+ * is TOO_LARGE for too many dimensions, TRUNCATED for too few, and INVALID for any other fault.
  */
 #ifndef ROW_TYPE_CONVERT_H
 #define ROW_TYPE_CONVERT_H
@@ -50,7 +53,8 @@ static inline struct value value_for_column(const struct value *value,
                                                                   : *value;
 }
 /* Returns whether the column can store the value without conversion. row_encode applies this test
- * to every value and returns INVALID if it fails. */
+ * to every value and returns INVALID if it fails. It takes a VECTOR for a BLOB, because the stub
+ * of a long row has only a prefix of the value. */
 bool value_fits(const struct value *value, const struct column_type *type);
 /* Works like value_fits for a value that a statement assigns. value_fits lets a DECIMAL UNSIGNED be
  * negative, because the rows of release 0.9.0 may have such values. */

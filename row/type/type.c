@@ -9,6 +9,7 @@
 #include "row/text/collation.h"
 #include "row/type/decimal.h"
 #include "row/type/member_bytes.h"
+#include "row/type/vector.h"
 
 struct kind_info {
     const char *name;
@@ -62,6 +63,7 @@ const char *column_type_name(const struct column_type *type) {
     static const char *const spatial[] = {"geometry",     "point",         "linestring",
                                           "polygon",      "multipoint",    "multilinestring",
                                           "multipolygon", "geomcollection"};
+    if (column_type_is_vector(type)) return "vector";
     return column_type_is_spatial(type) ? spatial[type->geometry] : column_kind_name(type->kind);
 }
 
@@ -98,6 +100,12 @@ struct column_type column_type_spatial(enum geometry_type geometry) {
                                 .geometry = (uint8_t)geometry,
                                 .collation = COLLATION_BINARY};
 }
+struct column_type column_type_vector(uint32_t dimension_count) {
+    return (struct column_type){.kind = COLUMN_BLOB,
+                                .flags = COLUMN_VECTOR,
+                                .length = dimension_count * VECTOR_ELEMENT_SIZE,
+                                .collation = COLLATION_BINARY};
+}
 
 /* --- limits --- */
 
@@ -107,6 +115,9 @@ static bool spatial_legal(const struct column_type *type) {
 }
 
 static bool length_legal(const struct column_type *type) {
+    if (column_type_is_vector(type))
+        return type->kind == COLUMN_BLOB &&
+               (type->length == 0 || vector_size_is_valid(type->length));
     switch ((enum column_kind)type->kind) {
     case COLUMN_CHAR:
     case COLUMN_BINARY: return type->length <= CHAR_LENGTH_MAX;
@@ -146,8 +157,8 @@ static bool length_legal(const struct column_type *type) {
 }
 
 enum status column_type_check(const struct column_type *type) {
-    uint8_t flags_known =
-        COLUMN_UNSIGNED | COLUMN_ZEROFILL | COLUMN_NOT_NULL | COLUMN_SPATIAL | COLUMN_HAS_SRID;
+    uint8_t flags_known = COLUMN_UNSIGNED | COLUMN_ZEROFILL | COLUMN_NOT_NULL | COLUMN_SPATIAL |
+                          COLUMN_HAS_SRID | COLUMN_VECTOR;
     if (type->kind >= COLUMN_KIND_COUNT || (type->flags & ~flags_known) != 0 ||
         !spatial_legal(type)) {
         return STATUS_INVALID;
@@ -246,6 +257,7 @@ uint32_t column_type_display_length(const struct column_type *type, uint32_t byt
         bool has_sign_place = !is_unsigned || type->kind == COLUMN_BIGINT;
         return info->display - !has_sign_place;
     }
+    if (column_type_is_vector(type)) return type->length > 0 ? type->length : VECTOR_SIZE_MAX;
     if (info->blob_bytes != 0) {
         bool is_text = column_kind_is_text(type->kind);
         return saturated((uint64_t)info->blob_bytes * (is_text ? bytes_per_char : 1));
@@ -326,6 +338,8 @@ static void print_number_flags(const struct column_type *type, struct buffer *ou
 
 void column_type_print(const struct column_type *type, struct buffer *out) {
     buffer_printf(out, "%s", column_type_name(type));
+    if (column_type_is_vector(type) && type->length > 0)
+        buffer_printf(out, "(%u)", type->length / VECTOR_ELEMENT_SIZE);
     switch (type->kind) {
     case COLUMN_TINYINT:
     case COLUMN_SMALLINT:

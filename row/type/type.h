@@ -54,6 +54,9 @@ enum column_flag {
      * geometry as bytes, as they do in MySQL. The SQL layer validates the bytes that it stores. */
     COLUMN_SPATIAL = 8,
     COLUMN_HAS_SRID = 16, /* a spatial column that accepts only values with its `srid` */
+    /* VECTOR, whose kind is BLOB. Its `length` is the size of each value in bytes, or 0 if it takes
+     * vectors of any dimension. This flag needs FORMAT_LEVEL_0_10. */
+    COLUMN_VECTOR = 32,
 };
 
 /* The type codes of well-known binary (WKB). */
@@ -130,6 +133,13 @@ static inline bool column_type_is_nullable(const struct column_type *type) {
 static inline bool column_type_is_spatial(const struct column_type *type) {
     return (type->flags & COLUMN_SPATIAL) != 0;
 }
+static inline bool column_type_is_vector(const struct column_type *type) {
+    return (type->flags & COLUMN_VECTOR) != 0;
+}
+/* Returns false if the type has no implicit default, which could replace a missing value. */
+static inline bool column_type_has_zero(const struct column_type *type) {
+    return (type->flags & (COLUMN_SPATIAL | COLUMN_VECTOR)) == 0;
+}
 
 /* These constructors build the types of expressions and of result columns that the server
  * generates. */
@@ -141,6 +151,8 @@ struct column_type column_type_real(uint32_t scale);
 struct column_type column_type_decimal(uint8_t precision, uint8_t scale);
 struct column_type column_type_varchar(uint32_t length_chars, uint16_t collation);
 struct column_type column_type_spatial(enum geometry_type geometry);
+/* With a count of 0, the type takes vectors of any dimension. */
+struct column_type column_type_vector(uint32_t dimension_count);
 
 /* Converts the name of an ENUM or SET member from UTF-8, as statements and the dictionary have it,
  * to the character set of `collation`. Other bytes are taken to be in that set already. */
@@ -186,6 +198,7 @@ enum mysql_type {
     MYSQL_TYPE_NEWDATE = 14, /* internal to MySQL, never sent to clients */
     MYSQL_TYPE_VARCHAR = 15, /* accepted as a parameter type, never sent to clients */
     MYSQL_TYPE_BIT = 16,
+    MYSQL_TYPE_VECTOR = 242, /* since MySQL 9.0 */
     MYSQL_TYPE_JSON = 245,
     MYSQL_TYPE_NEWDECIMAL = 246,
     MYSQL_TYPE_ENUM = 247, /* result columns use STRING with the ENUM flag instead */
@@ -200,7 +213,7 @@ enum mysql_type {
 };
 
 /* Returns the type code for a column definition packet. As in MySQL, all TEXT and BLOB types are
- * reported as BLOB. */
+ * reported as BLOB. So is VECTOR, because only some clients know its own code. */
 enum mysql_type column_type_mysql(const struct column_type *type);
 /* Returns the length field of a column definition packet. For character strings it is the length
  * times `bytes_per_char`, the widest character of the result character set (4 for utf8mb4). For
@@ -218,8 +231,8 @@ uint64_t column_members_chars(const struct column_type *type);
 /* Returns the DATA_TYPE that information_schema shows, such as "int" or "varchar". It is never
  * NULL. */
 const char *column_kind_name(uint8_t kind);
-/* Works like column_kind_name, but gives a spatial type its own name, such as "point" or
- * "geomcollection". */
+/* Works like column_kind_name, but gives VECTOR and the spatial types their own names, such as
+ * "point" or "geomcollection". */
 const char *column_type_name(const struct column_type *type);
 
 /* --- serialisation, for the dictionary and for pushed-down programs --- */

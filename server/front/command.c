@@ -121,13 +121,14 @@ static void reply_description(struct connection *connection,
                                             .parameter_count = (uint16_t)describe->parameter_count,
                                             .warning_count = describe->warning_count});
     for (uint32_t i = 0; i < describe->parameter_count; i++) {
-        struct reply_column parameter = result_definition(&describe->parameters[i]);
+        struct reply_column parameter =
+            result_definition(connection->session, &describe->parameters[i]);
         if (parameter.type == MYSQL_TYPE_BLOB) parameter.type = MYSQL_TYPE_LONG_BLOB;
         reply_column(protocol, &parameter);
     }
     if (describe->parameter_count > 0) reply_prepared_list_end(protocol, flags);
     for (uint32_t i = 0; i < describe->column_count; i++) {
-        struct reply_column column = result_definition(&describe->columns[i]);
+        struct reply_column column = result_definition(connection->session, &describe->columns[i]);
         reply_column(protocol, &column);
     }
     if (describe->column_count > 0) reply_prepared_list_end(protocol, flags);

@@ -137,7 +137,7 @@ static void source_derive_columns(struct source *source, const struct key_column
         source->columns[source->column_count++] =
             (struct rest_column){.name = names == NULL ? column->name : names[i],
                                  .place = i,
-                                 .is_binary = rest_type_is_binary(&column->type)};
+                                 .form = rest_form_of(&column->type)};
     }
 }
 

@@ -85,7 +85,7 @@ static struct http_response respond(struct scan_run *run, const struct key_opera
     for (uint32_t i = 0; i < found->count; i++)
         columns[i] = (struct rest_column){.name = names == NULL ? found->items[i].name : names[i],
                                           .place = i,
-                                          .is_binary = rest_type_is_binary(&found->items[i].type)};
+                                          .form = rest_form_of(&found->items[i].type)};
     const struct rest_rows rows = {columns, found->count, result->rows, result->row_count};
     struct http_response response = {.code = HTTP_OK, .content_type = HTTP_JSON};
     const enum http_code code = rest_print_rows(&run->request, &rows, &response.body);

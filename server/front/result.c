@@ -36,11 +36,13 @@ static uint16_t definition_flags(const struct result_column *column) {
     return (uint16_t)flags;
 }
 
-struct reply_column result_definition(const struct result_column *column) {
+struct reply_column result_definition(const struct session *session,
+                                      const struct result_column *column) {
     const struct column_type *type = &column->type;
     bool is_text =
         column_kind_is_text(type->kind) || type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
     uint8_t bytes_per_char = is_text ? collation_charset(type->collation)->bytes_per_char_max : 4;
+    const bool is_vector = column_type_is_vector(type) && session_knows_vectors(session);
     return (struct reply_column){
         .schema = column->schema,
         .table = column->table,
@@ -50,7 +52,7 @@ struct reply_column result_definition(const struct result_column *column) {
         .length = column_type_display_length(type, bytes_per_char),
         .collation_id = is_text ? collation_mysql_id(type->collation) : COLLATION_BINARY,
         .flags = definition_flags(column),
-        .type = (uint8_t)column_type_mysql(type),
+        .type = (uint8_t)(is_vector ? MYSQL_TYPE_VECTOR : column_type_mysql(type)),
         .decimals = column_type_decimals(type),
     };
 }
@@ -73,7 +75,8 @@ static void result_on_columns(struct result_sink *sink, const struct result_colu
         result->has_open_columns = true;
     }
     for (uint32_t i = 0; i < count; i++) {
-        struct reply_column definition = result_definition(&columns[i]);
+        struct reply_column definition =
+            result_definition(result->connection->session, &columns[i]);
         if (result->form == RESULT_FIELD_LIST)
             reply_field(protocol, &definition, SLICE_EMPTY);
         else

@@ -32,6 +32,7 @@ struct result {
 void result_open(struct result *result, struct connection *connection);
 void result_begin(struct result *result, enum result_form form, struct arena *arena);
 /* Converts a result column to the column definition of the MySQL protocol. */
-struct reply_column result_definition(const struct result_column *column);
+struct reply_column result_definition(const struct session *session,
+                                      const struct result_column *column);
 
 #endif

@@ -175,6 +175,8 @@ static enum status add_column(struct table_maker *maker, const struct ast_json_c
         *type = (struct column_type){
             .kind = COLUMN_INT, .flags = COLUMN_UNSIGNED, .collation = COLLATION_BINARY};
     } else if (status == STATUS_OK) {
+        if (ast->type->kind == AST_TYPE_VECTOR)
+            return diagnostics_unsupported(binder->diagnostics, "VECTOR in JSON_TABLE");
         status = bind_type(ast->type, binder->input->connection_collation, binder->arena,
                            binder->diagnostics, type);
         type->collation = collation_newest(type->collation, binder->input->format_level);

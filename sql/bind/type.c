@@ -5,6 +5,7 @@
  * ER_TOO_BIG_DISPLAYWIDTH (1439).
  */
 #include "base/hash.h"
+#include "row/type/vector.h"
 #include "sql/bind/private.h"
 
 struct type_source {
@@ -191,6 +192,19 @@ static enum status string_type(const struct type_source *source, uint8_t kind,
     return STATUS_OK;
 }
 
+static enum status vector_type(const struct type_source *source, struct column_type *type) {
+    const uint64_t count = MIN(source->ast->length, (uint64_t)UINT32_MAX);
+    if (source->ast->has_length && count == 0)
+        return diagnostics_error(source->diagnostics, ER_INVALID_FIELD_SIZE, source->name);
+    if (count > VECTOR_DIMENSION_COUNT_MAX)
+        return diagnostics_error(source->diagnostics, ER_EXCEEDS_VECTOR_MAX_DIMENSIONS,
+                                 (size_t)count * VECTOR_ELEMENT_SIZE, (unsigned)count,
+                                 (size_t)VECTOR_SIZE_MAX, (unsigned)VECTOR_DIMENSION_COUNT_MAX,
+                                 source->name);
+    *type = column_type_vector((uint32_t)count);
+    return STATUS_OK;
+}
+
 /* Adds member `at` of an ENUM or SET to a hash table, and returns false if an earlier member has
  * the same name. `places` uses linear probing, and holds member positions plus 1, or 0 where it is
  * empty. */
@@ -287,6 +301,7 @@ static enum status kind_type(const struct type_source *source, struct column_typ
     case AST_TYPE_LONGBLOB: return string_type(source, COLUMN_LONGBLOB, type);
     case AST_TYPE_ENUM: return member_type(source, COLUMN_ENUM, type);
     case AST_TYPE_SET: return member_type(source, COLUMN_SET, type);
+    case AST_TYPE_VECTOR: return vector_type(source, type);
     case AST_TYPE_JSON:
         type->kind = COLUMN_JSON;
         type->collation = COLLATION_BINARY;

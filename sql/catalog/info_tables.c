@@ -337,6 +337,8 @@ static void put_lengths(struct info_row *row, const struct column_type *type) {
     if (is_listed) {
         chars = column_members_chars(type);
         octets = chars * bytes_per_char;
+    } else if (column_type_is_vector(type)) {
+        chars = octets = column_type_display_length(type, 1);
     } else if (type->kind == COLUMN_CHAR || type->kind == COLUMN_VARCHAR) {
         chars = type->length;
     } else {

@@ -65,8 +65,8 @@ static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter 
 }
 
 /* Returns whether the new column has no valid value for existing rows: a zero date that the
- * sql_mode forbids, or a geometry. The ALTER then uses a copy, which fails only if the table has
- * rows. */
+ * sql_mode forbids, a geometry or a vector. The ALTER then uses a copy, which fails only if the
+ * table has rows. */
 static bool may_be_refused(const struct session *session, const struct column_definition *column) {
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     uint64_t mode = session->settings->sql_mode;
@@ -74,7 +74,7 @@ static bool may_be_refused(const struct session *session, const struct column_de
     if (column_type_is_nullable(&column->type) || column->default_kind != DEFAULT_NONE ||
         (column->options & COLUMN_GENERATED) != 0)
         return false;
-    return column_type_is_spatial(&column->type) ||
+    return !column_type_has_zero(&column->type) ||
            (has_date && (mode & strict) != 0 && (mode & SQL_MODE_NO_ZERO_DATE) != 0);
 }
 

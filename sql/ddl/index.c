@@ -40,6 +40,9 @@ static enum status part_prefix(struct ddl_table *table, const struct column_defi
     if (type->kind == COLUMN_JSON)
         return diagnostics_error(table->diagnostics, ER_JSON_USED_AS_KEY,
                                  ddl_text(table, column->name));
+    if (column_type_is_vector(type))
+        return diagnostics_error(table->diagnostics, ER_NON_SCALAR_USED_AS_KEY,
+                                 ddl_text(table, column->name));
     if (wanted == 0) {
         if (!is_blob) return STATUS_OK;
         return diagnostics_error(table->diagnostics, ER_BLOB_KEY_WITHOUT_LENGTH,

@@ -76,7 +76,7 @@ static bool is_new_table(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
         struct full_text_rules rules;
-        is_new |= is_new_collation(column->type.collation);
+        is_new |= is_new_collation(column->type.collation) || column_type_is_vector(&column->type);
         is_new |= ddl_is_word_list(column) && full_text_rules_of(column->default_text, &rules) &&
                   rules.is_revised;
     }

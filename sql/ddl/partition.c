@@ -289,7 +289,8 @@ static bool is_allowed_column(const struct ddl_table *table,
                               const struct ddl_partitioning *partitioning,
                               const struct column_type *type) {
     uint8_t kind = type->kind;
-    if (partitioning->made.kind == PARTITION_BY_KEY) return kind != COLUMN_JSON;
+    if (partitioning->made.kind == PARTITION_BY_KEY)
+        return kind != COLUMN_JSON && !column_type_is_vector(type);
     if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0)
         return is_integer_type(type) || (kind == COLUMN_BIT && is_upgraded(table));
     bool is_short = column_kind_is_string(kind) && !column_kind_is_blob(kind);
@@ -311,7 +312,8 @@ static enum status check_column(const struct ddl_table *table,
             return diagnostics_error(table->diagnostics, ER_SAME_NAME_PARTITION_FIELD,
                                      ddl_text(table, name));
     const struct column_type *type = &table->columns[column].type;
-    if (column_kind_is_blob(type->kind)) return refuse(table, ER_BLOB_FIELD_IN_PART_FUNC_ERROR);
+    if (column_kind_is_blob(type->kind) && !column_type_is_vector(type))
+        return refuse(table, ER_BLOB_FIELD_IN_PART_FUNC_ERROR);
     if (is_allowed_column(table, partitioning, type)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD,
                              ddl_text(table, name));

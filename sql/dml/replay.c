@@ -130,10 +130,14 @@ static enum status convert_image(struct replayer *replayer, struct binlog_cell *
     const struct convert_options options = {.temporal_flags = TEMPORAL_ALLOW_INVALID,
                                             .waiter = replayer->execution->context->waiter};
     for (uint32_t i = 0; cells != NULL && i < replayer->column_count; i++) {
-        const struct column_type *type = &replayer->table->definition->columns[i].type;
+        const struct column_definition *column = &replayer->table->definition->columns[i];
+        const struct column_type *type = &column->type;
         const struct value given = cells[i].value;
         if (cells[i].kind != BINLOG_CELL_VALUE || value_is_null(&given)) continue;
-        if (value_fits(&given, type)) { /* REPLAY-5 */
+        /* The source may have a BLOB in place of a VECTOR. Readers check a VIRTUAL one. */
+        const bool needs_check =
+            column_type_is_vector(type) && (column->options & COLUMN_GENERATED_VIRTUAL) == 0;
+        if (!needs_check && value_fits(&given, type)) { /* REPLAY-5 */
             if (given.kind == VALUE_STRING) cells[i].value.collation = type->collation;
             if (column_kind_is_temporal(type->kind)) cells[i].value.scale = type->scale;
         } else if (value_convert(&given, type, &options, replayer->arena, &cells[i].value) !=

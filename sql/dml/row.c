@@ -23,6 +23,7 @@
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 #include "sql/expr/timezone.h"
+#include "sql/expr/vector_column.h"
 
 /* ---- messages ---- */
 
@@ -228,8 +229,7 @@ static enum status convert_null(struct execution *execution, const struct column
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
     if (on_null == DML_NULL_ERROR) return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR, name);
-    /* A spatial type has no zero value to store instead. */
-    if (column_type_is_spatial(&column->type))
+    if (!column_type_has_zero(&column->type))
         return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR_NOT_IGNORED, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_BAD_NULL_ERROR, name);
     *out = column_type_zero(&column->type);
@@ -338,6 +338,8 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
     if (column_type_is_spatial(&column->type))
         return convert_geometry(execution->eval, column, given, out);
+    if (column_type_is_vector(&column->type))
+        return vector_column_convert(execution->eval, column, given, out);
     if (!is_long_foreign_text(given, &column->type) && value_is_assignable(given, &column->type) &&
         !is_ill_formed(execution, given, &column->type)) {
         *out = *given;
@@ -471,8 +473,7 @@ enum status dml_convert_for_alter(struct execution *execution,
         return STATUS_OK;
     }
     struct diagnostics *diagnostics = execution->eval->diagnostics;
-    /* A spatial type has no zero value to store instead of NULL. */
-    if (column_type_is_spatial(to)) return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
+    if (!column_type_has_zero(to)) return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
     const char *text = column_text(execution, "Data truncated", column);
     if (is_strict(execution))
         return diagnostics_error_text(diagnostics, WARN_DATA_TRUNCATED, "%s", text);
@@ -510,7 +511,7 @@ static enum status default_missing(struct execution *execution,
     *out = column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
     if (!column_type_is_nullable(&column->type) && is_zero_refused(execution, column))
         return report_conversion(execution, column, out, STATUS_INVALID);
-    bool has_no_zero = column_type_is_spatial(&column->type);
+    bool has_no_zero = !column_type_has_zero(&column->type);
     if (has_no_zero && !column_type_is_nullable(&column->type) && execution->context->copy != NULL)
         return diagnostics_error(execution->eval->diagnostics, ER_INVALID_USE_OF_NULL);
     bool is_free = column_type_is_nullable(&column->type) || column->type.kind == COLUMN_ENUM ||

@@ -2,8 +2,8 @@
  *
  * A write fails if the value of such a column does not fit its type. But ALTER TABLE does not check
  * the rows that exist when it adds the column, so a reader can meet a value that does not fit. As
- * in MySQL, the reader then gets the value that a non-strict INSERT would store. Only text that is
- * not valid JSON is an error, because a JSON column has no such value.
+ * in MySQL, the reader then gets the value that a non-strict INSERT would store. Only JSON and
+ * VECTOR columns give an error, because they have no such value.
  */
 #include "sql/exec/execution.h"
 
@@ -11,6 +11,7 @@
 #include "row/type/convert.h"
 #include "sql/expr/operand.h"
 #include "sql/expr/timezone.h"
+#include "sql/expr/vector_column.h"
 
 static enum status report_json(struct eval_context *eval, const struct column_definition *column,
                                const struct value *given) {
@@ -27,6 +28,8 @@ static enum status report_json(struct eval_context *eval, const struct column_de
 
 static enum status convert(struct eval_context *eval, const struct column_definition *column,
                            struct value given, struct value *out) {
+    if (column_type_is_vector(&column->type))
+        return vector_column_convert(eval, column, &given, out);
     const struct zoned_conversion conversion = timezone_conversion_of(eval);
     given = operand_as_stored(&given, &column->type);
     enum status status = timezone_convert(&conversion, &given, &column->type, out);

@@ -475,6 +475,7 @@ static enum status cast_as_stored(const struct expr *expr, struct eval_context *
         value_for_column(&stored, &expr->args[0]->type, &expr->type, context->arena);
     enum status status = convert(expr, context, &given, out);
     bool is_strict = mode_of(expr) == CAST_STORED_STRICT && (context->mode & EVAL_IGNORE) == 0;
+    is_strict |= column_type_is_vector(&expr->type);
     return status == STATUS_OK || !is_strict ? STATUS_OK
                                              : report_unstored(expr, context, value, status);
 }

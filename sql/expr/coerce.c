@@ -4,6 +4,7 @@
 #include <float.h>
 
 #include "row/type/temporal.h"
+#include "row/type/vector.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -717,19 +718,23 @@ static enum status common_text(struct function_call *call, struct expr *const *a
     return status;
 }
 
-/* Sets *type to the common spatial type, without an SRID, if all arguments are spatial. Otherwise
- * the type stays a binary string. */
-static void keep_spatial(struct expr *const *args, uint32_t count, struct column_type *type) {
+/* Sets *type to the common spatial type, without an SRID, if all arguments are spatial, and to the
+ * common VECTOR if all are vectors. Otherwise the type stays a binary string. */
+static void keep_subtype(struct expr *const *args, uint32_t count, struct column_type *type) {
     const struct column_type *first = NULL;
+    uint8_t shared = COLUMN_SPATIAL | COLUMN_VECTOR;
     bool is_uniform = true;
     for (uint32_t i = 0; i < count; i++) {
         const struct column_type *own = &args[i]->type;
         if (own->kind == COLUMN_NULL) continue;
-        if (!column_type_is_spatial(own)) return;
         if (first == NULL) first = own;
-        is_uniform &= own->geometry == first->geometry;
+        shared &= own->flags;
+        is_uniform &= own->geometry == first->geometry && own->length == first->length;
     }
-    if (first != NULL) *type = column_type_spatial(is_uniform ? first->geometry : GEOMETRY_ANY);
+    if (first == NULL || shared == 0) return;
+    *type = shared == COLUMN_SPATIAL
+                ? column_type_spatial(is_uniform ? first->geometry : GEOMETRY_ANY)
+                : column_type_vector(is_uniform ? first->length / VECTOR_ELEMENT_SIZE : 0);
 }
 
 static void finish_number(struct type_mix *mix) {
@@ -788,7 +793,7 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     if (is_text) {
         enum status status = common_text(call, args, count, mix.text_chars);
         if (status != STATUS_OK) return status;
-        keep_spatial(args, count, &expr->type);
+        keep_subtype(args, count, &expr->type);
     }
     struct column_type target = expr->type;
     bool is_real = column_kind_is_real(target.kind);

@@ -36,6 +36,7 @@ sources = files(
     'operand.c',
     'program.c',
     'timezone.c',
+    'vector_column.c',
     'value_table.c',
 )
 

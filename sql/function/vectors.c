@@ -111,6 +111,7 @@ static enum status resolve_args(struct function_call *call, const char *name) {
 
 static enum status resolve_to_vector(struct function_call *call) {
     function_type_bytes(call, VECTOR_SIZE_MAX);
+    call->expr->type = column_type_vector(0);
     return resolve_args(call, "to_vector");
 }
 

@@ -382,6 +382,8 @@ struct type_size build_type_size(uint64_t length);
 struct type_size build_type_precision(struct parser *p, uint64_t length, uint64_t decimals);
 struct ast_type *build_type(struct parser *p, int kind, struct type_size size);
 struct ast_type *build_type_national(struct parser *p, int kind, struct type_size size);
+struct ast_type *build_type_vector(struct parser *p, const struct token *start,
+                                   struct type_size size);
 struct ast_type *build_type_values(struct parser *p, int kind,
                                    const struct ast_identifiers *values);
 /* Applies the attribute BYTE, which turns a character type into its binary type. CHAR(n) BYTE is

@@ -256,6 +256,14 @@ static bool is_before_0_10(const struct parser *p) {
     return p->format_level != 0 && p->format_level < FORMAT_LEVEL_0_10;
 }
 
+struct ast_type *build_type_vector(struct parser *p, const struct token *start,
+                                   struct type_size size) {
+    if (is_before_0_10(p))
+        build_mysql_error(p, ER_NOT_SUPPORTED_YET, "VECTOR before the upgrade is finished");
+    build_local_clause(p, start);
+    return build_type(p, AST_TYPE_VECTOR, size);
+}
+
 struct ast_expr *build_cast(struct parser *p, const struct token *start, struct ast_expr *arg,
                             struct ast_type *type) {
     struct ast_expr *expr = build_unary(p, AST_EXPR_CAST, start, arg);

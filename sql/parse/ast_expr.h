@@ -357,6 +357,7 @@ enum ast_type_kind {
     AST_TYPE_ENUM,
     AST_TYPE_SET,
     AST_TYPE_JSON,
+    AST_TYPE_VECTOR,
     AST_TYPE_SERIAL,
     AST_TYPE_GEOMETRY,
     AST_TYPE_POINT,

@@ -57,6 +57,7 @@ static const char *type_name(enum ast_type_kind kind) {
         [AST_TYPE_ENUM] = "enum",
         [AST_TYPE_SET] = "set",
         [AST_TYPE_JSON] = "json",
+        [AST_TYPE_VECTOR] = "vector",
         [AST_TYPE_SERIAL] = "serial",
         [AST_TYPE_GEOMETRY] = "geometry",
         [AST_TYPE_POINT] = "point",

@@ -133,7 +133,7 @@ static bool enter_executable(struct lexer *lexer) {
  * that MySQL lacks in that form, so that MySQL ignores them. */
 static bool enter_feature_comment(struct lexer *lexer) {
     static const char *const marks[] = {"T![global_index]", "T![word_rules]", "T![engine]",
-                                        "T![quota]", OWN_OPTIONS(MARK_OF)};
+                                        "T![quota]",        "T![vector]",     OWN_OPTIONS(MARK_OF)};
     for (size_t i = 0; i < ARRAY_COUNT(marks); i++) {
         const struct slice mark = slice_of_text(marks[i]);
         if ((size_t)(lexer->end - lexer->at) < mark.size) continue;

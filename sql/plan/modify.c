@@ -81,11 +81,11 @@ static bool change_is_simple(const struct bound_modify *bound) {
 
 /* Returns whether a shard would store the value as the SQL daemon does. A shard would accept a
  * number or date as JSON instead of raising ER_INVALID_JSON_TEXT (3140). It also knows no names of
- * ENUM and SET members, and validates neither geometries nor JSON for other types. */
+ * ENUM and SET members, and validates no geometries, vectors, or JSON for other types. */
 static bool is_storable(const struct column_definition *column, const struct expr *value) {
     uint8_t kind = value->type.kind;
     if (column_takes_names(&column->type, &value->type)) return false;
-    if (column_type_is_spatial(&column->type)) return false;
+    if (column_type_is_spatial(&column->type) || column_type_is_vector(&column->type)) return false;
     if (column->type.kind != COLUMN_JSON) return kind != COLUMN_JSON;
     return kind == COLUMN_JSON || kind == COLUMN_NULL || column_kind_is_string(kind);
 }

@@ -184,6 +184,7 @@ static void load_rules(struct session *session) {
 static void load_sharding(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     settings->reads_nearest = word_of(session, VARIABLE_tessera_read) != 0;
+    settings->vector_type = (uint8_t)word_of(session, VARIABLE_tessera_vector_type);
     settings->shows_expired = number_of(session, VARIABLE_tessera_show_expired_rows) != 0;
     settings->explains_shards = number_of(session, VARIABLE_tessera_explain_shards) != 0;
     settings->shard_run_length = (uint32_t)number_of(session, VARIABLE_tessera_shard_run_length);

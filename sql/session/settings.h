@@ -17,6 +17,9 @@ enum track_transaction {
     TRACK_TRANSACTION_CHARACTERISTICS
 };
 
+/* The values of tessera_vector_type. */
+enum vector_type { VECTOR_TYPE_AUTO, VECTOR_TYPE_VECTOR, VECTOR_TYPE_BLOB };
+
 /* The session's system variables in decoded form. Only settings.c writes them, after every change.
  */
 struct settings {
@@ -36,6 +39,7 @@ struct settings {
     uint8_t reads_nearest;      /* tessera_read */
     uint8_t explains_shards;    /* tessera_explain_shards */
     uint8_t shows_expired;      /* tessera_show_expired_rows */
+    uint8_t vector_type;        /* enum vector_type */
     uint8_t stored_code;        /* tessera_stored_code, as enum stored_code */
     uint32_t shard_run_length;  /* tessera_shard_run_length */
     uint32_t table_lock_wait_s; /* lock_wait_timeout */

@@ -137,6 +137,7 @@ struct slice logged_definition(struct session *session, const struct table_defin
     const struct settings *settings = session->settings;
     struct settings quoting = *settings;
     quoting.quote_names = 1;
+    quoting.vector_type = VECTOR_TYPE_BLOB;
     session->settings = &quoting;
     const struct parse_input input = {.text = show_create_table_at(session, definition, next),
                                       .mode = session->settings->parse_mode &

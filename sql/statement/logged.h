@@ -44,7 +44,7 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
 /* Returns whether MySQL's grammar lacks the local clause that begins with a token of this kind. */
 bool logged_clause_is_unknown_to_mysql(uint16_t kind);
 /* Returns the CREATE statement of a stored program with a CHARACTER SET in each type that has
- * COLLATE. `mode` has bits of enum parse_mode. */
+ * COLLATE, and with BLOB for VECTOR. `mode` has bits of enum parse_mode. */
 struct slice logged_text_with_charsets(struct session *session, struct slice text, uint32_t mode);
 /* Appends `user`@`host`. */
 void logged_put_account(const struct session *session, const struct ast_account *account,

@@ -13,6 +13,7 @@
 #include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
 #include "sql/expr/timezone.h"
+#include "sql/function/function.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
 #include "sql/statement/logged.h"
@@ -107,10 +108,20 @@ static const char *query_obstacle(const struct window *window) {
     return NULL;
 }
 
+static const char *function_obstacle(const struct window *window) {
+    const struct token *tokens = window->tokens;
+    const bool is_call = tokens[0].kind == TOKEN_LP && tokens[1].kind == TOKEN_IDENT &&
+                         tokens[2].kind != TOKEN_DOT && tokens[2].kind != TOKEN_VIEW;
+    return is_call && function_is_of_vectors(function_find(name_of(&tokens[1])))
+               ? "call a built-in vector function"
+               : NULL;
+}
+
 static const char *view_obstacle(const struct window *window) {
     if (names_own_table(window)) return "create a view on a table that only Tessera has";
     if (window->tokens[0].kind == TOKEN_GROUPS) return "create a view with a GROUPS frame";
-    return query_obstacle(window);
+    const char *obstacle = function_obstacle(window);
+    return obstacle != NULL ? obstacle : query_obstacle(window);
 }
 
 /* MySQL only parses the body of a stored program, but that includes the names of variables. */
@@ -264,6 +275,12 @@ static const char *actions_obstacle(const struct ast_alters *actions,
     return NULL;
 }
 
+static void find_in_expression(struct session *session, struct slice text) {
+    const struct ast_statement expression = {.source = text};
+    if (text.size > 0)
+        ddl_note_obstacle(session, text_obstacle(session, &expression, function_obstacle));
+}
+
 static void find_in_table(struct session *session, const struct table_definition *table) {
     const struct ast_statement *statement = session->frame->statement;
     ddl_note_obstacle(session, ddl_table_obstacle(table));
@@ -272,6 +289,10 @@ static void find_in_table(struct session *session, const struct table_definition
     if (statement->kind == AST_ALTER_TABLE)
         ddl_note_obstacle(session, actions_obstacle(&statement->alter_table->actions, table));
     ddl_note_obstacle(session, keys_obstacle(statement));
+    for (uint32_t i = 0; i < table->column_count; i++)
+        find_in_expression(session, table->columns[i].default_text);
+    for (uint32_t i = 0; i < table->check_count; i++)
+        find_in_expression(session, table->checks[i].text);
 }
 
 /* ---- the statements of a stored program ---- */

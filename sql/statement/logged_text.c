@@ -4,6 +4,7 @@
  *   - Tessera's own options go into feature comments, which MySQL ignores and Tessera reads.
  *   - So do other engines than InnoDB, tablespaces, and the partitioning of an NDB table. They do
  *     not change how Tessera stores rows, and MySQL would refuse them or lose transactions.
+ *   - VECTOR becomes BLOB, which MySQL 8.4 has. For a column, a feature comment keeps the type.
  *   - The schedule of an event has its values, because it may read variables and tables.
  *   - NDB_STORED_USER becomes USAGE, which is its effect here.
  *   - ALGORITHM and LOCK are left out, because MySQL refuses some that Tessera accepts.
@@ -162,12 +163,29 @@ static void hide_rest(struct copier *copier, const char *feature) {
     put_comment(copier, feature, buffer_slice(&hidden));
 }
 
+/* Returns whether a local clause with this first token is the type VECTOR, in either form. */
+static bool begins_vector(uint16_t kind) { return kind == TOKEN_VECTOR || kind == TOKEN_BLOB; }
+
+/* Writes BLOB in place of the type VECTOR at the next token, and returns the text of that type. */
+static struct slice replace_vector(struct copier *copier) {
+    struct buffer hidden = buffer_of(copier->out.arena);
+    copier->clause_index += is_at_mark(copier);
+    buffer_append(&copier->out, copier->gap);
+    buffer_append_text(&copier->out, "BLOB");
+    if (copier->token.kind == TOKEN_BLOB) advance(copier);
+    hide_token(copier, &hidden);
+    if (copier->token.kind == TOKEN_LP) hide_value(copier, &hidden);
+    if (copier->gap.size == 0) copier->gap = SLICE_LITERAL(" ");
+    return buffer_slice(&hidden);
+}
+
 #define CASE_FEATURE(NAME, traits, apply, feature, ...)                                            \
     case TOKEN_##NAME: return feature;
 
 /* Returns the feature comment for the clause that begins with this token, or NULL to omit it. */
 static const char *feature_of(uint16_t kind) {
     switch (kind) { OWN_OPTIONS(CASE_FEATURE) }
+    if (begins_vector(kind)) return "vector";
     if (kind == TOKEN_WORD_RULES) return "word_rules";
     if (kind == TOKEN_MAX_STORED_BYTES || kind == TOKEN_MAX_TRANSACTION_BYTES ||
         kind == TOKEN_MAX_CPU_PERCENT)
@@ -310,7 +328,9 @@ static void copy_table_statement(struct copier *copier) {
         is_past_options = is_past_options || is_at_partitioning(copier);
         struct copier next = *copier;
         if (copier->token.kind == TOKEN_COMMA) advance(&next);
-        if (is_at_clause(&next)) {
+        if (is_at_mark(copier) && begins_vector(copier->token.kind)) {
+            put_comment(copier, "vector", replace_vector(copier));
+        } else if (is_at_clause(&next)) {
             enum comma before = copier->token.kind == TOKEN_COMMA ? COMMA_BEFORE : COMMA_NONE;
             *copier = next;
             clauses_hide(copier, before);
@@ -423,16 +443,26 @@ static bool complete_type(struct copier *copier, const struct ast_type *type, st
     return true;
 }
 
+/* Works like complete_type, and also replaces VECTOR. */
+static bool adapt_type(struct copier *copier, const struct ast_type *type, struct slice source) {
+    if (type == NULL || type->kind != AST_TYPE_VECTOR) return complete_type(copier, type, source);
+    if (copier->token.data > source.data) return false;
+    while (!is_at_end(copier) && copier->token.data < source.data) copy_token(copier);
+    replace_vector(copier);
+    return true;
+}
+
 static void copy_types(struct copier *copier) {
     const struct ast_routine *ast = copier->statement->routine;
     const struct ast_routine_variable *variables = ast->variables.items;
     for (uint32_t i = 0; i < ast->parameter_count; i++)
-        complete_type(copier, variables[i].type, variables[i].source);
-    complete_type(copier, ast->returns, ast->returns_source);
+        adapt_type(copier, variables[i].type, variables[i].source);
+    adapt_type(copier, ast->returns, ast->returns_source);
     for (uint32_t i = ast->parameter_count; i < ast->variables.count; i++)
-        if (complete_type(copier, variables[i].type, variables[i].source))
-            ddl_note_obstacle(copier->session, "have the same text of this body, because it needs "
-                                               "CHARACTER SET before each COLLATE in DECLARE");
+        if (adapt_type(copier, variables[i].type, variables[i].source))
+            ddl_note_obstacle(copier->session,
+                              "have the same text of this body, because it needs "
+                              "CHARACTER SET before each COLLATE in DECLARE, and BLOB for VECTOR");
 }
 
 struct slice logged_text_with_charsets(struct session *session, struct slice text, uint32_t mode) {

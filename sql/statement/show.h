@@ -19,6 +19,7 @@ struct slice show_create_database(struct session *session, struct slice name, en
 
 /* ---- the parts of CREATE TABLE ---- */
 
+/* Prints a VECTOR in the form that MySQL 8.4 takes for a BLOB. */
 struct slice show_column(struct session *session, const struct table_definition *definition,
                          uint32_t place);
 /* The indexes and constraints, in the order in which they are printed. */

@@ -75,7 +75,7 @@ static void put_collation(struct buffer *out, const struct table_definition *def
 
 static void put_default(struct buffer *out, const struct column_definition *column,
                         struct arena *arena) {
-    bool is_long = column_kind_is_blob(column->type.kind) && !column_type_is_spatial(&column->type);
+    bool is_long = column_kind_is_blob(column->type.kind) && column_type_has_zero(&column->type);
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_NONE: return;
     case DEFAULT_NOW:
@@ -130,12 +130,16 @@ static void put_hints(struct buffer *out, const struct column_definition *column
 }
 
 static void put_column(struct session *session, struct buffer *out,
-                       const struct table_definition *definition, uint32_t place) {
+                       const struct table_definition *definition, uint32_t place,
+                       enum vector_type vector_type) {
     const struct column_definition *column = &definition->columns[place];
     struct arena *arena = session->frame->arena;
     session_quote_name(session, out, column->name);
     buffer_append_text(out, " ");
+    const bool hides_type = column_type_is_vector(&column->type) && vector_type == VECTOR_TYPE_BLOB;
+    if (hides_type) buffer_append_text(out, "blob /*T![vector] ");
     put_type(out, &column->type, arena);
+    if (hides_type) buffer_append_text(out, " */");
     put_collation(out, definition, &column->type);
     put_generated(out, column);
     if (!column_type_is_nullable(&column->type))
@@ -229,7 +233,7 @@ static void put_index(struct session *session, struct buffer *out,
 struct slice show_column(struct session *session, const struct table_definition *definition,
                          uint32_t place) {
     struct buffer out = buffer_of(session->frame->arena);
-    put_column(session, &out, definition, place);
+    put_column(session, &out, definition, place, VECTOR_TYPE_BLOB);
     return buffer_slice(&out);
 }
 
@@ -332,7 +336,7 @@ static struct buffer table_elements(struct session *session,
     uint32_t columns = table_visible_column_count(definition);
     for (uint32_t i = 0; i < columns; i++) {
         buffer_append_text(&out, i == 0 ? "  " : ",\n  ");
-        put_column(session, &out, definition, i);
+        put_column(session, &out, definition, i, session->settings->vector_type);
     }
     const struct shown_keys keys = show_keys(session, definition);
     for (uint32_t i = 0; i < keys.count; i++) {

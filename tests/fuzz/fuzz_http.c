@@ -10,21 +10,21 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const uint8_t kinds[] = {COLUMN_INT, COLUMN_VARBINARY, COLUMN_TIMESTAMP, COLUMN_BIT,
-                                COLUMN_JSON};
+static const uint8_t kinds[] = {COLUMN_INT, COLUMN_VARBINARY, COLUMN_TIMESTAMP,
+                                COLUMN_BIT, COLUMN_JSON,      COLUMN_BLOB};
 
 static void echo(const struct rest_request *request, struct rest_operation *read) {
     struct arena *arena = request->arena;
     const bool writes = rest_verb_sets_columns(read->verb) && read->shape->columns.count > 0;
     const struct slice name = read->shape->key.items[0];
-    const struct column_type type = {.kind = kinds[name.size % ARRAY_COUNT(kinds)], .scale = 3};
+    struct column_type type = {.kind = kinds[name.size % ARRAY_COUNT(kinds)], .scale = 3};
+    if (type.kind == COLUMN_BLOB) type = column_type_vector(0);
     struct rest_column *column = arena_new(arena, struct rest_column);
     struct value *value = arena_new(arena, struct value);
     CHECK(rest_read_value(request, writes ? read->values[0] : read->key[0], &type, value) == NULL ||
           value_is_null(value));
-    *column = (struct rest_column){.name = name,
-                                   .is_binary = value->kind == VALUE_STRING &&
-                                                value->collation == COLLATION_BINARY};
+    *column = (struct rest_column){
+        .name = name, .form = type.kind == COLUMN_BIT ? REST_BASE64 : rest_form_of(&type)};
     read->code = HTTP_OK;
     read->message = read->shape->table;
     read->columns = column;

@@ -197,6 +197,7 @@ live_tests = {
     'sql/shard_key': [],
     'sql/spatial': [],
     'sql/spatial_workers': [],
+    'sql/vector_type': [],
     'sql/writes': [],
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],

@@ -150,6 +150,11 @@ enum likeness { LIKE_SAME, LIKE_UNDECIDED, LIKE_DIFFERENT };
 static enum likeness likeness_to_mysql(struct arena *arena, const struct fact *here,
                                        const struct fact *there) {
     if (here->form == FACT_EXACT) return LIKE_DIFFERENT;
+    if (here->form == FACT_TYPE)
+        return slice_has_prefix(slice_of_text(here->value), SLICE_LITERAL("vector")) &&
+                       strcmp(there->value, "blob") == 0
+                   ? LIKE_SAME
+                   : LIKE_DIFFERENT;
     if (here->form == FACT_UTF8MB3)
         return strcmp(utf8mb3_text(arena, here->value), there->value) == 0 ? LIKE_SAME
                                                                            : LIKE_DIFFERENT;

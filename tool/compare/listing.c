@@ -318,6 +318,7 @@ enum {
 
 /* A type or a collation that Tessera lacks is read as bytes. */
 static struct column_type type_of(const char *const *cells) {
+    if (strcmp(cells[AT_KIND], "vector") == 0) return column_type_vector(0);
     for (enum geometry_type shape = GEOMETRY_ANY; shape <= GEOMETRY_COLLECTION; shape++) {
         const struct column_type spatial = column_type_spatial(shape);
         if (strcmp(column_type_name(&spatial), cells[AT_KIND]) == 0) return spatial;

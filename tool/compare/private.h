@@ -81,6 +81,7 @@ enum compare_outcome report_verdict(const struct findings *findings, struct aren
 /* How MySQL's information_schema changes a property's text. Two clusters are compared exactly. */
 enum fact_form {
     FACT_EXACT,
+    FACT_TYPE,       /* A replica has a BLOB in place of a VECTOR. */
     FACT_UTF8MB3,    /* A character of four bytes becomes `?`. */
     FACT_BODY,       /* The literals of a stored program are spelled differently. */
     FACT_EXPRESSION, /* Functions and operators are also replaced by equivalent ones. */

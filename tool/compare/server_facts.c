@@ -46,7 +46,7 @@ static const struct subject_kind kinds[] = {
      "table_name, column_name",
      "columns WHERE table_schema",
      "",
-     {EXACT("the type", "column_type"),
+     {{"the type", "column_type", FACT_TYPE},
       EXACT("the position", "ordinal_position"),
       EXACT("nullable", "is_nullable"),
       EXACT("the collation", "NULLIF(collation_name, 'binary')"),

@@ -206,8 +206,8 @@ static bool table_read(struct csv *csv, const char *title) {
         struct csv_column *column = &csv->known[i];
         const char *type = query_cell(&rows, i, TYPE), *extra = query_cell(&rows, i, EXTRA);
         const struct slice word = slice_of(type, strcspn(type, "( "));
-        static const char *const binary[] = {"binary", "blob",       "geom",
-                                             "point",  "linestring", "polygon"};
+        static const char *const binary[] = {"binary",     "blob",    "geom",  "point",
+                                             "linestring", "polygon", "vector"};
         column->name = query_cell(&rows, i, NAME);
         column->is_visible = strstr(extra, "INVISIBLE") == NULL;
         if (text_mentions(word, "int") || text_mentions(word, "time") ||

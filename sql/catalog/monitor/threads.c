@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/monitor/threads.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "row/text/collation.h"
 #include "sql/catalog/monitor/session_rows.h"
@@ -194,6 +195,23 @@ bool session_is_dump_program(const struct session *session) {
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (slice_is_word(program, names[i])) return true;
     return false;
+}
+
+/* The protocol has no capability flag for the type, and older drivers fail on its code. Oracle's
+ * connectors have it from their version 9 on. Only MariaDB has had a "libmysql" of version 10. */
+bool session_knows_vectors(const struct session *session) {
+    const enum vector_type chosen = session->settings->vector_type;
+    if (chosen != VECTOR_TYPE_AUTO) return chosen == VECTOR_TYPE_VECTOR;
+    const struct slice name = attribute_find(session, SLICE_LITERAL("_client_name"));
+    if (!slice_is_word(name, "libmysql") &&
+        !(text_mentions(name, "mysql") && text_mentions(name, "connector")))
+        return false;
+    const struct slice version = attribute_find(session, SLICE_LITERAL("_client_version"));
+    size_t size = 0;
+    uint64_t major;
+    while (size < version.size && version.data[size] != '.') size++;
+    return text_parse_u64(slice_part(version, 0, size), &major) == STATUS_OK && major >= 9 &&
+           major != 10;
 }
 
 static void add_attributes(struct session_list *list, const struct session *session) {

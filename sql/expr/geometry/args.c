@@ -233,7 +233,7 @@ void spatial_set_type(struct function_call *call, enum geometry_type type) {
 enum status spatial_refuse_args(const struct function_call *call) {
     const struct expr *expr = call->expr;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        if (!column_type_is_spatial(&expr->args[i]->type)) continue;
+        if ((expr->args[i]->type.flags & (COLUMN_SPATIAL | COLUMN_VECTOR)) == 0) continue;
         const char *name = expr->kind == EXPR_CALL ? function_name_lower(expr, call->arena)
                                                    : coerce_operation(expr);
         name += strspn(name, " "); /* an arithmetic operator has spaces around it */

@@ -94,8 +94,8 @@ MUST_USE enum status spatial_set_length(const struct spatial_call *call, double 
 MUST_USE enum status spatial_collect(struct spatial_call *call, struct value *const *rows,
                                      uint32_t count, struct value *out);
 void spatial_set_type(struct function_call *call, enum geometry_type type);
-/* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument.
- */
+/* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument,
+ * or a VECTOR. */
 MUST_USE enum status spatial_refuse_args(const struct function_call *call);
 /* Tells apart functions that share their code: returns the index of the first of `names` that
  * occurs in the name of the called function. The function's resolve callback stores that index in

@@ -308,6 +308,9 @@ type(A) ::= LONG CHAR VARYING. { A = build_type(p, AST_TYPE_MEDIUMTEXT, (struct 
 type(A) ::= ENUM LP members(V) RP. { A = build_type_values(p, AST_TYPE_ENUM, V); }
 type(A) ::= SET LP members(V) RP. { A = build_type_values(p, AST_TYPE_SET, V); }
 type(A) ::= SERIAL. { A = build_type(p, AST_TYPE_SERIAL, (struct type_size){0}); }
+type(A) ::= VECTOR(T) length_opt(S). { A = build_type_vector(p, &T, S); }
+/* The binlog has this form, with all but the first word in a comment that MySQL ignores. */
+type(A) ::= BLOB(T) VECTOR length_opt(S). { A = build_type_vector(p, &T, S); }
 type(A) ::= type(A) UNSIGNED. { A->is_unsigned = true; }
 type(A) ::= type(A) SIGNED.
 type(A) ::= type(A) ZEROFILL. { A->is_zerofill = true; }
@@ -330,9 +333,10 @@ national_varchar ::= NCHAR VARCHAR.
 national_varchar ::= NCHAR VARYING.
 
 type_word(A) ::= TINYINT|SMALLINT|MEDIUMINT|INT|BIGINT|FIXED|DECIMAL|FLOAT|BIT|BOOLEAN|DATE|TIME
-        |DATETIME|TIMESTAMP|YEAR|VARCHAR|VARBINARY|TINYTEXT|TEXT|MEDIUMTEXT|LONGTEXT|TINYBLOB|BLOB|MEDIUMBLOB
+        |DATETIME|TIMESTAMP|YEAR|VARCHAR|VARBINARY|TINYTEXT|TEXT|MEDIUMTEXT|LONGTEXT|TINYBLOB|MEDIUMBLOB
         |LONGBLOB|JSON|GEOMETRY|POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON
         |GEOMETRYCOLLECTION(T). { A = build_type_word(&T); }
+type_word(A) ::= BLOB(T). { A = build_type_word(&T); }
 
 %type cast_type {struct ast_type *}
 cast_type(A) ::= cast_word(K) precision_opt(S). { A = build_type(p, K, S); }

@@ -161,6 +161,13 @@ def test_no_definition_runs_stored_code(root):
     assert error_of(root, "CREATE TABLE filled SELECT f()") is None
 
 
+def test_the_bytes_for_a_vector_are_checked(root):
+    run_all(root, "CREATE TABLE t (v LONGBLOB)\nCREATE TABLE copy.t (v VECTOR(1))")
+    for digits, error in (("0000803F", None), ("0000807F", 13146), ("", 13146), ("00" * 8, 13146)):
+        assert replay(root, events_of(root, f"INSERT INTO t VALUES (x'{digits}')")) == error
+    assert run(root, "SELECT HEX(v) FROM copy.t") == (("0000803F",),)
+
+
 def test_a_table_map_names_a_generated_invisible_key(root):
     run_all(root, "CREATE TABLE copy.t (a BIGINT UNSIGNED, b BIGINT UNSIGNED)\nSET sql_generate_invisible_primary_key = ON\n"
                   "CREATE TABLE t (a BIGINT UNSIGNED, b BIGINT UNSIGNED)")

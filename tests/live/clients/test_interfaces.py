@@ -7,6 +7,7 @@ import contextlib
 import datetime
 import http.client
 import json
+import struct
 from decimal import Decimal
 
 import pymysql
@@ -213,6 +214,19 @@ def test_an_expired_row_is_absent_for_every_interface(cluster, connect, read_eve
     assert read_everywhere(1) is None
     writer.write("t", 1, {"name": ROW["name"]})
     assert read_everywhere(1) == {**dict.fromkeys(ROW), "name": ROW["name"]}
+
+
+@pytest.mark.parametrize("interface", WRITERS)
+def test_every_interface_carries_and_checks_a_vector(cluster, connect, interface):
+    cluster.mysql("ALTER TABLE d.t MODIFY picture VECTOR(2)")
+    writer, row = connect(interface), {"picture": struct.pack("<2f", 0.1, -2.5)}
+    writer.write("t", 1, row)
+    for key in (1, 2):
+        for wrong in (b"", bytes(4), bytes(12), b"[1, 2.5]", struct.pack("<2f", 1, float("nan"))):
+            with pytest.raises(Refused):
+                writer.write("t", key, {"picture": wrong})
+    assert [writer.read("t", key, row) for key in (1, 2)] == [row, None]
+    assert connect(Rest).run("d/t", row, id=1) == {"picture": ["0.1", "-2.5"]}
 
 
 def test_a_redis_key_is_a_row_for_the_other_interfaces(connect):

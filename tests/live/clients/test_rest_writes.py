@@ -390,3 +390,12 @@ def test_a_page_of_a_scan_reads_only_its_part_of_the_index(root, client):
 def test_a_wrong_scan_is_explained(client, body, saying):
     code, text = client.post("d/t/scan", {"limit": 1, **body})
     assert code == 400 and saying in text, text
+
+
+def test_a_vector_is_an_array_of_numbers(cluster, client):
+    cluster.mysql("CREATE TABLE d.vectors (id INT PRIMARY KEY, v VECTOR(3))")
+    exact = [1.0000001, -3.4e38, 1e-45]
+    assert [client.write("vectors/pk-write", id, v=v) for id, v in enumerate((exact, "AACAPwAAAEAAAEBA", None))] == [200] * 3
+    for wrong in ([], [1, 2], [1, 2, 3, 4], [1, 2, "3"], [1, 2, None], [1, 2, [3]], [1, 2, 1e39], 1, {}, "AACAPwAAAEAAAMB/"):
+        assert client.write("vectors/pk-write", 0, v=wrong) == 400, wrong
+    assert {row["id"]: row["v"] for row in client.scan("vectors")} == {0: exact, 1: [1, 2, 3], 2: None}

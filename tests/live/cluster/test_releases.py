@@ -19,9 +19,10 @@ ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
 ER_NO_SUCH_TABLE = 1146
 NEW_COLLATIONS = ["DO 'a' COLLATE utf8mb4_ja_0900_as_cs", "SET collation_server = 308",
                   "CREATE PROCEDURE shop.sorts() BEGIN DECLARE a TEXT CHARSET utf8mb4 COLLATE utf8mb4_zh_0900_as_cs; END"]
-NEW_SPATIAL = ["CREATE TABLE shop.sites (spot POINT SRID 2154)", "CREATE VIEW shop.discs AS SELECT st_buffer(POINT(0, 0), 1)",
+NEW_OBJECTS = ["CREATE TABLE shop.sites (spot POINT SRID 2154)", "CREATE VIEW shop.discs AS SELECT st_buffer(POINT(0, 0), 1)",
                "CREATE FUNCTION shop.cell(spot POINT) RETURNS TEXT DETERMINISTIC RETURN ST_GeoHash(spot, 5)",
-               "CREATE TABLE shop.stops (spot POINT, spots MULTIPOINT AS (CAST(spot AS MULTIPOINT)))"]
+               "CREATE TABLE shop.stops (spot POINT, spots MULTIPOINT AS (CAST(spot AS MULTIPOINT)))",
+               "CREATE TABLE shop.tastes (v VECTOR(3))", "CREATE PROCEDURE shop.taste(v VECTOR) DO 1"]
 SWEDISH = ("(name VARCHAR(9) COLLATE utf8mb4_sv_0900_ai_ci PRIMARY KEY, city VARCHAR(9), KEY ((city COLLATE utf8mb4_sv_0900_ai_ci))) "
            "SELECT 'wasa' AS name, 'wik' AS city UNION SELECT 'visby', 'ale'")
 each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
@@ -87,7 +88,7 @@ def test_a_directory_of_a_release_opens(archive):
         assert wait_until(lambda: session.answer(f"SELECT GTID_SUBSET('{uuid}:1-{int(number) + 3}', @@gtid_executed)") == ["1"])
         assert json.loads(cluster.tool("status", "--json"))["format_level"] == level, "the release could not be put back"
         assert [session.answer(text) for text in NEW_COLLATIONS] == [["ERROR 1235"] * (level == 17)] * len(NEW_COLLATIONS)
-        refused = NEW_SPATIAL * (level == 17)
+        refused = NEW_OBJECTS * (level == 17)
         assert [session.answer(text) for text in refused] == [["ERROR 1235"]] * len(refused)
         assert session.answer("CREATE TABLE shop.fields (spot POINT SRID 25832, x DOUBLE AS (ST_X(spot)))") == []
         assert session.answer("CREATE TABLE shop.drinks (name TEXT, FULLTEXT (name)) SELECT 'thé' AS name") == []
@@ -103,7 +104,7 @@ def test_a_directory_of_a_release_opens(archive):
         cluster.tool("upgrade", "--finish")
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["format_level"] == FORMAT_LEVEL)
         assert wait_until(lambda: session.answer(NEW_COLLATIONS[0]) == [])
-        assert [session.answer(text) for text in NEW_SPATIAL] == [[]] * len(NEW_SPATIAL)
+        assert [session.answer(text) for text in NEW_OBJECTS] == [[]] * len(NEW_OBJECTS)
         if level == 17:
             check_collation_versions(session.answer)
             assert "outdated" in session.answer("CHECK TABLE shop.bays FOR UPGRADE")[0]
@@ -126,7 +127,8 @@ def test_a_backup_of_a_release_is_restored_to_a_moment(archive, tmp_path):
 def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
     newer = {"sorted": "CREATE TABLE t (a TEXT COLLATE utf8mb4_0900_as_cs)", "hashed": "CREATE TABLE t (a INT) PARTITION BY HASH (a)",
              "ring": "CREATE TABLE t (ring_idx INT PRIMARY KEY) COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=2'",
-             "searched": "CREATE TABLE t (a TEXT, FULLTEXT (a))", "swedish": "ALTER DATABASE COLLATE utf8mb4_sv_0900_ai_ci"}
+             "searched": "CREATE TABLE t (a TEXT, FULLTEXT (a))", "swedish": "ALTER DATABASE COLLATE utf8mb4_sv_0900_ai_ci",
+             "embedded": "CREATE TABLE t (v VECTOR(3))"}
     with Cluster() as source:
         for name, text in {**newer, "plain": "CREATE TABLE t (a TEXT)"}.items():
             source.mysql(f"CREATE DATABASE {name}; USE {name}; {text}")

@@ -395,6 +395,11 @@ uint64_t session_packet_bytes_max(const struct session *session) {
     return 64 * MIB;
 }
 
+bool session_knows_vectors(const struct session *session) {
+    (void)session;
+    return false;
+}
+
 uint32_t session_write_timeout_s(const struct session *session) {
     (void)session;
     return 60;
