@@ -28,15 +28,16 @@ class Catalog(NamedTuple):
 
 
 CONTEXT = "definer, sql_mode, character_set_client, collation_connection"
+# MySQL 8.4 has a BLOB for a VECTOR. Between clusters, SHOW CREATE TABLE and dtd_identifier tell them apart.
 CATALOGS = {
     "database": Catalog("schemata", "schema_name, '', default_collation_name"),
     "table": Catalog("tables", "table_schema, table_name, table_type, table_collation, IF(table_type = 'VIEW', '', table_comment)"),
-    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, data_type, "
+    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, REPLACE(data_type, 'vector', 'blob'), "
                        "TRIM(REPLACE(REPLACE(extra, 'NOT SECONDARY', ''), '  ', ' ')), "  # Only MySQL has secondary engines.
                        "column_default IS NULL, is_nullable, "
                        "NULLIF(collation_name, 'binary'), column_comment, srs_id, "
                        # MySQL prints binary members, expressions and the defaults of TIMESTAMP columns in its own way.
-                       "IF(data_type IN ('enum', 'set') AND IFNULL(collation_name, 'binary') = 'binary', '', column_type), "
+                       "IF(data_type IN ('enum', 'set') AND IFNULL(collation_name, 'binary') = 'binary', '', IF(data_type = 'vector', 'blob', column_type)), "
                        "IF(extra LIKE '%DEFAULT_GENERATED%' OR data_type = 'timestamp', '', column_default)"),
     "indexes": Catalog("statistics", "table_schema, table_name, index_name, seq_in_index, column_name, non_unique, sub_part, collation, is_visible"),
     "constraints": Catalog("table_constraints", "table_schema, table_name, constraint_name, constraint_type, enforced"),
@@ -50,7 +51,8 @@ CATALOGS = {
                         f"action_statement, {CONTEXT}", "action_statement, database_collation, created"),
     "routine": Catalog("routines", "routine_schema, routine_name, routine_type, routine_definition, security_type, "
                        f"routine_comment, is_deterministic, sql_data_access, {CONTEXT}", "routine_definition, database_collation, created, last_altered"),
-    "parameters": Catalog("parameters", "specific_schema, specific_name, ordinal_position, parameter_mode, parameter_name, data_type, collation_name",
+    "parameters": Catalog("parameters", "specific_schema, specific_name, ordinal_position, parameter_mode, parameter_name, "
+                          "REPLACE(data_type, 'vector', 'blob'), collation_name",
                           "dtd_identifier"),
     # Tessera's zone SYSTEM is UTC, and its binlog says so.
     "event": Catalog("events", "event_schema, event_name, event_definition, REPLACE(time_zone, 'SYSTEM', '+00:00'), execute_at, interval_value, interval_field, "
