@@ -85,7 +85,7 @@ struct workload {
     void (*check)(struct client *client);
 };
 extern const struct workload sysbench_workload, tpcc_workload, tpch_workload, keys_workload,
-    features_workload, hopsfs_workload, mixed_workload;
+    features_workload, events_workload, vectors_workload, hopsfs_workload, mixed_workload;
 
 /* A number in the database that committed operations change by known amounts (check.c). */
 struct bench_ledger {
@@ -117,6 +117,7 @@ struct bench {
 
     void *state; /* The workload's own. */
     uint32_t load_job_count;
+    uint64_t plain_loop_ns; /* The CPU time of an operation without a database, or 0. */
     struct client *clients; /* One for each thread. */
     atomic_bool has_failed; /* A client has failed for good, so the others stop too. */
     struct bench_ledger ledgers[BENCH_LEDGERS_MAX];

@@ -22,6 +22,8 @@ static const char usage[] =
     "  tpch      22 queries modelled on TPC-H. Scale 1 is 6,000,000 order lines.\n"
     "  keys      Asynchronous batches of reads or writes by key. Scale 1 is 100,000 rows.\n"
     "  features  Serving and ingesting machine-learning features. Scale 1 is 10,000 entities.\n"
+    "  events    Aggregates over the recent events of many keys. Scale 1 is 1,000,000 events.\n"
+    "  vectors   Exact search for the ten nearest vectors. Scale 1 is 200,000 vectors.\n"
     "  hopsfs    The metadata operations of a file system. Scale 1 is 20,000 files.\n"
     "  mixed     The latency of small requests beside large work. Scale 1 is 1,000,000 rows.";
 
@@ -37,8 +39,8 @@ enum {
 };
 
 static const struct workload *const workloads[] = {
-    &sysbench_workload, &tpcc_workload,   &tpch_workload, &keys_workload,
-    &features_workload, &hopsfs_workload, &mixed_workload};
+    &sysbench_workload, &tpcc_workload,    &tpch_workload,   &keys_workload, &features_workload,
+    &events_workload,   &vectors_workload, &hopsfs_workload, &mixed_workload};
 
 /* A number is 0 and a text is NULL if its option was not given. */
 struct bench_options {
@@ -64,8 +66,8 @@ static bool choose_workload(struct bench *bench, const char *name) {
     for (size_t i = 0; name != NULL && i < ARRAY_COUNT(workloads); i++)
         if (strcmp(name, workloads[i]->name) == 0) bench->workload = workloads[i];
     return bench->workload != NULL ||
-           refuse("name one of the benchmarks sysbench, tpcc, tpch, keys, features, hopsfs and "
-                  "mixed. See `tessera bench --help`.");
+           refuse("name one of the benchmarks sysbench, tpcc, tpch, keys, features, events, "
+                  "vectors, hopsfs and mixed. See `tessera bench --help`.");
 }
 
 static bool choose_mix(struct bench *bench, const char *name) {
@@ -111,8 +113,9 @@ static bool parse_positive(const char *option, const char *text, double greatest
 static bool choose_sizes(struct bench *bench, const struct bench_options *options) {
     const struct workload *workload = bench->workload;
     if (workload->send == NULL && (options->batch_size != 0 || options->in_flight != 0))
-        return refuse("%s has no batches. --batch and --in-flight are for keys and features.",
-                      workload->name);
+        return refuse(
+            "%s has no batches. --batch and --in-flight are for keys, features and events.",
+            workload->name);
     bench->thread_count = options->thread_count != 0 ? (uint32_t)options->thread_count
                                                      : workload->default_thread_count;
     bench->batch_size =

@@ -8,7 +8,7 @@
 #include "bench/workloads/statement.h"
 
 /* A statement stays below 1 MiB, which the max_allowed_packet of any server admits. */
-enum { STATEMENT_BYTES = 256 * 1024, ROW_BYTES_MAX = 2048 };
+enum { STATEMENT_BYTES = 256 * 1024, ROW_BYTES_MAX = 4096 };
 
 static void server_insert(struct client *client, struct slice statement) {
     bool is_in_doubt = false;

@@ -3,6 +3,7 @@ workloads_sources = files(
     'client.c',
     'data_set_redis.c',
     'data_set_sql.c',
+    'events.c',
     'features.c',
     'hopsfs.c',
     'hopsfs_data.c',
@@ -29,6 +30,7 @@ workloads_sources = files(
     'tpch_data.c',
     'tpch_queries.c',
     'tpch_reference.c',
+    'vectors.c',
 )
 
 workloads_below = [tool_dep, client_dep, dependency('hiredis', include_type: 'system')]

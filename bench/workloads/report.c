@@ -84,6 +84,9 @@ static void print_cpu(const struct bench_report *report) {
                    us_for_each(cpu->processes[i].used_ns, run->total.count));
         printf(")\n");
     }
+    if (report->bench->plain_loop_ns > 0)
+        printf("  Plain loop   %.1f us per operation\n",
+               us_for_each(report->bench->plain_loop_ns, 1));
     printf("  Client CPU   %.1f us per operation\n",
            us_for_each(run->client_cpu_ns, run->total.count));
 }
@@ -192,6 +195,8 @@ static void add_cpu(struct json_builder *parent, const struct bench_report *repo
     const struct server_cpu *cpu = report->cpu;
     const uint64_t count = report->run->total.count;
     report_add_real(parent, "client_cpu_us", us_for_each(report->run->client_cpu_ns, count));
+    if (report->bench->plain_loop_ns > 0)
+        report_add_real(parent, "plain_loop_us", us_for_each(report->bench->plain_loop_ns, 1));
     if (cpu->count == 0) return;
     report_add_real(parent, "server_cpu_us", us_for_each(servers_used_ns(cpu), count));
     struct json_builder processes = json_build_array(parent->arena);

@@ -7,7 +7,8 @@ import pytest
 from commands import attempt, fails, sql, succeeds
 from live import ROOT, TOOL, Cluster, free_port
 
-SCALES = {"sysbench": 0.01, "tpcc": 0.004, "tpch": 0.001, "keys": 0.01, "features": 0.01, "hopsfs": 0.01, "mixed": 0.002}
+SCALES = {"sysbench": 0.01, "tpcc": 0.004, "tpch": 0.001, "keys": 0.01, "features": 0.01, "hopsfs": 0.01, "mixed": 0.002,
+          "events": 0.003, "vectors": 0.001}
 REDIS_PORT = free_port()
 
 
@@ -54,7 +55,7 @@ RUNS = [*(("sysbench", mix, "prepared") for mix in SYSBENCH_MIXES.split()), ("sy
         ("hopsfs", "spotify", "prepared"), ("hopsfs", "write_heavy", "text"),
         ("keys", "mixed", "text"), ("keys", "mixed", "library"),
         *(("features", mix, api) for mix in ("mixed", "composite") for api in ("text", "library")),
-        ("features", "latest", "text"), ("features", "window", "text")]
+        ("features", "latest", "text"), ("features", "window", "text"), ("events", "windows", "text"), ("vectors", "nearest", "text")]
 
 
 @pytest.mark.parametrize("name, mix, api", RUNS)
@@ -66,6 +67,7 @@ def test_a_run_passes_its_checks(cluster, load, name, mix, api):
     assert run["operations"] == latency["count"] == 66
     assert 0 < latency["min"] <= latency["p50"] <= latency["p99"] <= latency["max"] <= 1000 * run["seconds"] + 0.1
     assert {process["name"] for process in run["processes"]} == set(cluster.nodes()) and run["server_cpu_us"] > 0
+    assert (run.get("plain_loop_us", 0) > 0) == (name == "vectors")
 
 
 @pytest.mark.parametrize("name, api", [("keys", "redis"), ("features", "redis"), ("features", "redis-hash")])
@@ -88,6 +90,9 @@ DAMAGES = [
     ("keys", *["UPDATE pairs SET value = REVERSE(value) WHERE id = 777"] * 2, "key 777 of pairs has a wrong value"),
     ("features", *["UPDATE tenant_group4 SET f2 = -f2 WHERE id = 42"] * 2, "key 42 of tenant_group4 has a wrong f2"),
     ("features", *(f"UPDATE history SET amount = amount {sign} 1 WHERE id = 5" for sign in "+-"), "the history has"),
+    ("events", *(f"UPDATE events SET cents = cents {sign} 1 WHERE card = 14 ORDER BY at DESC LIMIT 1" for sign in "+-"), "card 14 has .* 1 HOUR"),
+    ("events", *["UPDATE events SET card = -card WHERE card IN (7, -7)"] * 2, "15 cards have returned 14 rows"),
+    ("vectors", "UPDATE items SET id = id + 1000 WHERE id < 20", "UPDATE items SET id = id % 1000", r"vector 10\d\d has the wrong distance"),
     ("hopsfs", "INSERT INTO hdfs_inodes VALUES (9999, 9999, 'i5', 5, 0, 0, 0, 1, 420, 0)",
      "DELETE FROM hdfs_inodes WHERE parent_id = 9999", r"has one name(.*\n)+.*but the root is in a directory"),
     ("hopsfs", *(f"UPDATE hdfs_inodes SET children_num = children_num {sign} 1 WHERE id = 3" for sign in "+-"), "as it counts"),
@@ -116,6 +121,17 @@ def test_a_run_finds_a_missing_row_and_a_lost_write(cluster, api):
     assert "was acknowledged" in failed_checks(cluster, "keys", *options, "--run-only", "--mix", "write", "--operations", 4)
     sql(cluster.port, "DELETE FROM pairs WHERE id < 500", f"lossy_{api}")
     assert re.search("every operation .* is missing", failed_checks(cluster, "keys", *options, "--run-only", "--operations", 4))
+
+
+@pytest.mark.parametrize("name, options, damage, finding", [
+    ("events", ("--batch", 4, "--in-flight", 3), "UPDATE events SET cents = cents + 1 WHERE at < '2023-11-09' AND cents < 25000", "as SUM.* 7 DAY"),
+    ("vectors", (), "DELETE FROM items WHERE id % 2", r"neighbour \d+ is at the distance(.*\n)+.*the right number of vectors"),
+], ids=["events", "vectors"])
+def test_a_run_finds_a_wrong_answer(cluster, name, options, damage, finding):
+    options = (*options, "--database", f"wrong_{name}", "--operations", 12)
+    report_of(cluster, name, *options, "--keep", "--scale", SCALES[name])
+    sql(cluster.port, damage, f"wrong_{name}")
+    assert re.search(f"every operation .*{finding}", failed_checks(cluster, name, *options, "--run-only"))
 
 
 def test_a_ledger_finds_an_acknowledged_change_that_is_lost(cluster):
