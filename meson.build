@@ -117,5 +117,7 @@ install_data('etc/tessera.cnf', 'etc/sample.sql', install_dir: doc_dir / 'etc')
 # Prometheus reads the rules from there, so they must exist even where documents are not installed.
 install_subdir('etc/monitoring', install_dir: get_option('datadir') / 'tessera')
 install_subdir('docs', install_dir: doc_dir)
+install_subdir('examples', install_dir: doc_dir, exclude_files: 'payments/run', # It needs ./quickstart.
+    exclude_directories: 'payments/__pycache__')
 install_data('etc/tessera.bash', install_dir: get_option('datadir') / 'bash-completion' / 'completions',
     rename: 'tessera')

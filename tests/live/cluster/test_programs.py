@@ -117,7 +117,7 @@ def test_an_installed_tessera_starts_the_installed_daemons(tmp_path_factory):
     succeeds("meson", "install", "-C", BUILD, "--no-rebuild", env={**os.environ, "DESTDIR": str(root)})
     tool = next(root.glob("**/bin/tessera"))
     assert sorted(os.listdir(tool.parent)) == INSTALLED
-    for name in ("docs/start.md", "etc/tessera.cnf"):
+    for name in ("docs/start.md", "etc/tessera.cnf", "examples/payments/demo.py"):
         assert (tool.parent.parent / "share/doc/tessera" / name).is_file()
     succeeds(tool, "up", "--background", "--port", "0", "--memory", "512M", "--storage", "2", "--sql", "1", "--data", data)
     try:

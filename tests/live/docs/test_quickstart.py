@@ -1,8 +1,12 @@
-"""Runs the real ./quickstart on the built tree, and then the README's first session."""
+"""Runs the real ./quickstart on the built tree, the README's first session, and the example application."""
+import importlib
 import os
+import re
 import shutil
+import socket
 import subprocess
 
+import pymysql
 import pytest
 
 from live import BUILD, ROOT, free_port, output_of
@@ -12,6 +16,7 @@ from live import BUILD, ROOT, free_port, output_of
 def run(tmp_path):
     """Runs a command in a second root of the tree, so that a developer's own cluster stays untouched."""
     shutil.copy(f"{ROOT}/quickstart", tmp_path)
+    shutil.copytree(f"{ROOT}/examples", tmp_path / "examples")
     for name in ("README.md", "etc", "tests"):
         (tmp_path / name).symlink_to(f"{ROOT}/{name}")
     (tmp_path / "build").symlink_to(BUILD)
@@ -29,6 +34,30 @@ def test_the_first_session_works_and_a_second_start_keeps_its_changes(run):
     run("./quickstart", "stop")
     client = next(line.split()[1:] for line in run("./quickstart").splitlines() if line.startswith("  mysql "))
     assert run(*client, "-Ne", "SELECT stock FROM sample.products WHERE code = 'GLOB'").split()[-1] == "13"
+
+
+def test_the_payments_example_survives_its_kill_and_its_audit_finds_each_loss(run, monkeypatch):
+    port = free_port()
+    run("./quickstart", "--port", str(port), "--timeout-scale", "10")
+    output = run("examples/payments/run", "--payments", "60")
+    assert re.search(r"store\d is killed +60 +\d+( +[\d.]+){3}\n", output) and "all 180 payments are booked" in output, output
+    assert re.search(r"Declined [6-9] of 9 payments with stolen cards, and [0-3] of 171", output), output
+
+    monkeypatch.syspath_prepend(f"{ROOT}/examples/payments")
+    demo = importlib.import_module("demo")
+    with pymysql.connect(host="127.0.0.1", port=port, user="root", database="example_payments") as connection, connection.cursor() as cursor:
+        assert cursor.execute("SELECT 1 FROM tessera.shards WHERE term > 1")
+        demo.load(cursor)
+        payments = [demo.invent(demo.SETTLED_PAYMENTS + i)._replace(card=7) for i in range(demo.KEPT_EVENTS + 2)]
+        answers = [demo.Answer(payment, *demo.authorize(connection, payment), 0) for payment in payments]
+        # A client that has lost its connection repeats a payment which has committed.
+        connection._sock.shutdown(socket.SHUT_RDWR)
+        assert demo.authorize(connection, payments[1])[0] == answers[1].is_approved
+        assert demo.audit(cursor, answers) == []
+        for loss in (f"DELETE FROM payments WHERE id = {payments[3].id}", "DELETE FROM events LIMIT 1", "UPDATE cards SET spent_cents = 0"):
+            cursor.execute(loss)
+            assert len(demo.audit(cursor, answers)) == 1, loss
+            connection.rollback()
 
 
 def test_a_new_cluster_names_that_of_a_moved_tree(run, tmp_path):
