@@ -50,7 +50,8 @@ struct collected {
     struct group *recent[VALUE_FINGERPRINTS];
     struct kept_row **rows;
     uint64_t row_count, row_capacity;
-    uint64_t next; /* the index of the row that program_next returns next */
+    size_t row_bytes; /* the memory of the rows, until they reach the limit */
+    uint64_t next;    /* the index of the row that program_next returns next */
     bool is_heap;
     /* The first sort column of the heap's top, or NULL. Its bytes, if it has any, are not kept. */
     struct value cutoff;
@@ -553,6 +554,7 @@ static void keep_row(struct program_run *run, struct slice row, uint64_t limit) 
         struct kept_row *kept = arena_new(run->arena, struct kept_row);
         kept_fill(kept, key, row, run);
         c->rows[c->row_count++] = kept;
+        c->row_bytes += sizeof *kept + kept->capacity;
         return;
     }
     if (!c->is_heap) {
@@ -624,6 +626,12 @@ enum status program_collect(struct program_run *run, struct slice row) {
     work_budget_add(&run->work_budget, work_of_copy(output.size));
     keep_row(run, output, run->limit);
     return STATUS_OK;
+}
+
+bool program_top_n_outgrows(const struct program_run *run, size_t bytes_min, size_t bytes_max) {
+    const struct collected *c = run->collected;
+    if (c == NULL || c->row_count == 0 || c->row_count >= run->limit) return false;
+    return c->row_bytes >= bytes_min && c->row_bytes / c->row_count > bytes_max / run->limit;
 }
 
 void program_count(struct program_run *run, uint64_t row_count) {

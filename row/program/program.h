@@ -322,6 +322,9 @@ void program_count(struct program_run *run, uint64_t row_count);
 /* Works like program_collect for a run with groups that gets only this one row. No group key is
  * built, so the grouping values may have any length. */
 MUST_USE enum status program_collect_alone(struct program_run *run, struct slice row);
+/* Returns whether the run is a top-n that holds at least `bytes_min`, and that would need more than
+ * `bytes_max` to reach its limit with rows of the same size. */
+bool program_top_n_outgrows(const struct program_run *run, size_t bytes_min, size_t bytes_max);
 /* program_finish ends the collection. program_next then returns one result row per call, and END
  * after the last. A program with aggregates but no group keys gives one row even without input.
  * Groups are neither sorted nor limited, because the SQL daemon must first merge them with those

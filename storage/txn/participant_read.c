@@ -37,6 +37,9 @@
 #include "wire/pack.h"
 
 #define COLLECTED_BYTES_MAX ((size_t)2 * MIB)
+/* A top-n whose limit is too large for that memory can never drop a row. It returns smaller parts,
+ * because the sort of a part cannot yield to short requests. */
+#define LARGE_TOP_N_BYTES_MAX ((size_t)256 * KIB)
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
@@ -289,7 +292,11 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
     const struct read_answer *answer = scan->context;
     if (answer->is_collected) {
         const size_t bytes = scan->program_arena->used_bytes + answer->rows.size + row_size;
-        if ((scan->accepted > 0 || answer->has_stubs) && bytes > answer->arena_bytes_max)
+        if ((scan->accepted > 0 || answer->has_stubs) &&
+            (bytes > answer->arena_bytes_max ||
+             (bytes > LARGE_TOP_N_BYTES_MAX &&
+              program_top_n_outgrows(scan->program_run, LARGE_TOP_N_BYTES_MAX,
+                                     COLLECTED_BYTES_MAX))))
             return true;
         if (!answer->is_ordered) return false;
         row_size = 0; /* The row only adds to a group. */

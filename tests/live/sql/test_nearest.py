@@ -99,3 +99,9 @@ def test_long_vectors_stay_in_the_shards(connection, dimension):
     query = f"SELECT id FROM t{dimension} ORDER BY DISTANCE(v, REPEAT(TO_VECTOR('[1]'), {dimension}), 'DOT') LIMIT 50"
     assert [row[0] for row in run(connection, query)] == list(range(60, 10, -1))
     assert measured(connection, query, "bytes") < 4 * dimension
+
+
+def test_a_limit_beyond_the_memory_of_a_request_is_sorted_in_small_parts(connection):
+    query = f"SELECT id, v FROM t ORDER BY {CALL} LIMIT 5000, 1"
+    assert run(connection, query)[0][0] == 5001
+    assert measured(connection, query, "bytes") / measured(connection, query, "requests") < 300_000
