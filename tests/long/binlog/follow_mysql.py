@@ -141,7 +141,7 @@ class Pair:
         self.compare("errors")
 
     def copies_a_table_again(self):
-        """Follows the steps in docs/operating/replication.md."""
+        """Follows the steps in docs/operating/replication-errors.md."""
         self.make("again", "CREATE TABLE t (n INT)\nCREATE TABLE other (n INT)\n"
                   "INSERT INTO t WITH RECURSIVE r AS (SELECT 1 n UNION ALL SELECT n + 1 FROM r WHERE n < 900) TABLE r\n"
                   "ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY\nDELETE FROM t WHERE id = 1\nINSERT INTO other VALUES (1)")
