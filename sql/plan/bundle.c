@@ -87,6 +87,7 @@ static struct access_path *path_with_constants(const struct bundler *bundler,
         copy->parts[i] = path->parts[i];
         if (!access_part_has_bound(&path->parts[i], is_variable)) continue;
         copy->parts[i].intervals = constant_of(bundler, path, i);
+        copy->parts[i].next = NULL; /* Further bounds can only drop the key, and may be unknown. */
         if (copy->parts[i].intervals != NULL) continue;
         copy->part_count = i;
         copy->kind = ACCESS_RANGE;

@@ -63,6 +63,9 @@ ONE_KEY = {
                   "(SELECT shop FROM events WHERE card = c.id ORDER BY at DESC LIMIT 1) FROM cards c WHERE id = 7",
     "above_average": "SELECT COUNT(*) FROM events WHERE card = 7 AND risk > (SELECT AVG(risk) FROM events WHERE card = 7)",
     "last_event": "SELECT cents FROM events WHERE card = 7 AND at = (SELECT MAX(at) FROM disputes WHERE card = 7)",
+    "key_and_subquery": "SELECT cents FROM events WHERE card = 7 AND card = (SELECT MAX(card) FROM disputes WHERE card = 7)",
+    "point_and_subquery": "SELECT cents FROM events WHERE card = 7 AND at = NOW() - INTERVAL 17 MINUTE "
+                          "AND at > (SELECT opened FROM cards WHERE id = 7)",
     "exists": "SELECT name FROM cards c WHERE id = 7 AND EXISTS (SELECT * FROM events WHERE card = c.id AND cents > most)",
     "not_exists": "SELECT cents FROM events e WHERE card = 7 AND NOT EXISTS (SELECT * FROM disputes d WHERE d.card = e.card AND d.at = e.at)",
     "in": "SELECT SUM(cents) FROM events WHERE card = 7 AND at IN (SELECT at FROM disputes WHERE card = 7)",
