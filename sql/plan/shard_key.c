@@ -5,7 +5,10 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/shard_join_private.h"
 
-#define SMALL_KEY_ROWS_MAX (3 * COST_REQUEST)
+#define SMALL_KEY_ROWS_MAX  (3 * COST_REQUEST)
+#define SMALL_KEY_BYTES_MAX (64.0 * KIB) /* The size of a usual reply. */
+/* Few longer rows fit into the sample of a table, so their number for each key is only a guess. */
+#define SMALL_ROW_BYTES_MAX (1.0 * KIB)
 /* A sample without a repeated value suggests at least this many, by the birthday paradox. */
 #define UNREPEATED_VALUES_MIN (SAMPLE_ROWS_ALL * SAMPLE_ROWS_ALL / 2.0)
 
@@ -45,12 +48,24 @@ double plan_rows_per_shard_key(struct planner *planner, const struct table *tabl
     return rows_per_key(table, plan_statistics(planner, table), (double)UINT64_MAX);
 }
 
+/* Estimates the size of the columns that the query needs of one row. */
+static double needed_row_bytes(const struct bound_table *table,
+                               const struct table_statistics *statistics) {
+    if (statistics == NULL || statistics->rows == 0) return 0;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (table->columns[i] != NULL) bytes += column_type_bytes_max(&table->columns[i]->type);
+    return (double)MIN(bytes, statistics->bytes / statistics->rows);
+}
+
 bool plan_reads_small_key(struct planner *planner, const struct plan_scan *scan) {
     const struct table *table = scan->bound->base;
     if (!rule_is_on(planner, RULE_BUNDLED_READS) || plan_may_lock(planner, scan->bound) ||
         plan_scan_keys(scan, planner->sets) != KEYS_ONE || !table_shares_shard_keys(table))
         return false;
-    return scan->path->rows <= STEP_ROWS_MAX &&
-           rows_per_key(table, plan_statistics(planner, table), UNREPEATED_VALUES_MIN) <=
-               SMALL_KEY_ROWS_MAX;
+    const struct table_statistics *statistics = plan_statistics(planner, table);
+    const double rows = rows_per_key(table, statistics, UNREPEATED_VALUES_MIN);
+    const double row_bytes = needed_row_bytes(scan->bound, statistics);
+    return scan->path->rows <= STEP_ROWS_MAX && rows <= SMALL_KEY_ROWS_MAX &&
+           row_bytes <= SMALL_ROW_BYTES_MAX && rows * row_bytes <= SMALL_KEY_BYTES_MAX;
 }

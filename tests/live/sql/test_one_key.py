@@ -157,6 +157,19 @@ def test_a_frequent_key_keeps_the_number_of_requests(connection):
     assert requests_of(connection, f"SELECT card, MAX(id) FROM skewed WHERE card IN {KEYS[:60]} GROUP BY card") == SHARDS
 
 
+@pytest.mark.parametrize("size", (4000, 200_000))
+def test_long_values_of_rejected_rows_stay_in_the_shard(connection, size):
+    table = f"documents_{size}"
+    run(connection, f"CREATE TABLE {table} (card INT, id INT, version INT, body MEDIUMBLOB, PRIMARY KEY (card, id)) STORAGE MEMORY SHARD_KEY = (card)")
+    run(connection, f"INSERT INTO {table} SELECT 7, i, i, REPEAT('x', {size}) FROM n WHERE i <= 40")
+    run(connection, f"ANALYZE TABLE {table}")
+    newest = f"FROM {table} WHERE card = 7 AND version = (SELECT MAX(version) FROM {table} WHERE card = 7)"
+    joined = f"FROM cards c JOIN {table} d ON d.card = c.id AND d.id = c.most - 400 WHERE c.id = 7"
+    for rest in (newest, joined):
+        assert measure(connection, f"SELECT body {rest}", "bytes") < 2 * size
+        assert requests_of(connection, f"SELECT version {rest}") == 1
+
+
 def test_a_scan_that_never_runs_raises_nothing(connection):
     for condition in (f"cents * {2**62} > 0", "risk > @card / 0"):
         assert run(connection, f"SELECT (SELECT COUNT(*) FROM events WHERE card = c.id AND {condition}) FROM cards c WHERE id = 7 AND most < 0") == ()
