@@ -56,6 +56,7 @@ void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms);
  */
 bool txn_is_over(const struct txn *txn);
 bool txn_has_written(const struct txn *txn);
+bool txn_has_snapshot(const struct txn *txn);
 /* Returns false only if the transaction has passed no row of the table to txn_write. */
 bool txn_may_have_written(const struct txn *txn, uint64_t table_id);
 /* Returns whether the transaction has sent a locking read or a write. XA START does not count. */

@@ -246,3 +246,5 @@ void snapshot_on_deadline(struct cluster *cluster) {
     if (snapshots->report_at_us <= cluster->now_us) snapshot_report(cluster);
     if (snapshots->rpc.state != RPC_SENT) snapshot_send(cluster);
 }
+
+bool txn_has_snapshot(const struct txn *txn) { return txn->snapshot != 0; }

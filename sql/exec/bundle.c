@@ -2,6 +2,8 @@
  *
  *   (EXEC-BUNDLE-1) A scan may never run, so reading ahead for it must raise no error or warning.
  *       If its keys or parameters do, it stays out of the bundle and reports them when it runs.
+ *   (EXEC-BUNDLE-2) After a bundle without a snapshot, a scan that takes one fails the statement.
+ *       Only a wrong prediction of the planner causes that, and it must not become a torn read.
  */
 #include "sql/plan/bundle.h"
 #include "sql/exec/execution.h"
@@ -10,6 +12,7 @@ struct exec_bundle {
     const struct plan_bundled_scan *members[BUNDLE_READS_MAX];
     struct scan_spec *specs;
     uint32_t count;
+    bool is_newest; /* The shard has answered without a snapshot. */
 };
 
 /* A Bloom filter is valid for only one run of its join, but a reply serves all runs. */
@@ -70,8 +73,11 @@ static enum status bundle_read(struct execution *execution) {
     bundle->specs = arena_array(execution->arena, struct scan_spec, plan->count);
     for (uint32_t i = 0; i < plan->count; i++) is_whole &= bundle_add(execution, &plan->scans[i]);
     if (bundle->count == 0) return STATUS_OK;
-    return scan_read_bundle(txn, bundle->specs, bundle->count,
-                            is_whole ? SCAN_WHOLE_STATEMENT : SCAN_PART, execution->arena);
+    const enum status status =
+        scan_read_bundle(txn, bundle->specs, bundle->count,
+                         is_whole ? SCAN_WHOLE_STATEMENT : SCAN_PART, execution->arena);
+    bundle->is_newest = is_whole && bundle->specs[0].bundled != NULL && !txn_has_snapshot(txn);
+    return status;
 }
 
 /* The operator may have a copy of the planned scan, so the addresses of its parts are compared. */
@@ -92,4 +98,13 @@ enum status exec_bundle_serve(struct execution *execution, const struct plan_sca
         if (is_member(bundle->members[i], scan, spec_io))
             spec_io->bundled = bundle->specs[i].bundled;
     return status;
+}
+
+enum status exec_bundle_check(struct execution *execution) {
+    if (!execution->bundle->is_newest || !txn_has_snapshot(execution->context->txn))
+        return STATUS_OK;
+    return diagnostics_error_text(
+        execution->eval->diagnostics, ER_UNKNOWN_ERROR,
+        "The plan would read its tables at different moments. Set tessera_switch to "
+        "'bundled_reads=off', and report the query as a bug");
 }

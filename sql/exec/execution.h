@@ -226,6 +226,8 @@ MUST_USE enum status exec_joins_encode(const struct plan_shard_join *plan,
  * caller reports a failure. */
 MUST_USE enum status exec_bundle_serve(struct execution *execution, const struct plan_scan *scan,
                                        struct scan_spec *spec_io);
+/* Fails if the scan that was just opened does not read at the moment of execution->bundle. */
+MUST_USE enum status exec_bundle_check(struct execution *execution);
 /* The first describes a run of a scan, and the second also opens it. */
 MUST_USE enum status exec_scan_spec(struct execution *execution, const struct plan_scan *plan,
                                     const struct scan_run *run, struct scan_spec *spec_out);

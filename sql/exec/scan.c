@@ -200,7 +200,12 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     if (execution->bundle_plan != NULL) status = exec_bundle_serve(execution, plan, &spec);
     if (status == STATUS_OK)
         status = scan_open(execution->context->txn, &spec, run->arena, scan_out);
-    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    if (execution->bundle == NULL || (status = exec_bundle_check(execution)) == STATUS_OK)
+        return status;
+    scan_close(*scan_out);
+    *scan_out = NULL;
+    return status;
 }
 
 /* Takes the scan's rows from a prefetched batch, if exec/gather.c has one. Returns false if the
