@@ -19,6 +19,8 @@
  *       A short series, or one that the server refuses at once, becomes plain with all its steps.
  *       After a later failure they are gone, so the file is read again without bulk loads. That
  *       finds the line of an error. A pipe cannot be read again, so it gets no bulk load.
+ *   (IMPORT-LOAD-6) The steps for a table with MAX_ROWS_PER_PK run one at a time. Neighbours mostly
+ *       share a key and its lock (DML-RING-2), so nearly each one would stall as in IMPORT-LOAD-3.
  */
 #include "tool/import/load.h"
 
@@ -55,6 +57,8 @@ struct load_queue {
     bool is_filling, is_read;
     struct buffer series_head; /* It is empty between two series. */
     struct load_mark series_from;
+    bool series_has_rings; /* IMPORT-LOAD-6 */
+    uint64_t series_step_count;
     /* Only the main thread uses these three. */
     struct progress_link progress;
     struct job ticker;
@@ -320,10 +324,13 @@ static bool series_continue(struct file_load *load, struct slice head) {
         if (!series_end(load)) return false;
         buffer_replace(&queue->series_head, head);
         queue->series_from = load->read;
+        queue->series_step_count = 1;
+        queue->series_has_rings = false;
         if (!load->options.avoids_bulk) series_move(queue, SERIES_PLAIN, SERIES_HELD);
         return true;
     }
     if (!queue_make_room(queue)) return false;
+    if (++queue->series_step_count == 2) queue->series_has_rings = load_table_has_rings(load);
     if (!series_is(queue, SERIES_HELD) || queue->added_count - queue->series_first < BULK_STEPS_MIN)
         return true;
     if (!queue_flush(queue, BULK_STEPS_MIN)) return false; /* IMPORT-LOAD-1 */
@@ -341,7 +348,7 @@ static struct load_step *step_start(struct file_load *load, enum step_kind kind,
     step->kind = kind;
     step->from = load->read;
     step->line = load->line;
-    step->is_serial = load->is_serial;
+    step->is_serial = load->is_serial || load->queue->series_has_rings;
     step->head_size = text.size;
     step->row_count = 0;
     step->session.version = load->session.version;

@@ -121,6 +121,8 @@ void load_link_reset(struct load_link *link);
 MUST_USE enum status load_step_begin(struct load_link *link);
 /* Runs and commits link->step, and repeats that after failures that may pass. */
 MUST_USE enum status load_step_run(struct load_link *link);
+/* Returns whether the definition of load->table is known to mention MAX_ROWS_PER_PK. */
+bool load_table_has_rings(struct file_load *load);
 
 /* ---- load_bulk.c ---- */
 

@@ -268,27 +268,46 @@ static enum status alter_lock(struct load_link *link) {
     return link_refuse(link, "an earlier attempt of this statement is still running");
 }
 
-/* Leaves *hash_out as it is if the table does not exist. */
-static enum status alter_hash_table(struct load_link *link, uint64_t *hash_out) {
+static enum status definition_read(struct job *job, struct slice table, char **text_out) {
     enum { NAME, TEXT, FIELD_COUNT };
-    static const char counter[] = " AUTO_INCREMENT="; /* A failover may raise it. */
-    struct arena *arena = &link->job.arena;
-    struct sql_link *sql = &link->job.link;
     struct slice fields[FIELD_COUNT];
     const char *query =
-        arena_printf(arena, "SHOW CREATE TABLE %s", arena_text(arena, link->load->altered));
-    enum status status = sql_link_query(sql, slice_of_text(query));
-    if (status == STATUS_ABORTED && sql->error_number == ER_NO_SUCH_TABLE) return STATUS_OK;
-    if (status == STATUS_OK) status = sql_link_next(sql, fields, FIELD_COUNT);
+        arena_printf(&job->arena, "SHOW CREATE TABLE %s", arena_text(&job->arena, table));
+    enum status status = sql_link_query(&job->link, slice_of_text(query));
+    if (status == STATUS_OK) status = sql_link_next(&job->link, fields, FIELD_COUNT);
     if (status != STATUS_OK) return status;
-    char *text = arena_text(arena, fields[TEXT]);
+    *text_out = arena_text(&job->arena, fields[TEXT]);
+    return sql_link_finish(&job->link);
+}
+
+bool load_table_has_rings(struct file_load *load) {
+    struct job *job = &load->link.job;
+    const struct arena_mark mark = arena_mark(&job->arena);
+    char *text = NULL;
+    enum status status = job_connect(job);
+    if (status == STATUS_OK) status = load_link_adopt(&load->link, &load->session);
+    if (status == STATUS_OK) status = definition_read(job, load->table, &text);
+    if (status != STATUS_OK) load_link_reset(&load->link);
+    const bool has_rings = text != NULL && text_mentions(slice_of_text(text), "MAX_ROWS_PER_PK");
+    arena_release(&job->arena, &mark);
+    return has_rings;
+}
+
+/* Leaves *hash_out as it is if the table does not exist. */
+static enum status alter_hash_table(struct load_link *link, uint64_t *hash_out) {
+    static const char counter[] = " AUTO_INCREMENT="; /* A failover may raise it. */
+    char *text;
+    const enum status status = definition_read(&link->job, link->load->altered, &text);
+    if (status == STATUS_ABORTED && link->job.link.error_number == ER_NO_SUCH_TABLE)
+        return STATUS_OK;
+    if (status != STATUS_OK) return status;
     for (char *at = text; (at = strstr(at, counter)) != NULL;) {
         const char *rest = at + strlen(counter);
         rest += strspn(rest, "0123456789");
         memmove(at, rest, strlen(rest) + 1);
     }
     *hash_out = hash_bytes(slice_of_text(text));
-    return sql_link_finish(sql);
+    return STATUS_OK;
 }
 
 static enum status intent_record(struct load_link *link, bool *is_repeated_out,

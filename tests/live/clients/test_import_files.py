@@ -66,6 +66,14 @@ def test_a_dump_brings_back_rows_and_stored_programs(cluster, sql):
     assert sql("SHOW DATABASES LIKE 'tessera_import%'") == []
 
 
+def test_the_steps_for_a_ring_do_not_overtake_each_other():
+    """Such a step would block the earlier one until it is rolled back, which leaves a gap in the ids."""
+    with Cluster(*EMBEDDED) as server:
+        server.mysql("CREATE DATABASE d; CREATE TABLE d.t (ring_idx INT PRIMARY KEY, i INT, id SERIAL) COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=1'")
+        load(server, numbers(1, 16002), "--table", "t", "--columns", "i", "--threads", "8")
+        assert server.mysql("SELECT * FROM d.t", "-N").split() == ["16001"] * 3
+
+
 def test_a_dump_that_bypasses_the_binlog_gets_a_warning(cluster, sql):
     dump = "SET @@SESSION.SQL_LOG_BIN = 0; SET NAMES latin1; CREATE TABLE t (i INT);\n"
     assert "warning" not in load(cluster, dump)
