@@ -421,6 +421,7 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     struct txn *txn = batch->execution->context->txn;
     spec->table = batch->table;
     spec->writes = batch->writes + at;
+    const struct arena_mark mark = arena_mark(batch->arena);
     enum status status = batch_write(batch, spec, batch->arena);
     if (status == STATUS_OK) {
         batch->written += spec->count;
@@ -437,8 +438,10 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     /* In a table with rings, the earlier writes may evict the row that has the key (DML-RING-5). */
     const bool may_go_on =
         batch->on_duplicate != DUPLICATE_ERROR || table_has_rings(batch->table->definition);
-    if (*clean_out > 0 && may_go_on) return STATUS_DUPLICATE;
-    status = batch_duplicate(batch, at + *clean_out);
+    status =
+        *clean_out > 0 && may_go_on ? STATUS_DUPLICATE : batch_duplicate(batch, at + *clean_out);
+    /* Frees the requests and the oldest rows that batch_write has kept for the error. */
+    if (batch->arena != batch->execution->arena) arena_release(batch->arena, &mark);
     return status == STATUS_OK ? STATUS_END : status;
 }
 

@@ -141,3 +141,15 @@ def test_insert_privilege_suffices_to_evict_long_rows(ann, ports):
         for size in (3000000, 1500000, 20000, 1):
             run(writer, f"INSERT INTO t (k, body) VALUES (1, REPEAT('a', 20000)), (1, REPEAT('b', {size}))")
             assert run(ann, f"SELECT body = REPEAT('b', {size}) FROM t") == ((1,),)
+
+
+def test_skipped_duplicates_keep_no_copy_of_the_oldest_row(ann, ports):
+    create(ann, 1, ", UNIQUE (v), body LONGBLOB")
+    run(ann, "INSERT INTO t VALUES (1, 0, 1, REPEAT('a', 900000))")
+    run(ann, "CREATE USER frugal")
+    run(ann, "GRANT INSERT ON t TO frugal")
+    run(ann, "SET GLOBAL tessera_account_max_memory_bytes = 32 << 20")
+    with connect(ports[0], database="d", user="frugal") as frugal:
+        error = error_of(frugal, "INSERT IGNORE INTO t (k, v) VALUES " + "(1, 1), " * 60 + "(1, 2)")
+    run(ann, "SET GLOBAL tessera_account_max_memory_bytes = DEFAULT")
+    assert (error, run(ann, RINGS)) == (None, ((1, 1, 2, 2),))
