@@ -29,7 +29,10 @@ static void fill_absent(struct ddl_alter *alter, struct column_definition *colum
     }
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_VALUE: column->absent_value = column->default_value; return;
-    case DEFAULT_NONE: column->absent_value = column_type_zero(&column->type); return;
+    case DEFAULT_NONE:
+        column->absent_value =
+            column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
+        return;
     /* A column with a default expression is added by copy. */
     case DEFAULT_EXPRESSION: UNREACHABLE();
     case DEFAULT_NOW: break;

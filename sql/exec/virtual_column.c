@@ -48,7 +48,9 @@ static enum status compute(struct eval_context *eval, const struct column_defini
         return convert(eval, column,
                        value_for_column(&value, &expr->type, &column->type, eval->arena), out);
     *out = column_type_is_nullable(&column->type) ? value : column_type_zero(&column->type);
-    return STATUS_OK;
+    if (value_is_null(out) || !column_type_is_vector(&column->type)) return STATUS_OK;
+    return diagnostics_error(eval->diagnostics, ER_BAD_NULL_ERROR,
+                             arena_text(eval->arena, column->name));
 }
 
 enum status exec_virtual_quietly(struct eval_context *eval, const struct column_definition *column,
