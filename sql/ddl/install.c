@@ -23,6 +23,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/user.h"
 #include "sql/expr/full_text.h"
+#include "sql/function/function.h"
 #include "sql/parse/lexer.h"
 
 enum status install_refuse(struct session *session) {
@@ -70,8 +71,26 @@ static bool is_new_collation(uint16_t id) {
     return collation != NULL && collation_format_level(collation) >= FORMAT_LEVEL_0_10;
 }
 
-/* Returns whether release 0.9 could not load the table, or would not find its rows. */
-static bool is_new_table(const struct table_definition *table) {
+static bool calls_vector_function(const struct ast_expr *expr) {
+    bool calls = expr->kind == AST_EXPR_CALL && function_is_of_vectors(ddl_call_builtin(expr));
+    for (uint32_t i = 0; i < expr->arg_count && !calls; i++)
+        calls = calls_vector_function(expr->args[i]);
+    return calls;
+}
+
+/* The parser refuses the other functions, casts and collations that release 0.9 lacks. */
+static bool is_new_expression(struct session *session, struct slice text) {
+    const struct parse_input input = {.text = text,
+                                      .waiter = session->waiter,
+                                      .format_level = FORMAT_LEVEL_0_10 - 1,
+                                      .was_accepted = true};
+    struct parse_result result;
+    return parse_expression(session->frame->arena, &input, &result) != STATUS_OK ||
+           calls_vector_function(result.expr);
+}
+
+/* Returns whether release 0.9 could not load the table, or could not find or write its rows. */
+static bool is_new_table(struct session *session, const struct table_definition *table) {
     bool is_new = is_new_collation(table->collation) || table_has_rings(table);
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
@@ -79,7 +98,11 @@ static bool is_new_table(const struct table_definition *table) {
         is_new |= is_new_collation(column->type.collation) || column_type_is_vector(&column->type);
         is_new |= ddl_is_word_list(column) && full_text_rules_of(column->default_text, &rules) &&
                   rules.is_revised;
+        if ((column->options & COLUMN_GENERATED) || column->default_kind == DEFAULT_EXPRESSION)
+            is_new |= is_new_expression(session, column->default_text);
     }
+    for (uint32_t i = 0; i < table->check_count; i++)
+        is_new |= is_new_expression(session, table->checks[i].text);
     for (const struct partitioning *level = table->partitioning; level != NULL; level = level->sub)
         is_new |= (level->flags & PARTITIONING_NULL_IS_LEAST) != 0;
     return is_new;
@@ -196,7 +219,7 @@ enum status install_table(struct session *session, struct slice bytes,
     table_rename(table, target, arena);
     if (table_check(table) != STATUS_OK || !table_is_sound(session, table))
         return install_refuse(session);
-    return is_new_table(table) ? require_upgrade(session) : STATUS_OK;
+    return is_new_table(session, table) ? require_upgrade(session) : STATUS_OK;
 }
 
 /* ---- views and stored programs ---- */

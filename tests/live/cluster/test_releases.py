@@ -128,9 +128,11 @@ def test_newer_definitions_are_restored_only_after_the_upgrade(tmp_path):
     newer = {"sorted": "CREATE TABLE t (a TEXT COLLATE utf8mb4_0900_as_cs)", "hashed": "CREATE TABLE t (a INT) PARTITION BY HASH (a)",
              "ring": "CREATE TABLE t (ring_idx INT PRIMARY KEY) COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=2'",
              "searched": "CREATE TABLE t (a TEXT, FULLTEXT (a))", "swedish": "ALTER DATABASE COLLATE utf8mb4_sv_0900_ai_ci",
-             "embedded": "CREATE TABLE t (v VECTOR(3))"}
+             "embedded": "CREATE TABLE t (v VECTOR(3))", "measured": "CREATE TABLE t (v BLOB, KEY ((1 + DISTANCE(v, v, 'DOT'))))",
+             "checked": "CREATE TABLE t (v BLOB, CHECK (VECTOR_DIM(v) = 3))", "preset": "CREATE TABLE t (v BLOB DEFAULT (TO_VECTOR('[1]')))",
+             "located": "CREATE TABLE t (spot POINT, cell TEXT AS (ST_GeoHash(spot, 5)))"}
     with Cluster() as source:
-        for name, text in {**newer, "plain": "CREATE TABLE t (a TEXT)"}.items():
+        for name, text in {**newer, "plain": "CREATE TABLE t (a TEXT, distance INT AS (LENGTH(a)), CHECK (distance > 0))"}.items():
             source.mysql(f"CREATE DATABASE {name}; USE {name}; {text}")
         source.tool("backup", str(tmp_path))
     with contextlib.ExitStack() as stack:
