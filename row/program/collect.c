@@ -23,6 +23,7 @@
 #include <math.h>
 
 #include "base/hash.h"
+#include "base/planted.h"
 #include "base/yielding_copy.h"
 
 #define SLOT_COUNT_FIRST 64
@@ -538,7 +539,8 @@ static bool is_beyond_cutoff(struct program_run *run, const struct value *cutoff
             : program_column_value(run, first->column, &place);
     const bool is_descending = (first->flags & INDEX_PART_DESCENDING) != 0;
     const struct value *low = is_descending ? own : cutoff, *high = is_descending ? cutoff : own;
-    if (own->kind == VALUE_DOUBLE && cutoff->kind == VALUE_DOUBLE) return low->d < high->d;
+    if (own->kind == VALUE_DOUBLE && cutoff->kind == VALUE_DOUBLE)
+        return low->d < high->d || (PLANTED(TOP_DROPS_TIES) && low->d == high->d);
     return value_orders_by_int(low, high) && low->i < high->i;
 }
 

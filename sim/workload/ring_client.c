@@ -54,6 +54,26 @@ static void check_run(struct sql_client_answer *answer) {
                           (long)answer->numbers[2], (long)answer->numbers[3], index);
 }
 
+/* RING-CLIENT-3. The vectors lie on one line, so many rows have the same whole distance. */
+static void search_run(struct sql_client_answer *answer) {
+    struct sql_client *client = answer->sql_client;
+    const uint32_t wanted = draw(client, 4), limit = 1 + draw(client, 4);
+    const char *order = draw(client, 4) == 0 ? "DESC, ring_idx DESC, k" : ", ring_idx DESC, k";
+    const char *sum = "SELECT CAST(SUM(CRC32(CONCAT_WS(' ', k, ring_idx, d))) AS SIGNED)";
+    const char *text = arena_printf(
+        &client->arena,
+        "SELECT (%s FROM (SELECT k, ring_idx, DISTANCE(spot, TO_VECTOR('[%u, 1]'), 'EUCLIDEAN') d "
+        "FROM events ORDER BY d %s LIMIT %u) found), "
+        "(%s FROM (SELECT k, ring_idx, ABS(n - %u) d, ROW_NUMBER() OVER (ORDER BY ABS(n - %u) %s) "
+        "place FROM events) ranked WHERE place <= %u)",
+        sum, wanted, order, limit, sum, wanted, wanted, order, limit);
+    if (sql_run(answer, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ") &&
+        sql_run_text(answer, slice_of_text(text)) && answer->numbers[0] != answer->numbers[1])
+        history_violation(sql_history(client), FOUND_LOST,
+                          "rings: the first %u rows by their distance from %u are wrong", limit,
+                          wanted);
+}
+
 static void transaction_run(struct sql_client_answer *answer) {
     static const char *const levels[] = {"READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ",
                                          "SERIALIZABLE"};
@@ -81,7 +101,9 @@ static bool tables_create(struct sql_client_answer *answer) {
            sql_run(answer, "SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1") &&
            sql_run(answer,
                    "CREATE TABLE IF NOT EXISTS events (k INT, ring_idx INT, code INT UNIQUE, "
-                   "n INT DEFAULT 0, body BLOB, PRIMARY KEY (k, ring_idx), KEY by_n (n)) "
+                   "n INT DEFAULT 0, body BLOB, "
+                   "spot VECTOR(2) AS (TO_VECTOR(CONCAT('[', n, ', 1]'))) STORED, "
+                   "PRIMARY KEY (k, ring_idx), KEY by_n (n)) "
                    "COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=%d'",
                    RING_SIZE);
 }
@@ -96,7 +118,9 @@ static void ring_turn(struct sql_client *client) {
         rebuild_run(&answer);
     else if (percent < 30)
         check_run(&answer);
-    else if (percent < 50)
+    else if (percent < 38)
+        search_run(&answer);
+    else if (percent < 56)
         transaction_run(&answer);
     else
         (void)write_run(&answer);
