@@ -39,6 +39,9 @@ SCHEMA = [
     " WHILE i < n DO UPDATE t SET b = i WHERE id = i; SET i = i + 1; END WHILE; END",
     "CREATE TABLE fired (id INT)",
     "CREATE TRIGGER fire AFTER INSERT ON fired FOR EACH ROW CALL p((SELECT MIN(id) FROM u))",
+    "CREATE TABLE ring (k INT, ring_idx INT, a INT UNIQUE, v VECTOR(2) DEFAULT (TO_VECTOR('[1, 2]')), PRIMARY KEY (k, ring_idx))"
+    " COMMENT 'NDB_TABLE=MAX_ROWS_PER_PK=3'",
+    "INSERT INTO ring (k, a) SELECT id % 40, id FROM t",  # Each key is full, so each later insert evicts.
 ]
 
 # Each entry has a statement to kill, and a statement that undoes it if the kill came too late.
@@ -58,6 +61,8 @@ KILLED = (
     ("UPDATE few SET b = 'w', a = a - 1", "UPDATE t SET a = id"),
     ("DELETE FROM few WHERE id > 100", "REPLACE INTO t SELECT * FROM u"),
     ("CALL p(60)", ""),
+    ("INSERT INTO ring (k) SELECT id % 40 FROM t", ""),
+    ("REPLACE INTO ring (k, a) SELECT id % 7, id % 30 FROM t WHERE id < 60", ""),
     ("SELECT * FROM t WHERE a BETWEEN 100 AND 200 FOR SHARE", ""),
     ("UPDATE t SET b = 'y'", ""),
     ("UPDATE t JOIN u ON u.id = t.id SET t.b = 'z', u.b = 'z'", ""),
@@ -142,6 +147,7 @@ class Kills:
         late = nothing_is_locked(self.other, statement) if self.error is not None else None
         self.make_good(undo)
         late = nothing_is_locked(self.other, undo or statement) or late
+        rings_are_bounded(self.other)
         if late is not None:
             raise Fault("row locks outlive their statement", late)
 
@@ -164,6 +170,8 @@ def nothing_is_locked(connection, after):
         "SELECT id FROM t FOR UPDATE NOWAIT",
         "SELECT id FROM u FOR UPDATE NOWAIT",
         "SELECT id FROM s FOR UPDATE NOWAIT",
+        "SELECT k FROM ring FOR UPDATE NOWAIT",
+        "INSERT INTO ring (k) VALUES (1), (2)",
         "UPDATE t SET b = 'n' WHERE id = 1",
         "LOCK TABLES t WRITE, u WRITE",
         "UNLOCK TABLES",
@@ -179,6 +187,12 @@ def nothing_is_locked(connection, after):
         if number is not None:
             raise Fault(f"lock left by {after}", f"{asked} is {number}", is_fatal=True)
     return late
+
+
+def rings_are_bounded(connection):
+    with connection.cursor() as cursor:
+        if cursor.execute("SELECT k, MIN(ring_idx) a, MAX(ring_idx) z FROM ring GROUP BY k HAVING a < 1 OR z - a >= 3"):
+            raise Fault("a key breaks MAX_ROWS_PER_PK", str(cursor.fetchall()), is_fatal=True)
 
 
 # ---- concurrent sessions ----
@@ -223,6 +237,12 @@ INSERT IGNORE INTO u VALUES (8000, 3, 'i'), (595, 8000, 'i')
 UPDATE IGNORE u SET a = a + 1 WHERE id < 5
 DELETE FROM t WHERE id > 4999
 DELETE FROM u WHERE a = 12 LIMIT 1
+INSERT INTO ring (k) VALUES (2), (1), (1), (1), (1)
+INSERT IGNORE INTO ring (k, a) SELECT id % 3, id % 11 FROM t WHERE id < 20
+INSERT INTO ring (k, a) VALUES (1, 1), (2, 2) ON DUPLICATE KEY UPDATE a = NULL
+REPLACE INTO ring (k, ring_idx, a) SELECT k, MAX(ring_idx) + 2, k FROM ring WHERE k < 3 GROUP BY k
+UPDATE ring SET k = 2 WHERE k = 1
+DELETE FROM ring WHERE k = 2 ORDER BY DISTANCE(v, TO_VECTOR('[0, 1]'), 'COSINE'), ring_idx DESC LIMIT 1
 BEGIN
 COMMIT
 ROLLBACK
@@ -267,6 +287,8 @@ ALTER TABLE s EXCHANGE PARTITION highsp1 WITH TABLE copied WITHOUT VALIDATION
 ALTER TABLE s EXCHANGE PARTITION lowsp1 WITH TABLE t
 ALTER TABLE s TRUNCATE PARTITION highsp0
 ALTER TABLE s REORGANIZE PARTITION high INTO (PARTITION high VALUES LESS THAN MAXVALUE)
+ALTER TABLE ring SHARD_KEY = (k, ring_idx), MODIFY v VECTOR
+ALTER TABLE ring SHARD_KEY = (k), ALGORITHM = COPY
 TRUNCATE u
 INSERT IGNORE INTO u SELECT id, id, b FROM t
 RENAME TABLE t TO x
@@ -326,6 +348,7 @@ class Beside:
         killer.close()
         with runner.watched.connect(database="f", read_timeout=HELD_SECONDS) as checker:
             nothing_is_locked(checker, "sessions that are gone")
+            rings_are_bounded(checker)
 
     def works(self, connection, statements, name, until, odd):
         rng = random.Random(f"{self.seed} beside {name}")

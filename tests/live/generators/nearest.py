@@ -94,7 +94,8 @@ class Nearest:
         # The rows share their vectors, so that there are ties.
         pool = [(literal(v), distance(v, wanted, metric)) for v in (None, wanted, *(draw_vector(rng, dimension) for _ in range(count // 3)))]
         statements, rows = [], {}
-        execute("DROP TABLE IF EXISTS t, q", "CREATE TABLE t (id INT PRIMARY KEY, a INT, v BLOB, KEY (a))", "CREATE TABLE q LIKE t",
+        kind = (f"VECTOR({dimension})", f"VECTOR({dimension})", "VECTOR", "BLOB")[number % 4]
+        execute("DROP TABLE IF EXISTS t, q", f"CREATE TABLE t (id INT PRIMARY KEY, a INT, v {kind}, KEY (a))", "CREATE TABLE q LIKE t",
                 f"SET @wanted = {literal(wanted)}", "INSERT INTO q VALUES (1, 0, @wanted), (3, 0, NULL)")
         write(range(1, count))
         statements += client.vary("t", "a")

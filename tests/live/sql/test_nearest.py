@@ -12,7 +12,7 @@ from replica import connect, value
 
 ROWS, SIZE = 12000, 4 * 384
 SCHEMA = f"""CREATE DATABASE d; USE d; SET cte_max_recursion_depth = {ROWS};
-CREATE TABLE t (owner INT, id INT, a INT, v BLOB, PRIMARY KEY (owner, id), KEY (a)) STORAGE MEMORY PARTITION BY KEY (owner);
+CREATE TABLE t (owner INT, id INT, a INT, v VECTOR(384), PRIMARY KEY (owner, id), KEY (a)) STORAGE MEMORY PARTITION BY KEY (owner);
 INSERT INTO t WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {ROWS})
     SELECT i % 20, i, i % 10, REPEAT(TO_VECTOR(CONCAT('[', i, ']')), 384) FROM s;
 CREATE TABLE owners (owner INT PRIMARY KEY, name CHAR(9)) STORAGE MEMORY SELECT DISTINCT owner, 'name' AS name FROM t;
@@ -95,7 +95,8 @@ def test_a_search_within_one_shard_key_is_one_request(connection):
 
 @pytest.mark.parametrize("dimension", (1536, 3072, 16383))
 def test_long_vectors_stay_in_the_shards(connection, dimension):
-    run(connection, f"CREATE TABLE t{dimension} (id INT PRIMARY KEY, v BLOB) SELECT id, REPEAT(LEFT(v, 4), {dimension}) AS v FROM t WHERE id <= 60")
+    run(connection, f"CREATE TABLE t{dimension} (id INT PRIMARY KEY, v VECTOR({dimension})) "
+                    f"SELECT id, REPEAT(LEFT(v, 4), {dimension}) AS v FROM t WHERE id <= 60")
     query = f"SELECT id FROM t{dimension} ORDER BY DISTANCE(v, REPEAT(TO_VECTOR('[1]'), {dimension}), 'DOT') LIMIT 50"
     assert [row[0] for row in run(connection, query)] == list(range(60, 10, -1))
     assert measured(connection, query, "bytes") < 4 * dimension
