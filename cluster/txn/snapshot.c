@@ -11,6 +11,7 @@
 
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
 #define REPORT_US 50000
