@@ -162,8 +162,8 @@ static void bundler_visit_scan(struct bundler *bundler, const struct plan_node *
         .scan = scan,
         .joins = reader->kind == PLAN_SHARD_JOIN ? reader->shard_join : NULL,
         .may_stop_early = reader->may_stop_early};
-    const bool is_added = keys == KEYS_ONE && !scan->is_whole_statement &&
-                          reader->gate.count == 0 && bundler_add(bundler, member);
+    const bool is_added =
+        keys == KEYS_ONE && !scan->is_whole_statement && bundler_add(bundler, member);
     /* A trial may be repeated with another limit, and a gathered scan in the other direction. */
     if (!is_added || is_large || scan->trial != NULL || (scan->is_gathered && scan->is_descending))
         bundler->bundle.is_whole_statement = false;

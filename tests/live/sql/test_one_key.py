@@ -71,6 +71,8 @@ ONE_KEY = {
     "in": "SELECT SUM(cents) FROM events WHERE card = 7 AND at IN (SELECT at FROM disputes WHERE card = 7)",
     "lateral": "SELECT name, cents FROM cards c, LATERAL (SELECT cents FROM events WHERE card = c.id ORDER BY at DESC LIMIT 3) d WHERE id = 7",
     "cte": f"WITH r AS ({NEWEST}) SELECT name, cents FROM r, cards WHERE id = 7 AND cents > (SELECT AVG(cents) FROM r)",
+    "cte_by_key": "WITH a AS (SELECT card, SUM(cents) s FROM events WHERE card = 7 GROUP BY card) "
+                  "SELECT name, s FROM cards LEFT JOIN a ON card = id WHERE id = 7",
     "union": " UNION ALL ".join(f"SELECT SUM(cents) FROM events WHERE card = 7 AND at > NOW() - INTERVAL {days} DAY" for days in range(1, 9)),
     "expiring": "SELECT name, at FROM cards c JOIN logins l ON l.card = c.id WHERE c.id = 7",
     "composite": "SELECT age, number FROM users LEFT JOIN clicks USING (tenant, id) WHERE tenant = 'T1' AND id = 7",
