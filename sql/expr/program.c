@@ -20,7 +20,8 @@
 
 /* The longest IN list that is pushed down. A longer one would enlarge every request, so the SQL
  * daemon hashes it (in_set.c). */
-#define LIST_PUSHED_MAX 256
+#define LIST_PUSHED_MAX    256
+#define MEMBERS_PUSHED_MAX 32 /* A shard tries the members of an ENUM one by one. */
 /* The longest string type that a pushed-down function may scan. It is limited because a shard
  * cannot yield within a row. */
 #define TEXT_BYTES_SHORT 65536
@@ -377,8 +378,37 @@ static bool is_cast_pushable(const struct expr *expr) {
     return is_text && expr->operation == CAST_QUIET;
 }
 
+/* Compiles the cast of an ENUM column to text as a choice among its names, which shards lack. */
+static enum status emit_member_name(const struct expr *cast, struct expr_program *program,
+                                    program_operand *operand_out) {
+    struct program_builder *builder = program->builder;
+    const struct column_type *type = &cast->args[0]->type;
+    program_operand member;
+    uint32_t jumps[MEMBERS_PUSHED_MAX + 1];
+    if (type->member_count > MEMBERS_PUSHED_MAX) return STATUS_UNSUPPORTED;
+    if (emit(cast->args[0], program, &member) != STATUS_OK) return STATUS_UNSUPPORTED;
+    *operand_out = program_new_register(builder);
+    for (struct value each = {.kind = VALUE_ENUM}; each.u <= type->member_count; each.u++) {
+        struct expr *name = expr_copy(program->arena, cast);
+        name->args[0] = expr_constant(program->arena, each, type);
+        const program_operand number = parameter_of(name->args[0], program);
+        name = expr_fold(program->arena, name);
+        if (name->kind != EXPR_CONSTANT) return STATUS_UNSUPPORTED;
+        program_emit_move(builder, *operand_out, parameter_of(name, program));
+        const program_operand is_it =
+            program_emit_compare(builder, PROGRAM_EQ, member, number, COLLATION_BINARY);
+        jumps[each.u] = program_emit_jump(builder, PROGRAM_JUMP_IF_TRUE, is_it);
+    }
+    program_emit_move(builder, *operand_out, member); /* Only NULL equals no number. */
+    for (uint32_t i = 0; i <= type->member_count; i++) program_patch_jump(builder, jumps[i]);
+    return STATUS_OK;
+}
+
 static enum status emit_cast(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
+    if (expr->args[0]->kind == EXPR_COLUMN && expr->args[0]->type.kind == COLUMN_ENUM &&
+        expr->operation == CAST_QUIET && column_kind_is_text(expr->type.kind))
+        return emit_member_name(expr, program, operand_out);
     if (expr->operation >= CAST_STORED || !is_cast_pushable(expr)) return STATUS_UNSUPPORTED;
     program_operand operand;
     enum status status = emit(expr->args[0], program, &operand);

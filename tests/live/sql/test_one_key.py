@@ -146,6 +146,15 @@ def test_only_the_aggregates_leave_the_shard(connection, name):
     assert measure(connection, ONE_KEY[name], "bytes") < 1000
 
 
+def test_the_shards_compare_the_names_of_an_enum(connection):
+    run(connection, "CREATE TABLE actions (card INT, id INT, kind ENUM('view', 'Buy', '1', 'é') CHARSET latin1, PRIMARY KEY (card, id)) SHARD_KEY = (card)")
+    run(connection, "INSERT IGNORE INTO actions SELECT 7, i, NULLIF(FLOOR(SQRT(i)) % 6, 5) FROM n")
+    for test in "= 'buy'", "= ''", "= '1'", "<> 'É'", "< 'c'", "<=> 'none'", "NOT IN ('view', 'none')", "LIKE 'v%'", "= name":
+        query = f"SELECT SUM(kind {test}), COUNT(kind {test}) FROM cards c JOIN actions ON card = c.id WHERE c.id = 7"
+        assert requests_of(connection, query) == 1
+        assert measure(connection, query, "bytes") < 200, test
+
+
 def test_the_scans_that_a_bundle_cannot_finish_continue_by_themselves(connection):
     assert requests_of(connection, " UNION ALL ".join(["SELECT SUM(cents) FROM events WHERE card = 7"] * 20)) > 1
     assert requests_of(connection, "SELECT h.id, name FROM history h LEFT JOIN cards c ON c.id = card WHERE card = 7 LIMIT 2500") > 1

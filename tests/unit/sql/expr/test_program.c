@@ -46,7 +46,7 @@ Test(expr_program, expressions_that_shards_can_compute_are_pushed_down) {
         {"LEFT(name, ratio) = 'a'", "not pushable"},
         {"REVERSE(name) = 'a'", "not pushable"},
         {"seen = at", "not pushable"},
-        {"size = 's'", "not pushable"},
+        {"size = 's'", "8 parameters"},
         {"name = 5", "not pushable"},
         {"RAND() < 0.5", "not pushable"},
         {"ABS(ratio) > 1", "not pushable"},
