@@ -19,6 +19,7 @@
 #include "sql/exec/collect_spill.h"
 #include "sql/exec/distinct_spill.h"
 #include "sql/exec/sorter.h"
+#include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 #include "sql/plan/shard_join.h"
 
@@ -83,7 +84,8 @@ void group_merge_partial(struct aggregate_state *states, const struct plan_group
     const struct value *count =
         partial->count_slot == UINT32_MAX ? NULL : &execution->slots[partial->count_slot];
     struct value value = execution->slots[partial->slot];
-    if (value.kind == VALUE_TIMESTAMP) value = timezone_to_local(execution->eval->zone, &value);
+    if (value.kind == VALUE_TIMESTAMP && plan->aggregates[place].args[0]->eval != expr_eval_slot)
+        value = timezone_to_local(execution->eval->zone, &value);
     aggregate_merge(&plan->aggregates[place], &states[place], &value, count);
 }
 

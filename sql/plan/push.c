@@ -110,15 +110,19 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     if (aggregate->arg_count > 1) return false;
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     if (aggregate->arg_count == 0) return kind == AGGREGATE_KIND_COUNT;
-    struct expr *arg = aggregate->args[0];
-    if (!is_column_of(planner, arg, scan) && !is_number_of(planner, arg, scan)) return false;
+    struct expr *arg = aggregate->args[0], stored = *arg;
+    const bool is_base =
+        arg->kind == EXPR_COLUMN && arg->table != NULL && arg->table->kind == BOUND_BASE;
+    if (is_base) stored.eval = expr_eval_slot; /* The shards keep a TIMESTAMP in UTC. */
+    if (!is_column_of(planner, &stored, scan) && !is_number_of(planner, arg, scan)) return false;
     switch (kind) {
     case AGGREGATE_KIND_COUNT: return true;
     case AGGREGATE_KIND_ANY_VALUE:
         /* With ONLY_FULL_GROUP_BY off, applications expect an ungrouped column to come from the
          * group's first row, as in MySQL. No shard knows whether it has that row, so the aggregate
          * is then not pushed down. */
-        return arg->type.kind != COLUMN_TIMESTAMP && !planner->input->bound->has_ungrouped_columns;
+        return (is_base || arg->type.kind != COLUMN_TIMESTAMP) &&
+               !planner->input->bound->has_ungrouped_columns;
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return is_summed_exactly(&arg->type);
     case AGGREGATE_KIND_MIN:

@@ -341,9 +341,9 @@ static enum status add_partial(struct planner *planner, struct plan_scan *scan,
 static enum status operand_of(const struct bound_aggregate *aggregate, struct expr_program *program,
                               program_operand *out) {
     const struct expr *arg = aggregate->args[0];
-    if (arg->kind != EXPR_COLUMN || arg->table != program->table)
-        return expr_to_program(arg, program, out);
-    *out = operand_column(arg->column);
+    if (arg->kind != EXPR_COLUMN) return expr_to_program(arg, program, out);
+    *out = arg->table == program->table ? operand_column(arg->column)
+                                        : expr_joined_operand(arg, program);
     return STATUS_OK;
 }
 

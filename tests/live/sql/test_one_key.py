@@ -146,6 +146,14 @@ def test_only_the_aggregates_leave_the_shard(connection, name):
     assert measure(connection, ONE_KEY[name], "bytes") < 1000
 
 
+def test_the_shards_aggregate_the_timestamps_of_a_join(connection):
+    run(connection, "CREATE TABLE holders (id INT PRIMARY KEY, since TIMESTAMP) SELECT id, opened AS since FROM cards")
+    run(connection, "ANALYZE TABLE holders")
+    query = (f"SELECT c.*, UNIX_TIMESTAMP(since), ANY_VALUE(since), COUNT(seen), MAX(seen) FROM {LEFT.replace('cards', 'holders')} "
+             f"AND cents % 100 = 0 WHERE c.id IN {KEYS} GROUP BY c.id")
+    assert requests_of(connection, query) == SHARDS
+
+
 def test_the_shards_compare_the_names_of_an_enum(connection):
     run(connection, "CREATE TABLE actions (card INT, id INT, kind ENUM('view', 'Buy', '1', 'é') CHARSET latin1, PRIMARY KEY (card, id)) SHARD_KEY = (card)")
     run(connection, "INSERT IGNORE INTO actions SELECT 7, i, NULLIF(FLOOR(SQRT(i)) % 6, 5) FROM n")
