@@ -594,7 +594,7 @@ struct scan_push {
     uint32_t key_count;
     bool has_ordered_groups; /* the path returns the rows with equal `keys` one after the other */
     /* The sort keys of a top-N sort. order_exprs has the same keys as expressions over the table's
-     * columns. */
+     * columns. If `orders` is NULL, the shards return the first key's value, and do not sort. */
     const struct bound_order *orders;
     struct expr **order_exprs;
     uint32_t order_count;
@@ -743,6 +743,9 @@ struct expr *plan_order_expr(struct planner *planner, const struct bound_select 
 const struct expr *plan_order_column(struct planner *planner, const struct bound_select *select,
                                      struct expr *expr);
 
+/* Returns an expression that reads the shards' value of `key` from output `place` of the scan. */
+struct expr *plan_pushed_key(struct planner *planner, const struct plan_scan *scan, uint32_t place,
+                             struct expr *key);
 /* Emits the filter section of a scan's program: the pushed-down conditions and the Bloom filter
  * tests. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan);
@@ -759,5 +762,7 @@ void plan_push_joins(struct planner *planner, const struct plan_query *query);
 /* Removes the columns that no operator reads from the scans of a query over several tables. The
  * operators must be complete. */
 void plan_prune(struct planner *planner, const struct plan_query *query);
+/* Replaces vectors by their distances in the scans (PRUNE-3). It follows plan_push_joins. */
+void plan_prune_vectors(struct planner *planner, const struct plan_query *query);
 
 #endif

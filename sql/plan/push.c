@@ -213,9 +213,8 @@ static bool push_gains_nothing(struct planner *planner, const struct scan_push *
                                MAX(SHARD_GROUPS_MAX, scan->path->rows / 2);
 }
 
-/* Returns an expression that reads the shards' group key number `place` from the scan's output. */
-static struct expr *pushed_key(struct planner *planner, const struct plan_scan *scan,
-                               uint32_t place, struct expr *key) {
+struct expr *plan_pushed_key(struct planner *planner, const struct plan_scan *scan, uint32_t place,
+                             struct expr *key) {
     if (key->kind == EXPR_COLUMN) return key;
     struct expr *value = plan_group_order(planner, key, scan->columns[place]->slot).expr;
     value->flags |= EXPR_NULLABLE;
@@ -228,7 +227,7 @@ static void group_read_pushed_keys(struct planner *planner, struct plan_group *g
                                    const struct plan_scan *scan, const struct scan_push *push) {
     struct expr **keys = arena_array(planner->arena, struct expr *, group->key_count + 1);
     for (uint32_t i = 0; i < group->key_count; i++)
-        keys[i] = pushed_key(planner, scan, i, group->keys[i]);
+        keys[i] = plan_pushed_key(planner, scan, i, group->keys[i]);
     struct bound_aggregate *aggregates =
         arena_array(planner->arena, struct bound_aggregate, group->aggregate_count + 1);
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
@@ -237,7 +236,7 @@ static void group_read_pushed_keys(struct planner *planner, struct plan_group *g
         aggregates[i].args = arena_array(planner->arena, struct expr *, aggregates[i].arg_count);
         for (uint32_t k = 0; k < aggregates[i].arg_count; k++) {
             struct expr *arg = group->aggregates[i].args[k];
-            aggregates[i].args[k] = pushed_key(planner, scan, push_find_key(push, arg), arg);
+            aggregates[i].args[k] = plan_pushed_key(planner, scan, push_find_key(push, arg), arg);
         }
     }
     group->keys = keys;
@@ -386,7 +385,8 @@ static enum status push_nearest(struct planner *planner, struct plan_node *sort,
         arena_array(planner->arena, struct bound_item, project->project.count);
     for (uint32_t i = 0; i < project->project.count; i++) {
         items[i] = project->project.items[i];
-        if (expr_equal(items[i].expr, key)) items[i].expr = pushed_key(planner, scan, place, key);
+        if (expr_equal(items[i].expr, key))
+            items[i].expr = plan_pushed_key(planner, scan, place, key);
     }
     project->project.items = items;
     return STATUS_OK;

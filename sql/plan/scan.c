@@ -501,6 +501,9 @@ static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
         emit_outputs(scan, program);
     else
         emit_non_null_marker(scan, program->builder);
+    uint32_t place;
+    if (is_computed && push->orders == NULL)
+        return emit_computed(planner, scan, push->order_exprs[0], program, &place);
     return push == NULL ? STATUS_OK : emit_top(planner, scan, push, program);
 }
 

@@ -9,9 +9,14 @@
  *   (PRUNE-1) A slot that is read anywhere in the plan is kept everywhere.
  *   (PRUNE-2) A plan is not pruned if it has an operator whose expressions this pass does not
  *       visit: a window, VALUES, JSON_TABLE or a virtual table.
+ *   (PRUNE-3) If the SQL daemon sorts by a DISTANCE, the scan returns that in place of the vector,
+ *       even for rows that are rejected later. The column must therefore be a VECTOR(n), whose
+ *       values cause no error, and must not belong to a view, which may hide rows.
  */
 #include "base/grow.h"
-#include "sql/plan/private.h"
+#include "sql/expr/function.h"
+#include "sql/expr/node.h"
+#include "sql/plan/shard_join_private.h"
 
 #define PRUNED_NODES_MAX 512 /* larger plans are not pruned, because this pass never yields */
 
@@ -24,10 +29,6 @@ struct pruning {
     bool *is_listed; /* by node number, so that a shared DERIVED node is visited once */
     bool is_opaque;  /* the plan has an operator that prevents pruning (PRUNE-2) */
 };
-
-static bool has_slot(const uint64_t *slots, uint32_t slot) {
-    return (slots[slot / 64] >> slot % 64 & 1) != 0;
-}
 
 /* ---- finding the slots that are read ---- */
 
@@ -56,7 +57,7 @@ static void note_items(struct pruning *pruning, const struct bound_item *items, 
 
 static void note_query(struct pruning *pruning, const struct plan_query *query) {
     if (query == NULL) return;
-    note_items(pruning, query->items, query->item_count);
+    for (uint32_t i = 0; i < query->item_count; i++) slots_set(pruning->read, query->items[i].slot);
     note_node(pruning, query->root);
 }
 
@@ -143,22 +144,29 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
 }
 
 /* Visits all nodes breadth first. The list of nodes grows during the loop. */
-static void note_all(struct pruning *pruning) {
-    for (uint32_t i = 0; i < pruning->node_count; i++) {
-        const struct plan_node *node = pruning->nodes[i];
-        note_operator(pruning, node);
-        note_exprs(pruning, node->gate.conditions, node->gate.count);
-        note_node(pruning, node->input);
-        note_node(pruning, node->inner);
-        note_query(pruning, node->query);
-        note_query(pruning, node->step);
+static struct pruning pruning_of(struct planner *planner, const struct plan_query *query) {
+    struct pruning pruning = {.planner = planner,
+                              .read = slots_new(planner),
+                              .dropped = slots_new(planner),
+                              .is_listed = arena_alloc_zeroed(planner->sets, planner->node_count)};
+    note_query(&pruning, query);
+    for (uint32_t i = 0; i < pruning.node_count; i++) {
+        const struct plan_node *node = pruning.nodes[i];
+        note_operator(&pruning, node);
+        note_exprs(&pruning, node->gate.conditions, node->gate.count);
+        note_node(&pruning, node->input);
+        note_node(&pruning, node->inner);
+        note_query(&pruning, node->query);
+        note_query(&pruning, node->step);
     }
+    return pruning;
 }
 
 /* ---- removing the others ---- */
 
-static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
-    if (scan->is_grouped || scan->is_top || scan->row_slot != UINT32_MAX) return;
+static bool scan_prune(struct pruning *pruning, struct plan_scan *scan,
+                       const struct scan_push *push) {
+    if (scan->is_grouped || scan->is_top || scan->row_slot != UINT32_MAX) return false;
     struct plan_scan pruned = *scan;
     pruned.columns =
         arena_array(pruning->planner->arena, struct bound_column *, scan->column_count + 1);
@@ -166,13 +174,15 @@ static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
     for (uint32_t i = 0; i < scan->column_count; i++) {
         struct bound_column *column = scan->columns[i];
         if (column == NULL) continue;
-        if (column->is_input || has_slot(pruning->read, column->slot))
+        if (column->is_input || slots_have(pruning->read, column->slot))
             pruned.columns[pruned.column_count++] = column;
         else
             slots_set(pruning->dropped, column->slot);
     }
-    if (pruned.column_count == scan->column_count) return;
-    if (plan_scan_push(pruning->planner, &pruned, NULL) == STATUS_OK) *scan = pruned;
+    if (pruned.column_count == scan->column_count) return false;
+    if (plan_scan_push(pruning->planner, &pruned, push) != STATUS_OK) return false;
+    *scan = pruned;
+    return true;
 }
 
 /* Removes the pruned columns from a node's list of slots. It allocates a new list, because nodes
@@ -180,11 +190,11 @@ static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
 static void node_prune(const struct pruning *pruning, struct plan_node *node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->slot_count; i++)
-        count += !has_slot(pruning->dropped, node->slots[i]);
+        count += !slots_have(pruning->dropped, node->slots[i]);
     if (count == node->slot_count) return;
     uint32_t *slots = arena_array(pruning->planner->arena, uint32_t, count + 1);
     for (uint32_t i = 0, at = 0; i < node->slot_count; i++)
-        if (!has_slot(pruning->dropped, node->slots[i])) slots[at++] = node->slots[i];
+        if (!slots_have(pruning->dropped, node->slots[i])) slots[at++] = node->slots[i];
     node->slots = slots;
     node->slot_count = count;
 }
@@ -193,14 +203,86 @@ void plan_prune(struct planner *planner, const struct plan_query *query) {
     if (planner->scan_count < 2 || planner->node_count > PRUNED_NODES_MAX ||
         !rule_is_on(planner, RULE_COLUMN_PRUNING))
         return;
-    struct pruning pruning = {.planner = planner,
-                              .read = slots_new(planner),
-                              .dropped = slots_new(planner),
-                              .is_listed = arena_alloc_zeroed(planner->sets, planner->node_count)};
-    note_query(&pruning, query);
-    note_all(&pruning);
+    struct pruning pruning = pruning_of(planner, query);
     if (pruning.is_opaque) return;
     for (uint32_t i = 0; i < pruning.node_count; i++)
-        if (pruning.nodes[i]->kind == PLAN_SCAN) scan_prune(&pruning, pruning.nodes[i]->scan);
+        if (pruning.nodes[i]->kind == PLAN_SCAN) scan_prune(&pruning, pruning.nodes[i]->scan, NULL);
     for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
+}
+
+/* Returns the expression with `value` in each place of value->origin. */
+static struct expr *replaced(struct arena *arena, struct expr *expr, struct expr *value) {
+    if (expr_equal(expr, value->origin)) return value;
+    struct expr *copy = expr;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        struct expr *arg = replaced(arena, expr->args[i], value);
+        if (arg == expr->args[i]) continue;
+        if (copy == expr) copy = expr_copy(arena, expr);
+        copy->args[i] = arg;
+    }
+    return copy;
+}
+
+/* Calls `replaced` on copies of the node's lists, which may belong to the bound statement. */
+static void node_replace(struct arena *arena, struct plan_node *node, struct expr *value) {
+    if (node->kind == PLAN_PROJECT) {
+        struct bound_item *items = arena_array(arena, struct bound_item, node->project.count);
+        for (uint32_t i = 0; i < node->project.count; i++) {
+            items[i] = node->project.items[i];
+            items[i].expr = replaced(arena, items[i].expr, value);
+        }
+        node->project.items = items;
+    } else if (node->kind == PLAN_FILTER) {
+        struct expr all = {.args = node->filter.conditions,
+                           .arg_count = node->filter.condition_count};
+        node->filter.conditions = replaced(arena, &all, value)->args;
+    }
+}
+
+static void vector_prune(struct planner *planner, const struct plan_query *query,
+                         struct plan_node *project, struct expr *key) {
+    struct expr *distance = expr_find_distance(key);
+    struct plan_node *node = project;
+    while (node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER || node->kind == PLAN_APPLY ||
+           node->kind == PLAN_HASH || node->kind == PLAN_LOOKUP)
+        node = node->input;
+    if (distance == NULL || node->kind != PLAN_SCAN || node->scan->is_gathered) return;
+    const uint32_t side = distance->args[0]->kind != EXPR_COLUMN;
+    const struct expr *vector = distance->args[side];
+    if (node->scan->path->kind == ACCESS_POINT || vector->kind != EXPR_COLUMN ||
+        !column_type_is_vector(&vector->type) || vector->type.length == 0 ||
+        slots_are_read_by(planner, distance->args[!side], node_slots(planner, node)) ||
+        slots_are_read_by(planner, distance->args[2], node_slots(planner, node)) ||
+        !plan_is_computable(planner, node->scan->bound, distance))
+        return;
+    /* A placeholder stands for the distance, to find out whether the vector has other readers. */
+    struct expr *value = expr_new(planner->arena, EXPR_CONSTANT, 0);
+    value->origin = distance;
+    for (struct plan_node *user = project; user != node; user = user->input)
+        node_replace(planner->arena, user, value);
+    struct pruning pruning = pruning_of(planner, query);
+    *value = *distance;
+    const struct scan_push push = {.order_exprs = &distance, .order_count = 1};
+    if (pruning.is_opaque || slots_have(pruning.read, vector->slot) ||
+        !scan_prune(&pruning, node->scan, &push))
+        return;
+    *value = *plan_pushed_key(planner, node->scan, node->scan->column_count - 1, distance);
+    for (node = project; node != NULL; node = node->input)
+        for (uint32_t i = 0; i < node->slot_count; i++)
+            if (node->slots[i] == vector->slot) node->slots[i] = value->slot;
+    for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
+}
+
+void plan_prune_vectors(struct planner *planner, const struct plan_query *query) {
+    struct node_queue all;
+    if (!rule_is_on(planner, RULE_COLUMN_PRUNING) || !plan_list_nodes(planner, query, &all)) return;
+    for (uint32_t i = 0; i < all.count; i++) {
+        struct plan_node *sort = all.nodes[i], *input = sort->input;
+        if (sort->kind != PLAN_SORT || sort->sort.limit == NULL || input->kind != PLAN_PROJECT)
+            continue;
+        const struct expr *key = sort->sort.order[0].expr;
+        for (uint32_t k = 0; key->kind == EXPR_SLOT && k < input->project.count; k++)
+            if (input->project.items[k].slot == key->slot)
+                vector_prune(planner, query, input, input->project.items[k].expr);
+    }
 }

@@ -58,6 +58,25 @@ def test_only_the_nearest_rows_of_a_join_leave_the_shards(connection, source):
     assert measured(connection, query, "bytes") < ROWS * SIZE / 50
 
 
+@pytest.mark.parametrize("rest", (
+    "WHERE HEX(a) <> '7'", "WHERE a NOT IN (SELECT owner FROM owners WHERE owner = 7)", "HAVING d > 10",
+    "WHERE a IN (SELECT owner FROM owners WHERE owner <> 7)", "STRAIGHT_JOIN owners USING (owner) WHERE CONCAT(name, a) <> 'name7'",
+))
+def test_the_shards_compute_the_distances_for_a_filter_that_they_lack(connection, rest):
+    query = f"SELECT id, {CALL} AS d FROM t {rest} ORDER BY d LIMIT 2"
+    assert run(connection, query) == run(connection, f"SELECT id, {CALL} AS d FROM t WHERE id IN (1006, 1008) ORDER BY d")
+    assert measured(connection, query, "bytes") < ROWS * SIZE / 20
+    assert [row[0] for row in run(connection, query.replace("id,", "VECTOR_DIM(v),"))] == [384, 384]
+
+
+def test_a_rejected_or_hidden_row_causes_no_error(connection):
+    run(connection, "CREATE TABLE mixed (id INT PRIMARY KEY, v VECTOR) SELECT id, LEFT(v, 4 * id) AS v FROM t WHERE id < 3")
+    run(connection, "CREATE VIEW nothing AS SELECT * FROM t WHERE HEX(a) = 'F'")
+    query = "SELECT id FROM {} WHERE HEX(id) = '1' ORDER BY DISTANCE(v, TO_VECTOR('[1]'), 'DOT') LIMIT 2"
+    assert run(connection, query.format("mixed")) == ((1,),)
+    assert run(connection, query.format("nothing")) == ()
+
+
 def test_a_search_returns_the_columns_of_a_joined_derived_table(connection):
     query = f"SELECT id, n FROM t STRAIGHT_JOIN (SELECT a, MIN(id) AS n FROM t GROUP BY a) g ON g.a = t.a ORDER BY {CALL} LIMIT 2"
     assert run(connection, query) == ((1007, 7), (1008, 8))
