@@ -3,6 +3,7 @@
  * value_text formats a value for a result set or a string context without knowing its column type.
  * ENUM and SET member names and ZEROFILL depend on that type, so they need value_text_typed.
  */
+#include "base/utf8.h"
 #include "row/json/json_tags.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
@@ -108,9 +109,10 @@ void value_print(const struct value *value, struct buffer *out) {
         return;
     }
     buffer_append_byte(out, '\'');
+    const size_t valid_size = utf8_valid_size(text);
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
-        if (byte < 0x20 || byte == 0x7f) {
+        if (byte < 0x20 || byte == 0x7f || (byte > 0x7f && i >= valid_size)) {
             buffer_printf(out, "\\x%02x", byte);
         } else {
             if (byte == '\'' || byte == '\\') buffer_append_byte(out, '\\');

@@ -77,6 +77,10 @@ def test_a_rejected_or_hidden_row_causes_no_error(connection):
     assert run(connection, query.format("nothing")) == ()
 
 
+def test_a_plan_shows_a_vector_as_valid_text(connection):
+    assert r"'\x00\x00\x80?'" in value(connection, "EXPLAIN FORMAT=TREE SELECT id FROM t ORDER BY DISTANCE(v, x'0000803F', 'DOT')")
+
+
 def test_a_search_returns_the_columns_of_a_joined_derived_table(connection):
     query = f"SELECT id, n FROM t STRAIGHT_JOIN (SELECT a, MIN(id) AS n FROM t GROUP BY a) g ON g.a = t.a ORDER BY {CALL} LIMIT 2"
     assert run(connection, query) == ((1007, 7), (1008, 8))
