@@ -3,6 +3,7 @@ lint_tests = {
     'tidy-self-test': [files('tidy.py'), '--self-test'],
     'blocking': files('blocking.py'),
     'claims': files('claims.py'),
+    'figures': files('figures.py'),
     'pages': files('pages.py'),
     'recursion': files('recursion.py'),
     'symbols-self-test': [files('symbols.py'), '--self-test'],

@@ -14,9 +14,13 @@ CI_SEED_COUNT_MIN = 538
 STARTED_BY_HAND = {"foreign_key_migrations.py"}  # It needs the port of a running MySQL.
 
 
-def check_seeds(tests):
+def worlds():
     table = re.search(r"sim_worlds\[\] = {(.*?)};", (TESTS.parent / "sim/core/feature.c").read_text(), re.DOTALL)[1]
-    seeds = {world: set() for world in re.findall(r'{"([^"]+)",', table)}
+    return re.findall(r'{"([^"]+)",', table)
+
+
+def check_seeds(tests):
+    seeds = {world: set() for world in worlds()}
     for test in tests:
         suites = {suite.split(":")[-1] for suite in test["suite"]}
         if test["name"].startswith("seeds/") and suites.isdisjoint(("full", "sanitized", "long")):
