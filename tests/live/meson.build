@@ -78,6 +78,7 @@ live_tests = {
     'cluster/zones': ['extended'],
     'docs/lists': [],
     'docs/quickstart': [],
+    'docs/site': ['extended'],
     'docs/user_pages': ['early'],
     'failures/backup': ['early'],
     'failures/crash_report': [],

@@ -32,7 +32,7 @@ def commands():
 
 def test_the_index_has_each_page():
     docs = pathlib.Path(ROOT, "docs")
-    pages = {str(path.relative_to(docs)) for path in [*docs.glob("*.md"), *docs.glob("*/*.md")] if path.parent.name != "internals"}
+    pages = {str(path.relative_to(docs)) for path in [*docs.glob("*.md"), *docs.glob("*/*.md")]}
     assert pages - set(re.findall(r"\]\(([^)#]+)", text_of("docs/README.md"))) == {"README.md"}
 
 
