@@ -14,6 +14,7 @@ io_sources = files(
     'http_client.c',
     'key_pair.c',
     'liveness.c',
+    'lock_watch.c',
     'log.c',
     'log_file.c',
     'log_writer.c',

@@ -4,7 +4,7 @@
  *
  *   (DAEMON-1) A daemon locks its pid file for as long as it runs. The file has the process id, and
  *       DAEMON_SERVES once the daemon is ready. So tools can see whether a daemon is running and
- *       ready without connecting to it.
+ *       ready without connecting to it. The daemon exits if that file disappears (N4).
  *   (DAEMON-2) A daemon exits without flushing anything, because all acknowledged commits are
  *       already in the redo log. Every start is thus a crash recovery, which keeps that path well
  *       tested (Candea and Fox, "Crash-Only Software", HotOS 2003).
@@ -35,6 +35,7 @@
 #include "io/data_file.h"
 #include "io/file.h"
 #include "io/liveness.h"
+#include "io/lock_watch.h"
 #include "io/log_file.h"
 #include "io/log_writer.h"
 #include "io/ownership.h"
@@ -337,6 +338,7 @@ static enum status daemon_obey(void *process, const struct admin *command) {
 }
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
+    char lock_path[4096];
     *daemon = (struct daemon){.options = *options,
                               .started_us = clock_monotonic_us(),
                               .started_wall_us = clock_wall_us()};
@@ -359,6 +361,8 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     if (role != ROLE_META) daemon_claim_key(daemon); /* A controller stores no user data. */
     log_file_rotate_in(options->data);
     log_writer_start();
+    daemon_path(daemon, "pid", lock_path);
+    lock_watch_start(daemon->lock_fd, lock_path);
     if (options->certificates != NULL)
         resolver_share(options->certificates, RESOLVER_READS_AND_WRITES);
     daemon->loop = loop_open();

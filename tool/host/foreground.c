@@ -9,8 +9,9 @@
  *   (FOREGROUND-3) A cluster on one machine is ready for systemd when a SQL daemon serves. One host
  *       of several is also ready when its start has timed out. It may be waiting for hosts that
  *       boot later, and systemd would otherwise stop it for good. A witness has no SQL daemon.
- *   (FOREGROUND-4) A stop finds the supervisors by their lock files. If the directory has been
- *       deleted, the process stops those that it has started, because no command could do so later.
+ *   (FOREGROUND-4) A stop finds the supervisors by their lock files. If the directory is
+ *       deleted or replaced, the process instead stops those that it has started, and fails. The
+ *       lock files at that path may then belong to another cluster.
  */
 #include "tool/host/foreground.h"
 
@@ -21,6 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/lock_watch.h"
 #include "io/ownership.h"
 #include "io/service.h"
 #include "tool/host/start.h"
@@ -47,10 +49,18 @@ static void foreground_signals(sigset_t *set_out) {
     sigaddset(set_out, SIGUSR1);
 }
 
+static int lock_fd = -1; /* The lock lasts until the process exits. */
+
+/* FOREGROUND-4 */
+static bool foreground_check_lock(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, FOREGROUND_LOCK_FILE, path);
+    return lock_watch_check(lock_fd, path);
+}
+
 bool foreground_claim(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     sigset_t set;
-    int lock_fd; /* The lock lasts until the process exits. */
     foreground_signals(&set);
     sigprocmask(SIG_BLOCK, &set, NULL);
     deployment_path(deployment, NULL, FOREGROUND_LOCK_FILE, path);
@@ -129,24 +139,25 @@ static bool foreground_reap(struct children *children) {
 int foreground_run(const struct deployment *deployment, int starter_pid) {
     const struct timespec look_interval = {.tv_sec = 1};
     struct children children = {.starter_pid = starter_pid};
-    bool is_ready = false, has_failed = false;
+    bool is_ready = false, has_failed = false, has_lock = true;
     sigset_t set;
     foreground_signals(&set);
     while (!has_failed) {
         /* No SQL daemon may serve yet if the start was late. */
         if (!is_ready && (is_ready = foreground_is_ready(deployment->directory)))
             service_notify("READY=1");
-        int number = sigtimedwait(&set, NULL, is_ready ? NULL : &look_interval);
-        if (number == SIGINT || number == SIGTERM) break;
+        int number = sigtimedwait(&set, NULL, &look_interval);
+        has_lock = foreground_check_lock(deployment);
+        if (!has_lock || number == SIGINT || number == SIGTERM) break;
         if (number == SIGUSR1) foreground_serve_requests(deployment->directory, &children);
         has_failed = !foreground_reap(&children);
     }
     service_notify("STOPPING=1");
     if (children.starter_pid != 0) (void)process_end(children.starter_pid, SIGKILL, END_TIMEOUT_MS);
     struct deployment stored; /* `tessera scale` may have added daemons. */
-    bool is_read = deployment_read(deployment->directory, &stored) == STATUS_OK;
+    bool is_read = has_lock && deployment_read(deployment->directory, &stored) == STATUS_OK;
     if (!is_read && !children_end_supervisors(&children)) has_failed = true;
-    return tool_end_all(is_read ? &stored : deployment) && !has_failed ? 0 : 1;
+    return has_lock && tool_end_all(is_read ? &stored : deployment) && !has_failed ? 0 : 1;
 }
 
 /* ---- for other commands ---- */

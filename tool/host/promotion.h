@@ -9,9 +9,7 @@
 
 #include "server/process/deployment.h"
 
-#define PROMOTION_LOOK_MS 500
-
-/* Returns whether the supervisor of this node has to call promotion_look at that interval. */
+/* Returns whether the supervisor of this node has to call promotion_look periodically. */
 bool promotion_is_watched_by(const struct deployment *deployment,
                              const struct deployment_node *node);
 /* Returns whether the cluster expects this host's controller number at another address. */

@@ -19,6 +19,8 @@
  *       supervisor of the controller tells the one of etcd with SIGUSR2 to do the same at once.
  *   (SUPERVISOR-7) If its daemon exits with EXIT_HOST_DOWN, a supervisor stops the whole host
  *       (E16).
+ *   (SUPERVISOR-8) A supervisor whose lock file disappears kills its daemon and exits, because no
+ *       command could find them any more. It starts nothing in a replaced directory.
  */
 #include "tool/host/supervisor.h"
 
@@ -33,6 +35,7 @@
 
 #include "base/backoff.h"
 #include "base/version.h"
+#include "io/lock_watch.h"
 #include "io/log_file.h"
 #include "io/service.h"
 #include "server/process/program.h"
@@ -72,14 +75,22 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
     return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
+/* SUPERVISOR-8 */
+static bool supervisor_check_lock(const struct supervisor *supervisor) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&supervisor->deployment, &supervisor->node, LOCK_FILE, path);
+    return lock_watch_check(supervisor->lock_fd, path);
+}
+
 /* Works like supervisor_wait without a timeout, and meanwhile starts the nodes that the controller
- * gives to this host. */
+ * gives to this host. The loss of the lock file counts as SIGQUIT. */
 static int supervisor_watch(struct supervisor *supervisor, int pid_fd) {
     struct pollfd fds[] = {{.fd = supervisor->signal_fd, .events = POLLIN},
                            {.fd = pid_fd, .events = POLLIN}};
     const bool promotes = promotion_is_watched_by(&supervisor->deployment, &supervisor->node);
     const bool starts_streams = stream_nodes_are_watched_by(&supervisor->node);
-    while ((promotes || starts_streams) && poll(fds, ARRAY_COUNT(fds), PROMOTION_LOOK_MS) <= 0) {
+    while (poll(fds, ARRAY_COUNT(fds), LOCK_WATCH_INTERVAL_MS) <= 0) {
+        if (!supervisor_check_lock(supervisor)) return SIGQUIT;
         if (promotes) promotion_look(&supervisor->deployment);
         if (starts_streams) stream_nodes_look(&supervisor->deployment);
     }
@@ -206,6 +217,7 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
     enum supervisor_next next;
     while ((next = supervisor_run_once(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
         struct deployment deployment;
+        if (!supervisor_check_lock(supervisor)) return 1;
         ports = (struct inherited_ports){-1, -1}; /* Only the first start inherits the sockets. */
         if (program_is_replaced())                /* SUPERVISOR-6 */
             process_become_supervisor(&supervisor->deployment, &supervisor->node);

@@ -1,6 +1,7 @@
 """Tests that a stale, foreign, cloned or damaged directory never replaces good data (N4)."""
 import os
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -165,3 +166,34 @@ def test_up_says_what_is_missing(cluster):
     aside.rename(cluster.path("store1/redo"))
     cluster.up()
     assert cluster.has_all_rows()
+
+
+def has_exited(pid):
+    try:
+        with open(f"/proc/{pid}/cmdline", "rb") as file:
+            return file.read() == b""
+    except OSError:
+        return True
+
+
+def test_no_process_outlives_its_directory():
+    with Directories() as cluster:
+        def holders(*patterns):
+            return [int(path.read_text().split()[0]) for pattern in patterns for path in cluster.path(".").glob(pattern)]
+
+        # A daemon needs no supervisor to notice that its lock file is another one.
+        assert wait_until(cluster.are_all_in_sync)
+        supervisor, daemon = holders("store1/supervisor", "store1/pid")
+        os.kill(supervisor, signal.SIGKILL)
+        shutil.copy(cluster.path("store1/pid"), cluster.path("store1/copy")).rename(cluster.path("store1/pid"))
+        assert wait_until(lambda: has_exited(daemon)) and "was deleted, moved or replaced" in cluster.log("store1")
+        cluster.tool("start")
+
+        pids = holders("*/supervisor", "*/pid")
+        os.rename(cluster.data, moved := f"{cluster.data}.moved")
+        try:
+            assert wait_until(lambda: all(map(has_exited, pids))) and not os.path.exists(cluster.data)
+        finally:
+            os.rename(moved, cluster.data)
+        cluster.up()
+        assert cluster.has_all_rows()

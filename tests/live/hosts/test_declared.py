@@ -129,13 +129,13 @@ def test_an_interrupted_first_start_still_generates_the_root_password():
             hosts[1].connect()
 
 
-def test_sigterm_stops_the_daemons_of_a_deleted_directory():
+def test_a_host_whose_directory_disappears_stops_and_fails():
     with Declared(1) as hosts:
         hosts.start(1)
         hosts.await_output(1, "this host has started")
         os.rename(hosts.data_of(1), hosts.data_of(1) + ".deleted")
-        hosts.stop(1)
-        assert "tessera" not in hosts[1].run("ps", "-e", "-o", "comm")
+        assert hosts.runs[1].wait(120) == 1 and "was deleted, moved or replaced" in hosts.output(1)
+        assert wait_until(lambda: "tessera" not in hosts[1].run("ps", "-e", "-o", "comm"))
 
 
 @pytest.mark.slow
