@@ -11,11 +11,15 @@
 #include "row/json/json_build.h"
 #include "server/process/suggestion.h"
 #include "tool/host/cluster_stop.h"
+#include "tool/host/etcd_member.h"
 #include "tool/host/foreground.h"
 #include "tool/host/supervisor.h"
 #include "tool/host/up.h"
+#include "tool/link/roster.h"
 #include "tool/link/status_request.h"
 #include "tool/tool.h"
+#include "wire/configuration.h"
+#include "wire/leader.h"
 
 /* ---- the options ---- */
 
@@ -148,39 +152,74 @@ static bool end_role(const struct deployment *deployment, uint8_t role, enum sup
     return all_ended;
 }
 
-/* Returns whether a daemon of this host knows of a live storage daemon on another host. */
-static bool has_other_hosts(const struct deployment *deployment) {
+/* What the rest of the cluster does when this host has stopped. */
+enum remainder {
+    REMAINDER_NONE,   /* No storage daemon runs on another host, or all hosts stop. */
+    REMAINDER_SERVES, /* The others take this host's shards over. */
+    REMAINDER_WAITS,  /* They lose the majority of etcd (E16). */
+};
+
+/* Returns whether a daemon's status shows a live storage daemon on another host. */
+static bool has_other_storage(const struct deployment *deployment, const struct json *status) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    if (deployment->host.address[0] == '\0') return false;
-    struct heap heap;
-    struct arena arena;
-    heap_open(&heap);
-    arena_open(&arena, &heap.source, 0);
-    const struct json *reply = NULL;
-    uint32_t count = deployment_nodes(deployment, nodes), other_count = 0;
-    for (uint32_t i = count; i-- > 0;)
-        if (request_state(deployment, &nodes[i], &arena, &reply) == STATUS_OK) break;
-    const struct json *live = json_get(reply, "live");
+    const uint32_t count = deployment_nodes(deployment, nodes);
+    const struct json *live = json_get(status, "live");
     for (uint32_t i = 0; i < json_array_length(live); i++) {
         uint64_t node = json_as_number(&live->items[i]);
         bool is_other = node_is_storage(node);
         for (uint32_t k = 0; k < count; k++) is_other &= nodes[k].node != node;
-        other_count += is_other;
+        if (is_other) return true;
     }
-    arena_close(&arena);
-    heap_close(&heap);
-    return other_count > 0;
+    return false;
+}
+
+/* Returns whether this host has a vote in the cluster's own etcd, and another voter is down. */
+static bool is_needed_for_majority(const struct deployment *deployment, struct arena *arena) {
+    struct deployment_node member;
+    struct roster roster;
+    uint32_t voter_count = 0;
+    if (!deployment_etcd_node(deployment, &member) || !etcd_member_has_placement(deployment) ||
+        deployment_node_pid(deployment, &member) == 0 || !roster_fetch(deployment, arena, &roster))
+        return false;
+    for (const struct roster_host *host = roster.hosts; host < roster.hosts + roster.host_count;
+         host++) {
+        bool votes = false;
+        for (uint32_t i = 0; i < host->daemon_count; i++)
+            votes |= node_is_controller(host->daemons[i].node);
+        voter_count += votes && !host->is_own && !roster_host_is_down(&roster, host);
+    }
+    return voter_count <= HOST_CONTROLLERS_MAX / 2;
+}
+
+static enum remainder remainder_find(const struct deployment *deployment, struct arena *arena) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    const struct json *status = NULL;
+    if (deployment->host.address[0] == '\0') return REMAINDER_NONE;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (request_state(deployment, &nodes[i], arena, &status) == STATUS_OK) break;
+    if (!has_other_storage(deployment, status)) return REMAINDER_NONE;
+    /* In `replicated` mode a start would need every replica that stays in sync (R5). */
+    return deployment->durability == DURABILITY_SYNC && is_needed_for_majority(deployment, arena)
+               ? REMAINDER_WAITS
+               : REMAINDER_SERVES;
 }
 
 /* Stops all nodes, and the controller before the storage daemons. Otherwise the controller would
  * treat each stopped daemon as failed, until only one replica of each shard was left in sync. The
  * cluster could then not restart without that replica's disk, although the others have every commit
  * (R5). If other hosts go on serving, the daemons drain instead, which needs the controller. */
-static bool end_roles(const struct deployment *deployment, enum supervisor_end way) {
+static bool end_roles(const struct deployment *deployment, enum remainder remainder) {
+    enum supervisor_end way =
+        remainder == REMAINDER_NONE ? SUPERVISOR_END_NODE : SUPERVISOR_DRAIN_NODE;
     bool all_ended = end_role(deployment, DEPLOYMENT_ROLE_ARCHIVER, way);
     all_ended &= end_role(deployment, ROLE_SQL, way);
-    if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
+    if (remainder == REMAINDER_SERVES) all_ended &= end_role(deployment, ROLE_STORAGE, way);
     all_ended &= end_role(deployment, ROLE_META, way);
+    if (remainder == REMAINDER_WAITS) {
+        /* Without this member, no other controller can remove the replicas from their sets. */
+        all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
+        way = SUPERVISOR_END_NODE;
+    }
     all_ended &= end_role(deployment, ROLE_STORAGE, way);
     /* Until now, the supervisor of a storage daemon could have started one (STREAM-NODES-1). */
     all_ended &= end_role(deployment, ROLE_STREAM, way);
@@ -190,12 +229,21 @@ static bool end_roles(const struct deployment *deployment, enum supervisor_end w
 }
 
 bool tool_end_all(const struct deployment *deployment) {
-    return end_roles(deployment,
-                     has_other_hosts(deployment) ? SUPERVISOR_DRAIN_NODE : SUPERVISOR_END_NODE);
+    struct heap heap;
+    struct arena arena;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    const enum remainder remainder = remainder_find(deployment, &arena);
+    arena_close(&arena);
+    heap_close(&heap);
+    if (remainder == REMAINDER_WAITS)
+        printf("note: another voting host is down, so this host keeps its replicas in sync. Their "
+               "shards wait until two voting hosts run.\n");
+    return end_roles(deployment, remainder);
 }
 
 bool cluster_stop_own_host(const struct deployment *deployment) {
-    if (!end_roles(deployment, SUPERVISOR_END_NODE)) return false;
+    if (!end_roles(deployment, REMAINDER_NONE)) return false;
     foreground_end(deployment);
     return true;
 }

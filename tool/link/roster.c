@@ -91,6 +91,15 @@ bool roster_reaches(const struct roster *roster, const struct roster_daemon *dae
     return roster_exchange(roster, daemon, &query) == STATUS_OK;
 }
 
+bool roster_host_is_down(const struct roster *roster, const struct roster_host *host) {
+    const struct message query = {.header.kind = MESSAGE_STATUS_REQUEST};
+    for (uint32_t i = 0; i < host->daemon_count; i++)
+        if (host->daemons[i].is_live &&
+            roster_exchange(roster, &host->daemons[i], &query) != STATUS_UNAVAILABLE)
+            return false;
+    return true;
+}
+
 enum status roster_command(const struct roster *roster, const struct roster_daemon *daemon,
                            const struct admin *command) {
     struct message query = {.header = {.kind = MESSAGE_ADMIN, .to_node = daemon->node},

@@ -31,6 +31,9 @@ bool roster_fetch(const struct deployment *deployment, struct arena *arena,
                   struct roster *roster_out);
 /* Returns whether the daemon answers a request for its status. */
 bool roster_reaches(const struct roster *roster, const struct roster_daemon *daemon);
+/* Returns whether each daemon of the host is declared dead or refuses connections. A timeout
+ * proves nothing, so the call waits for at most one. */
+bool roster_host_is_down(const struct roster *roster, const struct roster_host *host);
 /* Gives a command to the daemon. It returns like request_command. */
 MUST_USE enum status roster_command(const struct roster *roster, const struct roster_daemon *daemon,
                                     const struct admin *command);

@@ -4,12 +4,15 @@ import os
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import ledger
+from cluster.test_etcd_members import commits, has_whole_etcd
 from cluster.test_join import Machine
 from directories import Directories
+from etcd import needs_etcd
 from live import TOOL, wait_until
 
 
@@ -42,6 +45,32 @@ def test_one_sealed_replica_starts_its_shards_in_replicated_mode(check):
             assert commit_again(clients)
         ledger.verify(cluster.port, clients, check)
         assert "the cluster is down" in cluster.tool("down", "--cluster", "--force")
+
+
+def shards_of(machine):
+    return max((node["detail"] for node in machine.status()), key=lambda detail: detail.get("revision", 0))["shards"]
+
+
+@pytest.mark.slow
+@needs_etcd
+def test_hosts_that_stop_in_turn_start_without_the_last():
+    with Machine("first") as first, Machine("second") as second, Machine("last") as last:
+        first.options += ("--timeout-scale", "3")
+        invitation = first.found().invite()
+        first.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY)")
+        second.join(invitation)
+        last.join(invitation)
+        first.tool("replicas", "3")
+        has_whole_etcd(first)
+        first.tool("health", "stoppable", "--wait=60")
+        assert "keeps its replicas" not in first.tool("down")
+        assert commits(second, "REPLACE INTO d.t VALUES (1), (2), (3), (4)")
+        assert wait_until(lambda: all(len(shard["in_sync"]) == 2 for shard in shards_of(second)), 60)
+        second.tool("down")
+        last.tool("down")
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(Machine.up, (first, second)))
+        assert first.mysql("SELECT SUM(a) FROM d.t", "-N") == "10\n"
 
 
 @pytest.mark.slow

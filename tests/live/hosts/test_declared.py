@@ -367,7 +367,8 @@ def test_a_stopped_cluster_starts_without_its_last_host(check, options):
 
 @pytest.mark.slow
 def test_hosts_that_were_stopped_in_turn_wait_for_the_commits_of_the_last(check):
-    with Declared(3, "--replicas", "3") as hosts:
+    """In this mode every host drains, so the last one commits alone (E16)."""
+    with Declared(3, "--replicas", "3", "--durability", "replicated") as hosts:
         hosts.form()
         clients = load_through_stops(hosts)
         for number in (1, 2, 3):
