@@ -29,6 +29,11 @@ auth:
 # A ConfigMap with the files of /docker-entrypoint-initdb.d, which run once in a new cluster.
 initConfigMap: ""
 
+encryption:
+  # A Secret whose entry `key` is the master key, as from `openssl rand -hex 32`. It encrypts the volumes and
+  # the backups. Only a new cluster can get one. Keep a copy outside Kubernetes.
+  masterKeySecret: ""
+
 # Tessera takes three quarters of the memory limit. A CPU limit can stall a daemon until it is declared dead.
 resources:
   requests: {cpu: "2", memory: 4Gi}
@@ -42,6 +47,15 @@ service:
   port: 3306
   annotations: {}
 clusterDomain: cluster.local
+
+networkPolicy:
+  # Only the release's own pods may then reach the ports of the daemons and of etcd.
+  enabled: true
+  # Who may connect to each group of ports, as the `from` of an ingress rule. An empty list admits everyone.
+  clientsFrom: []
+  consoleFrom: [] # The console's port also serves the metrics.
+  # Further ports for clients, such as a --redis-port or an --http-port in extraArgs.
+  extraClientPorts: []
 
 # Turn this off only for a trial, because a node with two pods may have all copies of a row.
 onePodPerNode: true
@@ -75,5 +89,5 @@ backup:
   keep: 7d
   # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   credentialsSecret: ""
-  # A Secret whose entry `key` encrypts the backups.
+  # A Secret whose entry `key` encrypts the backups of a cluster without a master key.
   keySecret: ""

@@ -23,15 +23,19 @@ from live import ROOT, Cases, expect, output_of  # noqa: E402
 CHART, RELEASE, NAME = f"{ROOT}/etc/helm/tessera", "shop", "shop-tessera"
 PODS = [f"{NAME}-{index}" for index in range(3)]
 SCHEMA = "CREATE TABLE pair (id BIGINT PRIMARY KEY, first BIGINT NOT NULL)"
+CLIENTS = [{"podSelector": {"matchLabels": {"app": "shop"}}}]
 HTTP_CREATED, HTTP_TOO_MANY_REQUESTS = 201, 429
 ER_SERVER_SHUTDOWN = 1053
 
 
 def lint():
-    for values in ("hosts=3", "hosts=1,onePodPerNode=false,auth.existingSecret=own,metrics.podMonitor=true,persistence.storageClass=fast"):
+    for values in ("hosts=3", "hosts=1,onePodPerNode=false,auth.existingSecret=own,metrics.podMonitor=true,persistence.storageClass=fast",
+                   "networkPolicy.enabled=false,backup.store=/backups,backup.keySecret=own"):
         output_of([program("helm"), "lint", "--strict", CHART, f"--set={values}"])
     refusal = subprocess.run([program("helm"), "template", CHART, "--set=hosts=2"], capture_output=True, text=True)
     expect("1 or at least 3" in refusal.stderr, "two hosts are accepted")
+    refusal = subprocess.run([program("helm"), "template", CHART, "--set=backup.keySecret=a,encryption.masterKeySecret=b"], capture_output=True, text=True)
+    expect("omit backup.keySecret" in refusal.stderr, "two keys for the backups are accepted")
 
 
 class Release:
@@ -59,10 +63,11 @@ class Release:
         create, (repository, tag) = self.kubernetes.create, IMAGE.split(":")
         create(f"{CORE}/configmaps", "schema", data={"schema.sql": SCHEMA})
         create(f"{CORE}/secrets", "s3", stringData={"AWS_ACCESS_KEY_ID": minio.ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": minio.SECRET_KEY})
-        create(f"{CORE}/secrets", "backup", stringData={"key": os.urandom(16).hex()})
+        create(f"{CORE}/secrets", "master", stringData={"key": os.urandom(32).hex()})
         values = {"image": {"repository": repository, "tag": tag}, "auth": {"database": "ledger", "user": "app"}, "initConfigMap": "schema",
                   "resources": {"requests": {"memory": "1Gi"}, "limits": {"memory": "1Gi"}},
-                  "backup": {"store": self.store, "credentialsSecret": "s3", "keySecret": "backup"}}
+                  "backup": {"store": self.store, "credentialsSecret": "s3"}, "encryption": {"masterKeySecret": "master"},
+                  "networkPolicy": {"clientsFrom": CLIENTS, "extraClientPorts": [6379]}}
         self.kubernetes.helm("install", RELEASE, CHART, f"--set-json={json.dumps(values)}")
         self.await_pods()
         self.password = self.pods[PODS[0]].secret(NAME)["password"]
@@ -77,6 +82,14 @@ class Release:
         for pod in self.pods.values():
             with self.kubernetes.opener.open(f"http://{pod.host.address}:{pod.metadata['annotations']['prometheus.io/port']}/metrics") as reply:
                 expect(b"tessera_daemon_up" in reply.read(), f"{pod.name} has no metrics")
+
+    def check_protection(self):
+        policy = self.kubernetes.call(f"/apis/networking.k8s.io/v1/namespaces/{NAMESPACE}/networkpolicies/{NAME}")["spec"]
+        rules = [(rule.get("from"), [port["port"] for port in rule.get("ports", ())]) for rule in policy["ingress"]]
+        expect(rules == [([{"podSelector": policy["podSelector"]}], []), (CLIENTS, [3306, 6379]), (None, [3380])], rules)
+        for pod in self.pods.values():
+            expect(policy["podSelector"]["matchLabels"].items() <= pod.metadata["labels"].items(), f"the policy omits {pod.name}")
+            expect("is encrypted at rest" in pod.container.run("sh", "-c", "tessera status || true"), f"{pod.name} is not encrypted")
 
     def delete_with_volume(self, name):
         pod = self.pods[name]
@@ -115,7 +128,7 @@ class Release:
     def check_backups(self):
         for pod in self.pods.values():
             self.kubernetes.wait(f"{pod.name} has a schedule without warnings", lambda: pod.container.passes("tessera", "backup", "schedule"))
-        self.tool(PODS[0], "backup", "verify", self.store, "--key-file=/etc/tessera/backup/key")
+        self.tool(PODS[0], "backup", "verify", self.store, "--master-key=/etc/tessera/master/key")
 
 
 def main():
@@ -128,6 +141,7 @@ def main():
         release = Release(kubernetes, s3.location("shop"))
         for step in (("three pods start at once", release.install),
                      ("they know their zones, and serve metrics", release.check_zones_and_metrics),
+                     ("they are encrypted, and have a network policy", release.check_protection),
                      *((f"{name} is deleted with its volume", release.delete_with_volume, name) for name in PODS),
                      ("helm upgrade restarts them one by one", release.upgrade),
                      ("an evicted pod stays while it is needed", release.evict_while_needed),

@@ -1,3 +1,8 @@
+{{- /* `helm upgrade --reuse-values` omits the groups of values that the earlier chart lacked. */}}
+{{- $masterKey := (.Values.encryption).masterKeySecret }}
+{{- if and $masterKey .Values.backup.keySecret }}
+{{- fail "omit backup.keySecret, because encryption.masterKeySecret also encrypts the backups" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -55,6 +60,9 @@ spec:
             - --storage={{ .Values.storageDaemons }}
             - --sql={{ .Values.sqlDaemons }}
             - --console-port=3380
+            {{- if $masterKey }}
+            - --master-key=/etc/tessera/master/key
+            {{- end }}
             {{- if .Values.backup.store }}
             - --binlog
             - {{ print "--backup-store=" .Values.backup.store | quote }}
@@ -128,6 +136,9 @@ spec:
             {{- if .Values.backup.keySecret }}
             - {name: backup-key, mountPath: /etc/tessera/backup, readOnly: true}
             {{- end }}
+            {{- if $masterKey }}
+            - {name: master-key, mountPath: /etc/tessera/master, readOnly: true}
+            {{- end }}
             {{- if .Values.initConfigMap }}
             - {name: init, mountPath: /docker-entrypoint-initdb.d, readOnly: true}
             {{- end }}
@@ -137,6 +148,9 @@ spec:
         - {name: auth, secret: {secretName: {{ include "tessera.secret" . | quote }}, defaultMode: 0440}}
         {{- with .Values.backup.keySecret }}
         - {name: backup-key, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with $masterKey }}
+        - {name: master-key, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.initConfigMap }}
         - {name: init, configMap: {name: {{ quote . }}}}
