@@ -8,6 +8,8 @@ mmdebstrap makes each system, which has no compiler and no network. The test ign
 """
 import os
 import pathlib
+import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -92,6 +94,15 @@ def admits_a_password_for_a_client_and_a_backup(system):
                "bin/tessera backup verify backups --restore")
 
 
+def has_the_client_library(system):
+    """The system has no compiler, so this machine compiles the documented program with the tarball's files."""
+    [root] = system.home.glob("tessera-*/")
+    (root / "first.c").write_text(re.search(r"```c\n(.*?)```", (root / "docs/interfaces/libtessera.md").read_text(), re.DOTALL)[1])
+    flags = output_of(["env", "PKG_CONFIG_LIBDIR=libtessera/lib/pkgconfig", "pkg-config", "--cflags", "--libs", "tessera"], cwd=root)
+    output_of(["cc", "first.c", "-o", "first", *shlex.split(flags)], cwd=root)
+    expect("Globe, 89.00" in system.run("./first"), "the program does not read its rows")
+
+
 def is_upgraded_by_unpacking_over_it(system):
     before = system.run("bin/tessera pid store1")
     system.run("tar -xf ~/tessera.tar.gz --strip-components=1; bin/tessera upgrade")
@@ -114,7 +125,7 @@ def main(systems):
         if not os.path.exists(root):
             output_of(["mmdebstrap", "--variant=minbase", '--customize-hook=chroot "$1" useradd --uid 1000 user', codename, root], timeout=1800)
         with System(root, tarball) as system:
-            for case in (gives_the_first_answer_within_a_minute, starts_every_program, knows_time_zones_and_draws_charts,
+            for case in (gives_the_first_answer_within_a_minute, starts_every_program, knows_time_zones_and_draws_charts, has_the_client_library,
                          admits_a_password_for_a_client_and_a_backup, is_upgraded_by_unpacking_over_it, forms_three_hosts_with_its_own_etcd):
                 cases.run(f"on {codename}, the tarball {case.__name__.replace('_', ' ')}", case, system)
     cases.end()
