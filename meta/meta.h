@@ -58,6 +58,9 @@ struct controller_options {
     /* Starts the controller for `tessera recover`, which rebuilds a lost cluster state (R9). It
      * only proposes a plan, unless the operator has confirmed that plan's id in recover_plan_id. */
     bool is_recovering;
+    /* The operator has confirmed that no other host has gone on without this one (ELECTION-8). */
+    bool may_lead_alone;
+    bool is_copy; /* The host could admit others, and its files have been copied since. */
     uint32_t recover_plan_id;
     /* A value from the wall clock, which grows faster than terms and registration numbers. After a
      * recovery these restart at or above it, so that none is reused. */

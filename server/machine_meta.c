@@ -1,7 +1,9 @@
 /* machine_meta.c: runs the controller under the driver, with its configuration store and a
  * random seed from the operating system. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "io/certificate.h"
@@ -12,6 +14,7 @@
 #include "server/machines.h"
 #include "server/process/secret.h"
 
+#define ORIGIN_FILE    "origin"
 #define FLUSH_US       1000000
 #define CLOCK_ORIGIN_S 1735689600 /* 2025-01-01, from which recover_clock counts seconds. */
 
@@ -83,6 +86,44 @@ static void standing_token_read(const char *certificates, struct controller_opti
     secret_free(hash);
 }
 
+/* Reads and removes the operator's confirmation (ALONE_FILE). */
+static bool alone_request_take(const struct daemon *daemon) {
+    char path[4096];
+    daemon_path(daemon, ALONE_FILE, path);
+    if (!file_exists(path)) return false;
+    if (unlink(path) != 0) die_errno("cannot remove %s", path);
+    directory_sync(daemon->options.data);
+    return true;
+}
+
+/* Decides whether a first host needs the operator's confirmation (R6). A host that knows no others
+ * cannot ask them. It compares the birth time of its folder of certificates with the recorded one,
+ * because no program that copies files can preserve that time. */
+static void origin_check(const struct daemon *daemon, struct controller_options *options) {
+    char path[4096], birth[32];
+    struct statx facts;
+    struct slice recorded;
+    /* `tessera run` admits no client before the placement is in etcd (FOUNDING-2). */
+    options->may_lead_alone = alone_request_take(daemon) || options->has_standing_token;
+    if (options->is_joined || daemon->options.certificates == NULL ||
+        statx(AT_FDCWD, daemon->options.certificates, 0, STATX_BTIME, &facts) != 0 ||
+        (facts.stx_mask & STATX_BTIME) == 0)
+        return;
+    snprintf(birth, sizeof birth, "%ld.%09u\n", (long)facts.stx_btime.tv_sec,
+             facts.stx_btime.tv_nsec);
+    daemon_path(daemon, CONTROLLERS_FILE, path);
+    const bool knows_others = file_exists(path);
+    daemon_path(daemon, ORIGIN_FILE, path);
+    if (file_read_owned(path, sizeof birth, &recorded) == STATUS_OK) {
+        const bool is_original = slice_equal(recorded, slice_of_text(birth));
+        free((void *)(uintptr_t)recorded.data);
+        options->is_copy = !is_original && !knows_others && !options->may_lead_alone;
+        if (is_original || options->is_copy) return;
+    }
+    const enum status status = file_write(path, slice_of_text(birth));
+    if (status != STATUS_OK) log_warning("cannot write %s: %s", path, file_status_text(status));
+}
+
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
                                       const struct meta_options *options,
                                       struct driven **driven_out) {
@@ -128,6 +169,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
     host_key_read(daemon->options.certificates, controller_options.host_key);
     standing_token_read(daemon->options.certificates, &controller_options);
     recover_request_take(directory, &controller_options);
+    origin_check(daemon, &controller_options);
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));
     driven_start(driven, controller);

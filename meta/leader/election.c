@@ -16,6 +16,9 @@
 #define NEVER_US UINT64_MAX
 
 #define OUTDATED_REASON "its meta.sqlite is an old copy, and the placement has moved to etcd since"
+#define DOUBT_TEXT                                                                                 \
+    "waits, because this directory may be an old copy of a cluster that has gained hosts since. "  \
+    "Start the other hosts. If none has gone on without this one, run `tessera up --alone`."
 
 enum { CLAIMING, LEADING, STANDBY };
 static const struct machine_state states[] = {
@@ -472,11 +475,8 @@ static void migration_note(struct controller *controller, const struct message *
         *has_heard |= decoded->is_placement_shared != 0;
 }
 
-static bool own_store_is_in_doubt(struct controller *controller) {
+static bool has_silent_controller(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    if (placement_store_is_shared(controller) || controller->election->machine.state != CLAIMING ||
-        controller->now_us >= controller->election->asks_until_us || ignores_migration())
-        return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (!is_other_controller(controller, node->node) || node->departure >= DEPARTURE_EXITING)
@@ -487,14 +487,47 @@ static bool own_store_is_in_doubt(struct controller *controller) {
     return false;
 }
 
+/* Returns whether a process of this host that the placement knows is registering again. Then only
+ * the controller has restarted, and the host has not been restored. */
+static bool has_surviving_daemon(struct controller *controller) {
+    LIST_EACH(link, &controller->inbox) {
+        const struct message *request = CONTAINER_OF(link, struct pending_request, link)->message;
+        if (request->header.kind != MESSAGE_REGISTER) continue;
+        const struct meta_node *node =
+            placement_node(&controller->state.placement, request->register_node.node);
+        if (node != NULL && node->nonce == request->register_node.nonce &&
+            slice_equal(node->host, controller->options.node_host))
+            return true;
+    }
+    return false;
+}
+
+/* ELECTION-8 */
+static bool own_store_is_in_doubt(struct controller *controller) {
+    const struct controller_options *options = &controller->options;
+    if (placement_store_is_shared(controller) || controller->election->machine.state != CLAIMING ||
+        ignores_migration() || !(options->is_copy || has_silent_controller(controller)))
+        return false;
+    if (controller->now_us < controller->election->asks_until_us) return true;
+    return !options->may_lead_alone && !options->is_recovering &&
+           !has_surviving_daemon(controller) && !PLANTED(LEAD_ALONE);
+}
+
 /* Returns false, and arranges another read, if the loaded meta.sqlite may be an outdated copy. */
 static bool own_store_check(struct controller *controller) {
     bool is_outdated = own_store_is_outdated(controller);
-    if (!is_outdated && !own_store_is_in_doubt(controller)) return true;
+    bool is_in_doubt = !is_outdated && own_store_is_in_doubt(controller);
+    bool is_overdue = is_in_doubt && controller->now_us >= controller->election->asks_until_us;
+    if (is_overdue && !controller->election->awaits_confirmation)
+        effects_log(controller->out, LOG_LEVEL_WARNING,
+                    SLICE_LITERAL("this controller " DOUBT_TEXT));
+    controller->election->awaits_confirmation = is_overdue;
+    if (!is_outdated && !is_in_doubt) return true;
     state_clear_placement(&controller->state);
     log_floors_forget(controller);
     if (!is_outdated) {
-        controller->retry_at_us = controller->now_us + ELECTION_RETRY_US;
+        controller->retry_at_us =
+            controller->now_us + (is_overdue ? ELECTION_GAP_US : ELECTION_RETRY_US);
         return false;
     }
     if (!election_is_standby(controller)) election_yield(controller, OUTDATED_REASON);
@@ -661,6 +694,7 @@ void election_describe(const struct controller *controller, struct json_builder 
                       !leader_is_missed(&election->leader, controller->now_us);
     json_add_number(json, "leader", has_leader ? election->leader.node : 0);
     json_add_number(json, "epoch", election->epoch_seen);
+    if (election->awaits_confirmation) json_add_text(json, "doubt", DOUBT_TEXT);
     json_add_bool(json, "store_is_shared", placement_store_is_shared(controller));
 }
 

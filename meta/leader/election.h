@@ -27,8 +27,9 @@
  *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
  *       and claim nothing, because no log may grow while it compares them (RECOVER-1).
  *   (ELECTION-8) A meta.sqlite that records no move to etcd may be an old copy. If it lists other
- *       controllers, it is claimed only after they have all polled, or after two seconds. It is
- *       given up as soon as another controller leads, or knows of the move.
+ *       controllers, it is claimed only after they have all polled. If they stay silent, or if the
+ *       files are a copy, the operator must confirm it, unless a daemon of this host has run since
+ *       it was written. It is given up as soon as another controller leads, or knows of the move.
  *
  * takeover.h has the one case in which a standby replaces a leader that it hears.
  */
@@ -59,6 +60,7 @@ struct election {
     /* The store's last revision, and since when it is unchanged. A live leader would rewrite it. */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
+    bool awaits_confirmation;    /* It has reported that its meta.sqlite may be an old copy. */
     bool has_heard_of_migration; /* Some node has reported that the placement is in etcd. */
     /* Until then, a starting controller waits to hear whether its meta.sqlite is outdated. */
     uint64_t asks_until_us;

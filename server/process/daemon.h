@@ -19,6 +19,9 @@
  * confirmed. */
 #define RECOVER_FILE "recover"
 
+/* If the controller finds this file, it removes it, and may lead without the other hosts (R6). */
+#define ALONE_FILE "alone"
+
 /* This file in a node's directory says that its host has left the cluster. The commands of the tool
  * then ignore the node. */
 #define REMOVED_FILE "removed"

@@ -499,6 +499,12 @@ void sim_cluster_start_recovery(struct sim_cluster *sim_cluster, uint32_t confir
     sim_cluster->is_recovering = false;
 }
 
+void sim_cluster_start_unconfirmed(struct sim_cluster *sim_cluster) {
+    sim_cluster->is_unconfirmed = true;
+    sim_start(sim_cluster->sim, 0);
+    sim_cluster->is_unconfirmed = false;
+}
+
 static void controller_act_flush(void *machine, uint64_t now_us, struct effects *out) {
     controller_flush(machine, now_us, out);
 }

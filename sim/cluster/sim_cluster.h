@@ -199,6 +199,8 @@ void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process);
 /* Starts the controller, which must be down, to rebuild the placement. A `confirmed_id` of 0 lets
  * it only make a plan. */
 void sim_cluster_start_recovery(struct sim_cluster *sim_cluster, uint32_t confirmed_id);
+/* Starts the controller without the operator's `--alone`, which all other starts have (R6). */
+void sim_cluster_start_unconfirmed(struct sim_cluster *sim_cluster);
 /* Runs until the controller has stored what it stores before an orderly exit. */
 void sim_cluster_flush_controller(struct sim_cluster *sim_cluster);
 /* The first function makes the clients of a SQL daemon read-only. They finish their transactions,

@@ -73,8 +73,8 @@ struct sim_cluster {
     struct chunk_source scratch;
     struct arena configuration_arena;
     uint32_t live_stores, deaths;
-    /* The options of the controller that sim_cluster_start_recovery is starting. */
-    bool is_recovering;
+    /* The options of the controller that is being started. */
+    bool is_recovering, is_unconfirmed;
     uint32_t recover_plan_id;
 };
 

@@ -25,6 +25,7 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .never_rebalances = !sim_cluster->has[FEATURE_ELASTIC] &&
                             !sim_cluster->has[FEATURE_UNEQUAL] && sim_cluster->census == NULL,
         .is_recovering = node->sim_cluster->is_recovering,
+        .may_lead_alone = !node->sim_cluster->is_unconfirmed,
         .recover_plan_id = node->sim_cluster->recover_plan_id,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};

@@ -368,8 +368,15 @@ static void restore_first_controller(struct elections *elections) {
         else if (sim_state(sim, process) == SIM_UP)
             sim_kill(sim, process);
     }
-    sim_start(sim, 0);
+    const bool is_confirmed = seed_chance(sim_cluster_options(sim_cluster)->seed, "alone", 0.5);
+    if (is_confirmed)
+        sim_start(sim, 0);
+    else
+        sim_cluster_start_unconfirmed(sim_cluster);
     run_for(elections, scaled(elections, YIELD_US));
+    if (!is_confirmed && sim_counts(sim)->writes_after_move != writes)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_MOVE,
+                          "an old copy of the first store is used without a confirmation");
     outage_start_all(sim_cluster);
     run_for(elections, scaled(elections, FAILOVER_US));
     faults_end(elections);

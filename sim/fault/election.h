@@ -15,8 +15,8 @@
  *       of all rows, its standby leads within a second, and all SQL daemons reach all rows within
  *       two. It does not take over if it misses a live node. The leader then stays the same.
  *   (SIM-ELECTION-8) A first controller that starts with a copy of its store from before the move
- *       does not write to it while it reaches the others. It stops no other daemon, even after it
- *       has led alone for a while.
+ *       does not write to it while it reaches the others, or lacks the operator's confirmation. It
+ *       stops no other daemon, even after it has led alone for a while.
  *   (SIM-ELECTION-9) With scaled timeouts, these times are scaled too. A stall of the leader or of
  *       a storage node that exceeds only the usual timeouts causes no election and no death.
  */

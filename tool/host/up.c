@@ -28,8 +28,11 @@
 #include "io/file.h"
 #include "io/ownership.h"
 #include "io/topology.h"
+#include "server/process/daemon.h"
+#include "tool/host/etcd_member.h"
 #include "tool/host/foreground.h"
 #include "tool/host/host.h"
+#include "tool/host/supervisor.h"
 #include "tool/host/up_state.h"
 
 static enum layout_binding up_binding(const struct up *up) {
@@ -222,6 +225,26 @@ static bool up_check_secret(const struct up *up) {
     return true;
 }
 
+static const char alone_conflict[] =
+    "--alone applies only to the first host of an existing cluster whose placement is not in etcd. "
+    "Omit it.";
+
+/* Leaves the confirmation for the controller's next start, and stops one that is waiting (R6). */
+static int up_confirm_alone(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node controller;
+    if (deployment->host.is_joined || deployment->etcd.urls[0] != '\0' ||
+        etcd_member_has_placement(deployment) ||
+        !deployment_find_role(deployment, ROLE_META, &controller))
+        return up_refuse(alone_conflict);
+    if (!supervisor_end(deployment, &controller, SUPERVISOR_END_NODE))
+        return up_refuse("the controller did not stop. See `tessera status`.");
+    deployment_path(deployment, &controller, ALONE_FILE, path);
+    const enum status status = file_write(path, SLICE_LITERAL("\n"));
+    if (status != STATUS_OK) log_error("cannot write %s: %s", path, file_status_text(status));
+    return status == STATUS_OK ? 0 : 1;
+}
+
 static int up_again(struct up *up, struct deployment *kept) {
     char controllers[HOST_CONTROLLERS_BYTES];
     int outcome = up_compare(up, kept);
@@ -244,6 +267,7 @@ static int up_again(struct up *up, struct deployment *kept) {
     if (strcmp(up->deployment.master_key, kept->master_key) != 0 && up_has_running_daemon(up))
         return up_refuse("the place of the master key can change only while this host is down. Run "
                          "`tessera down` first. `tessera rotate-key` changes the key itself.");
+    if (up->is_alone && up_confirm_alone(&up->deployment) != 0) return 1;
     bool all_run = up_all_run(up);
     up->clients_before = up->deployment.clients;
     if (!up_clients_apply(&up->clients, &up->deployment)) return 1;
@@ -268,7 +292,7 @@ static int up_again(struct up *up, struct deployment *kept) {
 }
 
 static int up_first(struct up *up) {
-    int outcome = up_check(up);
+    int outcome = up->is_alone ? up_refuse(alone_conflict) : up_check(up);
     if (outcome == 0) outcome = up_check_memory(up);
     if (outcome != 0) return outcome;
     if (!up_key_choose(&up->deployment, up->directory, up->master_key)) return 1;

@@ -16,7 +16,7 @@ static const char usage[] =
     "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
     "several hosts, the command starts only the daemons of this one.";
 
-enum { OWN_SETTING_COUNT = 9, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 10, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
 enum {
     UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
                        DEPLOYMENT_SETTING_COUNT + HOST_OPTION_COUNT + ETCD_SETTING_COUNT
@@ -51,6 +51,9 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
         tool_flag_setting("brief", &up->is_brief, "Do not print how clients connect."),
         tool_timeout_setting(&up->deployment.start_timeout_s),
         tool_safe_mode_setting(&up->deployment.is_safe_mode),
+        tool_flag_setting("alone", &up->is_alone,
+                          "Confirm for this start that the first host is no old copy, and that "
+                          "no other host has gone on without it."),
         up_key_setting(&up->master_key),
         tool_flag_setting("binlog", &up->wants_binlog,
                           "Turn the binlog on, as `tessera binlog on` does. It stays on without "

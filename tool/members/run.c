@@ -551,7 +551,8 @@ static int run_host(struct run *run) {
     return foreground_run(&run->place, pid);
 }
 
-/* Returns the number of options, which are those of `up` without the two that end its wait. */
+/* Returns the number of options, which are those of `up` without the two that end its wait,
+ * and without --alone, which must not apply to every start. */
 static uint32_t run_settings(struct run *run, struct setting *rows_out) {
     struct setting rows[UP_SETTINGS_MAX];
     uint32_t count = OWN_SETTING_COUNT;
@@ -563,7 +564,7 @@ static uint32_t run_settings(struct run *run, struct setting *rows_out) {
         "secret-file", &run->secret_file, "FILE",
         "A secret of at least 32 characters, with which the peers admit each other.");
     for (uint32_t i = 0, up_count = up_settings(&run->up, rows); i < up_count; i++)
-        if (rows[i].value != &run->up.is_in_background &&
+        if (rows[i].value != &run->up.is_in_background && rows[i].value != &run->up.is_alone &&
             rows[i].value != &run->up.deployment.start_timeout_s)
             rows_out[count++] = rows[i];
     return count;

@@ -220,6 +220,7 @@ static void report_note(struct status_report *report, struct node_state *node) {
     const char *disk_note = disk_note_of(json_get(node->reply, "store"), &report->arena);
     const char *etcd_note = etcd_note_of(node->reply, &report->arena);
     const struct json *skew = clock_skew_of(report, node);
+    const char *doubt = json_get_text(json_get(node->reply, "meta"), "doubt", &report->arena);
     if (!is_up && node->supervisor.last_exit[0] != '\0')
         node_note(node, "%s", node->supervisor.last_exit);
     else if (node->is_host_empty)
@@ -228,6 +229,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
     else if (node->mismatch != NULL)
         node_note(node, "%s.%s", node->mismatch,
                   node->is_remote ? "" : " Run `tessera down`, then `tessera up`.");
+    else if (doubt[0] != '\0')
+        node_note(node, "%s", doubt);
     else if (is_up && !node->is_paused && !node->serves)
         note_of_waiting(report, node);
     else if (is_cut_off(node))

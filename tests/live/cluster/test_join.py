@@ -1,6 +1,8 @@
 """Tests `tessera up --address`, `invite` and `join` with several hosts on the loopback interface."""
 import json
 import os
+import shutil
+import subprocess
 import time
 
 import pytest
@@ -137,6 +139,40 @@ def test_a_joined_host_is_managed_like_the_first():
         second.tool("start")
         assert "already the host second" in second.join(invitation)
         assert second.mysql("SELECT a FROM d.t", "-N") == "7\n"
+
+
+def starts_and_waits(machine):
+    machine.tool("up", "--background", "--timeout=1", check=False)
+    return wait_until(lambda: "tessera up --alone" in machine.tool("status"), 60) and machine.report()["health"] != "healthy"
+
+
+def test_the_first_of_two_hosts_starts_only_with_the_second_or_a_confirmation():
+    with Machine("first") as first, Machine("second") as second:
+        second.join(first.found().invite(), "--witness")
+        assert wait_until(lambda: any(2 in node["detail"].get("live", ()) for node in first.status()))
+        second.tool("down")
+        assert "only to the first host" in second.tool("up", "--background", "--alone", check=False)
+        first.tool("down")
+        first.tool("up", "--background", "--alone")
+        first.tool("restart", "meta1")  # The running daemons show that the host was not restored.
+        first.mysql("CREATE DATABASE d")
+        first.tool("down")
+        assert starts_and_waits(first)
+        second.up()
+        first.tool("health", "ready", "--wait=60")
+
+
+def test_a_copy_of_a_host_that_could_admit_others_needs_one_confirmation():
+    with Machine("first") as first:
+        first.found().invite()
+        if int(subprocess.check_output(["stat", "--format=%W", first.data])) == 0:
+            pytest.skip("the file system has no birth times")
+        first.tool("down")
+        subprocess.run(["cp", "--archive", shutil.move(first.data, f"{first.data}.original"), first.data], check=True)
+        assert starts_and_waits(first)
+        first.tool("up", "--background", "--alone")
+        first.tool("restart")
+        first.mysql("CREATE DATABASE d")
 
 
 def test_an_interrupted_join_continues_as_the_same_host():

@@ -103,5 +103,5 @@ def test_a_witness_and_a_host_that_waits_for_the_others_are_ready():
         late.join(invitation, "--no-start", check=False)
         first.tool("down")
         with service(late, TOOL, "up", "--data", late.data, "--timeout=1") as (up, _):
-            first.tool("up", "--background")
+            first.tool("up", "--background", "--alone")  # The witness is down.
             assert wait_until(lambda: late.mysql("SELECT 1", "-N", check=False) == "1\n", 60) and up.poll() is None

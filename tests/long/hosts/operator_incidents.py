@@ -805,14 +805,16 @@ def first_host_from_before_the_third(day):
 
 @situation(1)
 def first_host_from_before_the_third_starts_alone(day):
-    """The old copy runs as a cluster of its own until the network is repaired."""
+    """The old copy waits. After a wrong confirmation, it runs as a cluster of its own until the network is repaired."""
     host = day.hosts[1]
     day.power_off(host)
     day.put(host, ".", day.copy_of_two_hosts)
     day.hosts.cut(1, 2, 3)
     host.power_on()
+    expect("may be an old copy" in host.tool("up", "--background", "--timeout=10", check=False), "the old copy does not wait")
     for _ in range(3):
-        host.tool("restart", "--timeout=3", check=False)
+        host.tool("down")
+        host.tool("up", "--background", "--alone", "--timeout=3", check=False)
     pids = [other.tool("pid", day.node(other, kind)) for other in day.others(host) for kind in ("meta", "store", "sql")]
     day.hosts.heal()
     day.expect_commits("beside the old copy", 5)
