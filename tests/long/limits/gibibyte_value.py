@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import longs  # noqa: E402
 from live import Cases, Cluster, expect, wait_until  # noqa: E402
 from longs import Value, answers, digest_of  # noqa: E402
-from queries import error_of, run  # noqa: E402
+from queries import run  # noqa: E402
 
 GIB = 1 << 30
 MACHINE_BYTES = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
@@ -80,15 +80,16 @@ def restarts(c):
     is_there(c)
 
 
-def too_much(c):
-    """Copies the value in one transaction until the memory is full, which must give ER_RECORD_FILE_FULL (1114)."""
-    connection, errors = longs.connect(c.port), []
+def exceeds_memory(c):
+    """A storage daemon has 4.8 times the value's size, so the transaction must move its five copies to disk."""
+    connection = longs.connect(c.port)
     run(connection, "BEGIN")
-    while len(errors) < 8 and not any(errors):
-        errors.append(error_of(connection, f"INSERT INTO t SELECT {len(errors) + 2}, n, bytes FROM t WHERE id = 1"))
-    expect(errors[-1] == 1114, f"{errors}")
-    answers(connection, "SELECT COUNT(*) FROM t", (len(errors),))
+    for key in range(2, 7):
+        run(connection, f"INSERT INTO t SELECT {key}, n, bytes FROM t WHERE id = 1")
+    expect(digest_of(connection, "SELECT bytes FROM t WHERE id = 2") == SECOND.digest(b"end"), "other bytes")
+    answers(connection, "SELECT COUNT(*) FROM t", (6,))
     run(connection, "ROLLBACK")
+    answers(connection, "SELECT COUNT(*) FROM t", (1,))
 
 
 def given_back(c):
@@ -106,7 +107,7 @@ def main():
         beside_others(cases, "UPDATE of another column, and by CONCAT", c, changed)
         cases.run("it is there when a storage daemon is killed", fails_over, c)
         cases.run("it is there when all daemons were killed", restarts, c)
-        cases.run("too many of them are error 1114", too_much, c)
+        cases.run("one transaction has more copies than fit into memory", exceeds_memory, c)
         cases.run("DELETE gives the memory back", given_back, c)
     cases.end()
 
