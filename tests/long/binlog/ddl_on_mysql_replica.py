@@ -15,7 +15,8 @@ from queries import error_of, run  # noqa: E402
 
 launch, = import_from("differential/isolation", "launch")
 COMPARED = (
-    "SELECT table_name, column_name, column_type, is_nullable, collation_name FROM information_schema.columns"
+    # MySQL 8.4 has no VECTOR, so it gets a BLOB.
+    "SELECT table_name, column_name, IF(data_type = 'vector', 'blob', column_type), is_nullable, collation_name FROM information_schema.columns"
     " WHERE table_schema = 'd' AND table_name <> 'v'",
     "SELECT table_name, index_name, column_name, non_unique FROM information_schema.statistics WHERE table_schema = 'd'",
     "SELECT trigger_name, definer, action_statement FROM information_schema.triggers WHERE trigger_schema = 'd'",
