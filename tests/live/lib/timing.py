@@ -72,13 +72,11 @@ def list_pids():
     return set(filter(str.isdigit, os.listdir("/proc")))
 
 
-def read_counters(pids):
+def read_counters(threads):
     """Yields ((cause, thread or processor), seconds of delay so far)."""
-    for pid in filter(is_own, pids):
-        with contextlib.suppress(OSError):
-            for thread in os.listdir(f"/proc/{pid}/task"):
-                if fields := read_proc(f"{pid}/task/{thread}/schedstat").split():
-                    yield (RUN_QUEUE, thread), int(fields[1]) / 1e9
+    for thread in threads:
+        if fields := read_proc(f"{thread}/schedstat").split():
+            yield (RUN_QUEUE, thread), int(fields[1]) / 1e9
     for fields in map(bytes.split, read_proc("stat").splitlines()[1:]):
         if fields[0].startswith(b"cpu"):
             yield (STEAL, fields[0]), int(fields[8]) / os.sysconf("SC_CLK_TCK")
@@ -92,11 +90,17 @@ class DelayMonitor(threading.Thread):
         self.delays = {cause: [] for cause in (RUN_QUEUE, STEAL, LATE_WAKE_UP, DISK)}
         self.stops = False
         self.foreign_pids = {pid for pid in list_pids() if not is_own(pid)}
-        self.counters = dict(read_counters(list_pids() - self.foreign_pids))
+        self.counters = dict(read_counters(self.threads()))
+
+    def threads(self):
+        """Yields the ids of the threads whose delays count."""
+        for pid in filter(is_own, list_pids() - self.foreign_pids):
+            with contextlib.suppress(OSError):
+                yield from os.listdir(f"/proc/{pid}/task")
 
     def sample(self):
         """Records the delay of the thread, and of the processor, that has lost most since the last sample."""
-        counters, now = dict(read_counters(list_pids() - self.foreign_pids)), time.monotonic()
+        counters, now = dict(read_counters(self.threads())), time.monotonic()
         counters.pop((RUN_QUEUE, str(self.native_id)), None)  # No client waits for this thread.
         for cause in (RUN_QUEUE, STEAL):
             lost = [seconds - self.counters.get(key, 0) for key, seconds in counters.items() if key[0] == cause]

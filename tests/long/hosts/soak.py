@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs all features at once on four hosts with more data than memory, under changes and failures. It needs root.
 
-soak_site.py sets the hosts up, soak_clients.py has the applications, soak_events.py the changes and failures, and
-soak_samples.py the measurements. At the end the clients' histories are checked, and a MySQL replica and a
+soak_site.py sets the hosts up, soak_clients.py has the applications, soak_events.py the changes and failures, soak_samples.py
+the measurements, and soak_latency.py the bounds of latency. At the end the clients' histories are checked, and a MySQL replica and a
 point-in-time restore are compared with the cluster. The last line is "N passed, M failed".
 """
 import argparse
@@ -18,6 +18,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 import comparing  # noqa: E402
 import replica  # noqa: E402
+import soak_latency  # noqa: E402
 import soak_samples  # noqa: E402
 from hosts import has_namespaces  # noqa: E402
 from live import ROOT, TOOL, Cases, Cluster, expect, output_of  # noqa: E402
@@ -82,8 +83,9 @@ def check_results(site, load, cases):
 def soak(site, cases):
     events = Events(site, say)
     load = Load(site, events.on_error)
-    with load, soak_samples.Sampler(site, load, say) as sampler:
+    with soak_latency.Judge(load, events) as judge, load, soak_samples.Sampler(site, load, say) as sampler:
         cases.run("the cluster heals after each event", events.run, load)
+        cases.run("a planted stall breaks the bounds of latency", judge.notice_planted_stall)
     say(f"the load has ended after {sampler.seconds:.0f} s, in which all processes used {sampler.mean_cpu():.2f} cores on average")
     print(f"     the clients have had {sum(len(client.acknowledged) for client in load.clients)} successes, and the errors {dict(events.error_counts)}")
     sampler.print_latencies()
@@ -92,6 +94,8 @@ def soak(site, cases):
     site.collect_logs()
     cases.run("an event explains each error", expect, not events.unexplained, f"{len(events.unexplained)}, such as {events.unexplained[:3]}")
     cases.run("no daemon has crashed", expect, not site.logs.crashes, "\n".join(site.logs.crashes))
+    for kind in soak_latency.SMALL_KINDS:
+        cases.run(f"the {kind} is answered in time", judge.expect_in_time, kind)
     for metric in soak_samples.GROWTH_MAX:
         cases.run(f"{metric} is level", sampler.expect_level, metric)
     cases.run("the samples are plotted", sampler.plot, events.periods)

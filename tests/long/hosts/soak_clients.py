@@ -20,6 +20,7 @@ import resp
 from live import TOOL, expect
 from queries import run
 from soak_site import ADMIN, APPLICATION, COMMAND_SECONDS, PASSWORD, REDIS_PORT, connect
+from timing import Span
 
 ER_RECORD_FILE_FULL, CR_SERVER_LOST = 1114, 2013
 WRONG_ANSWER, QUOTA_EXCEEDED = -1, -2  # These stand in for error numbers.
@@ -100,6 +101,7 @@ class Client(threading.Thread):
         self.acknowledged.add(self.next_id)
         self.last_success = time.monotonic()
         self.load.latencies.append((self.kind, self.last_success - start))
+        self.load.rounds[self.kind].append(Span(start, self.last_success))
 
     def run(self):
         due = since = time.monotonic()
@@ -323,6 +325,7 @@ class Load:
     def __init__(self, site, on_error):
         self.site, self.on_error, self.is_over = site, on_error, threading.Event()
         self.latencies = collections.deque()  # It has the kind and the seconds of each round, until the sampler takes them.
+        self.rounds = collections.defaultdict(list)  # It has the spans of each kind's successful rounds.
         self.newest_transfer, self.quota_refusal_count = None, 0
         self.clients = [kind(self, number) for number, kind in enumerate(self.KINDS, 1)]
 

@@ -27,8 +27,8 @@ PROGRESS_SECONDS_MAX = 120
 
 
 class Period:
-    def __init__(self, name, errors):
-        self.name, self.errors, self.start, self.end = name, errors, time.monotonic(), math.inf
+    def __init__(self, name, errors, is_fault):
+        self.name, self.errors, self.is_fault, self.start, self.end = name, errors, is_fault, time.monotonic(), math.inf
 
 
 class Events:
@@ -46,11 +46,11 @@ class Events:
             self.say(f"UNEXPLAINED {self.unexplained[-1]}")
 
     @contextlib.contextmanager
-    def period(self, name, errors=()):
-        """Lets clients get these errors until the block has ended."""
+    def period(self, name, errors=(), is_fault=False):
+        """Lets clients get these errors until the block has ended. A fault may also delay them, unlike a planned change."""
         self.say(name)
         self.site.logs.note(name)
-        period = Period(name, errors)
+        period = Period(name, errors, is_fault)
         self.periods.append(period)
         yield
         period.end = time.monotonic()
@@ -61,7 +61,7 @@ class Events:
         return victim
 
     def lose_power(self, *hosts):
-        with self.period(f"power failure of {', '.join(host.name for host in hosts)}", FAILOVER_ERRORS):
+        with self.period(f"power failure of {', '.join(host.name for host in hosts)}", FAILOVER_ERRORS, is_fault=True):
             self.site.power_off(*hosts)
             time.sleep(self.random.uniform(1, 10))
             for host in hosts:
@@ -85,7 +85,7 @@ class Events:
     def slow_disk(self):
         """The longer periods make the controller move the replicas away from that disk."""
         host = self.choose_victim()
-        with self.period(f"slow disk of {host.name}", MOVE_ERRORS):
+        with self.period(f"slow disk of {host.name}", MOVE_ERRORS, is_fault=True):
             switch = pathlib.Path(host.directory, "slow")
             switch.touch()
             time.sleep(self.random.uniform(10, min(60, max(15, self.site.options.seconds / 20))))
