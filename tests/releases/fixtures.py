@@ -92,21 +92,26 @@ def key_options(directory):
     return ("--master-key", f"{directory}/master.key") if os.path.exists(f"{directory}/master.key") else ()
 
 
-def have_checkpoints(cluster):
-    stores = glob.glob(f"{cluster.data}/store*") or [f"{cluster.data}/sql1/store"]
-    return all(glob.glob(f"{store}/checkpoint-*[0-9]") and glob.glob(f"{store}/sorted/*.sorted") for store in stores)
+def stored_files(hosts):
+    """Returns a set of checkpoints and a set of sorted files for each storage daemon."""
+    stores = [store for host in hosts for store in sorted(glob.glob(f"{host.data}/store*")) or [f"{host.data}/sql1/store"]]
+    return [set(glob.glob(f"{store}/{pattern}")) for store in stores for pattern in ("checkpoint-*[0-9]", "sorted/*.sorted")]
 
 
-def provoke_checkpoints(cluster):
+def provoke_checkpoints(*hosts):
     """Builds an index, whose entries count towards a checkpoint without making the redo log larger. They are long,
     because U+FDFA has 18 collation weights."""
+    def have_checkpoints():
+        return all(now - earlier for now, earlier in zip(stored_files(hosts), before))
+
+    cluster, before = hosts[0], stored_files(hosts)
     cluster.mysql("CREATE TABLE shop.filler (id INT PRIMARY KEY, a VARCHAR(50) COLLATE utf8mb4_0900_as_cs) "
                   "SELECT id, REPEAT(_utf8mb4 X'EFB7BA', 50) a FROM shop.customers")
-    for _ in range(20):
+    for _ in range(100):
         cluster.mysql("ALTER TABLE shop.filler ADD KEY k (a); ALTER TABLE shop.filler DROP KEY k")
-        if have_checkpoints(cluster):
+        if have_checkpoints():
             break
-    expect(have_checkpoints(cluster), "a storage daemon has written no checkpoint")
+    expect(have_checkpoints(), "a storage daemon has written no checkpoint")
     cluster.mysql("DROP TABLE shop.filler")
 
 

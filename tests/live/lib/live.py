@@ -37,6 +37,9 @@ HEALTHY, DEGRADED, UNAVAILABLE, UNKNOWN = VERDICTS = (0, 5, 6, 11)
 # The first options of MariaDB's clients. From version 11.4 on, they would warn at each login without a password.
 CLIENT_OPTIONS = ("--no-defaults", "--skip-ssl-verify-server-cert")
 
+# A supervisor logs the first two of these for each exit of its daemon that no command has asked for.
+CRASH = re.compile(r"It restarts after|\bFATAL\b|broken invariant|runtime error|Sanitizer")
+
 EMBEDDED = ("--embedded",)
 REPLICATED = ("--storage", "2", "--replicas", "2")
 

@@ -14,7 +14,7 @@ OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "releases", 
 # The programs of this tree read LOWEST_LEVEL to FORMAT_LEVEL, and a new cluster has the latter.
 LOWEST_LEVEL, *_, FORMAT_LEVEL = map(int, re.findall(r"define FORMAT_LEVEL\w* (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text()))
 NEW_LEVEL = FORMAT_LEVEL + 1
-NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
+NAMES = ("tessera", "tessera-metad", "tessera-spatial", "tessera-sqld", "tessera-stored", "tessera-streamd")
 
 
 def skip(reason):
@@ -38,9 +38,9 @@ def release_file(pattern):
 
 
 def install(release, directory):
-    """Replaces each program by a rename, so that running processes keep their deleted files."""
+    """Replaces each program by a rename, so that running processes keep their deleted files. An older release may lack one."""
     os.makedirs(directory, exist_ok=True)
-    for name in NAMES:
+    for name in sorted(set(NAMES) & set(os.listdir(release))):
         path = os.path.join(directory, name)
         shutil.copy(os.path.join(release, name), path + ".new")
         os.rename(path + ".new", path)

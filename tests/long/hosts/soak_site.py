@@ -7,7 +7,6 @@ import datetime
 import glob
 import os
 import pathlib
-import re
 import shutil
 import threading
 import time
@@ -15,7 +14,7 @@ import time
 import pymysql
 import replica
 from hosts import DISK, SQL_PORT, Hosts
-from live import ROOT, expect, import_from, output_of, wait_until
+from live import CRASH, ROOT, expect, import_from, output_of, wait_until
 from queries import run
 
 (launch,) = import_from("differential/isolation", "launch")
@@ -28,8 +27,6 @@ COMMAND_SECONDS = 1200
 STATUS_SECONDS = 3  # A status costs a TLS handshake with each daemon, so the test asks for one only this often.
 # A client of a host without power gets no FIN or RST. With these settings it notices that within seven seconds.
 KEEPALIVE = {"tcp_keepalive_time": 2, "tcp_keepalive_intvl": 1, "tcp_keepalive_probes": 5, "tcp_retries2": 5}
-# A supervisor logs the first two of these for each exit of its daemon that no command has asked for.
-CRASH = re.compile(r"It restarts after|\bFATAL\b|broken invariant|runtime error|Sanitizer")
 
 
 def connect(host, user=ADMIN, **options):
