@@ -82,6 +82,8 @@ def test_a_directory_of_a_release_opens(archive):
         session.check(archive.parent / "answers.txt")
         assert session.answer("XA RECOVER") == ["1|9|0|undecided"]
         assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["1"]
+        if level > 17:
+            assert session.answer("SELECT id FROM shop.seats WHERE id = 4500 FOR SHARE NOWAIT") == ["ERROR 3572"]
         assert session.answer("XA COMMIT 'undecided'") == []
         assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["9"]
         uuid, number = pathlib.Path(cluster.directory, "until").read_text().split(":")
