@@ -119,6 +119,8 @@ void tool_print_safe_mode(const struct deployment *deployment);
 /* Stops all running nodes, the SQL daemons first, and prints the progress. Returns whether all have
  * stopped. */
 bool tool_end_all(const struct deployment *deployment);
+/* Does the same for a host that starts again at once, and so never makes the others wait (E16). */
+bool tool_end_for_restart(const struct deployment *deployment);
 
 /* Prints the warning of `tessera status` about indispensable hosts, if there is one. */
 void tool_print_hosts_warning(const struct deployment *deployment);

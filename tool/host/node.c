@@ -156,7 +156,7 @@ static bool end_role(const struct deployment *deployment, uint8_t role, enum sup
 enum remainder {
     REMAINDER_NONE,   /* No storage daemon runs on another host, or all hosts stop. */
     REMAINDER_SERVES, /* The others take this host's shards over. */
-    REMAINDER_WAITS,  /* They lose the majority of etcd (E16). */
+    REMAINDER_WAITS,  /* One host with rows is left, without a majority of etcd (E16). */
 };
 
 /* Returns whether a daemon's status shows a live storage daemon on another host. */
@@ -173,22 +173,28 @@ static bool has_other_storage(const struct deployment *deployment, const struct 
     return false;
 }
 
-/* Returns whether this host has a vote in the cluster's own etcd, and another voter is down. */
-static bool is_needed_for_majority(const struct deployment *deployment, struct arena *arena) {
+/* Returns whether this host takes the majority of the cluster's own etcd with it, and leaves at
+ * most one host with storage daemons. */
+static bool is_last_but_one(const struct deployment *deployment, struct arena *arena) {
     struct deployment_node member;
     struct roster roster;
-    uint32_t voter_count = 0;
+    uint32_t voter_count = 0, storing_count = 0;
     if (!deployment_etcd_node(deployment, &member) || !etcd_member_has_placement(deployment) ||
         deployment_node_pid(deployment, &member) == 0 || !roster_fetch(deployment, arena, &roster))
         return false;
     for (const struct roster_host *host = roster.hosts; host < roster.hosts + roster.host_count;
          host++) {
-        bool votes = false;
-        for (uint32_t i = 0; i < host->daemon_count; i++)
+        if (host->is_own || roster_host_is_down(&roster, host)) continue;
+        bool votes = false, stores = false;
+        for (uint32_t i = 0; i < host->daemon_count; i++) {
             votes |= node_is_controller(host->daemons[i].node);
-        voter_count += votes && !host->is_own && !roster_host_is_down(&roster, host);
+            stores |= node_is_storage(host->daemons[i].node);
+        }
+        voter_count += votes;
+        storing_count += stores;
+        if (voter_count > HOST_CONTROLLERS_MAX / 2 || storing_count > 1) return false;
     }
-    return voter_count <= HOST_CONTROLLERS_MAX / 2;
+    return true;
 }
 
 static enum remainder remainder_find(const struct deployment *deployment, struct arena *arena) {
@@ -197,11 +203,7 @@ static enum remainder remainder_find(const struct deployment *deployment, struct
     if (deployment->host.address[0] == '\0') return REMAINDER_NONE;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
         if (request_state(deployment, &nodes[i], arena, &status) == STATUS_OK) break;
-    if (!has_other_storage(deployment, status)) return REMAINDER_NONE;
-    /* In `replicated` mode a start would need every replica that stays in sync (R5). */
-    return deployment->durability == DURABILITY_SYNC && is_needed_for_majority(deployment, arena)
-               ? REMAINDER_WAITS
-               : REMAINDER_SERVES;
+    return has_other_storage(deployment, status) ? REMAINDER_SERVES : REMAINDER_NONE;
 }
 
 /* Stops all nodes, and the controller before the storage daemons. Otherwise the controller would
@@ -228,18 +230,32 @@ static bool end_roles(const struct deployment *deployment, enum remainder remain
     return all_ended;
 }
 
-bool tool_end_all(const struct deployment *deployment) {
+enum absence { ABSENCE_BRIEF, ABSENCE_LASTING };
+
+static bool end_host(const struct deployment *deployment, enum absence absence) {
     struct heap heap;
     struct arena arena;
     heap_open(&heap);
     arena_open(&arena, &heap.source, 0);
-    const enum remainder remainder = remainder_find(deployment, &arena);
+    enum remainder remainder = remainder_find(deployment, &arena);
+    /* In `replicated` mode a start would need every replica that stays in sync (R5). */
+    if (remainder == REMAINDER_SERVES && absence == ABSENCE_LASTING &&
+        deployment->durability == DURABILITY_SYNC && is_last_but_one(deployment, &arena))
+        remainder = REMAINDER_WAITS;
     arena_close(&arena);
     heap_close(&heap);
     if (remainder == REMAINDER_WAITS)
         printf("note: another voting host is down, so this host keeps its replicas in sync. Their "
                "shards wait until two voting hosts run.\n");
     return end_roles(deployment, remainder);
+}
+
+bool tool_end_all(const struct deployment *deployment) {
+    return end_host(deployment, ABSENCE_LASTING);
+}
+
+bool tool_end_for_restart(const struct deployment *deployment) {
+    return end_host(deployment, ABSENCE_BRIEF);
 }
 
 bool cluster_stop_own_host(const struct deployment *deployment) {

@@ -229,13 +229,15 @@ static const char alone_conflict[] =
     "--alone applies only to the first host of an existing cluster whose placement is not in etcd. "
     "Omit it.";
 
-/* Leaves the confirmation for the controller's next start, and stops one that is waiting (R6). */
-static int up_confirm_alone(const struct deployment *deployment) {
+bool up_takes_alone(const struct deployment *deployment) {
+    return !deployment->host.is_joined && deployment->etcd.urls[0] == '\0' &&
+           !etcd_member_has_placement(deployment);
+}
+
+int up_confirm_alone(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment_node controller;
-    if (deployment->host.is_joined || deployment->etcd.urls[0] != '\0' ||
-        etcd_member_has_placement(deployment) ||
-        !deployment_find_role(deployment, ROLE_META, &controller))
+    if (!up_takes_alone(deployment) || !deployment_find_role(deployment, ROLE_META, &controller))
         return up_refuse(alone_conflict);
     if (!supervisor_end(deployment, &controller, SUPERVISOR_END_NODE))
         return up_refuse("the controller did not stop. See `tessera status`.");

@@ -22,6 +22,12 @@ bool up_lock_directory(const struct deployment *deployment, int *fd_out);
 /* Removes a file, or a directory with its contents. */
 void up_remove_tree(const char *path);
 
+/* Returns whether this is a first host whose placement is not in etcd. */
+bool up_takes_alone(const struct deployment *deployment);
+/* Leaves the confirmation of --alone for the controller's next start, and stops a running one (R6).
+ * Returns 0, or 1 after printing a message. */
+int up_confirm_alone(const struct deployment *deployment);
+
 /* Returns the definition of the option --master-key. */
 struct setting up_key_setting(char **value);
 /* Tries the value of that option, unless it is NULL, and enters it in the deployment. Returns false

@@ -122,6 +122,18 @@ int tool_start(int argument_count, char **arguments) {
     return start_nodes(&call.deployment, call.has_node ? &call.node : NULL);
 }
 
+/* A host that has served until now is no old copy, so it need not wait for the others (R6). */
+static bool restart_end_host(const struct deployment *deployment) {
+    char controllers[HOST_CONTROLLERS_BYTES];
+    struct deployment_node sql;
+    const bool has_served = deployment_find_role(deployment, ROLE_SQL, &sql) &&
+                            deployment_node_serves(deployment, &sql);
+    if (!tool_end_for_restart(deployment)) return false;
+    if (has_served && deployment_controllers(deployment, controllers) && up_takes_alone(deployment))
+        (void)up_confirm_alone(deployment); /* A full disk must not prevent the start. */
+    return true;
+}
+
 int tool_restart(int argument_count, char **arguments) {
     char secret_path[DEPLOYMENT_PATH_BYTES_MAX];
     bool is_rolling = false, is_forced = false;
@@ -157,7 +169,7 @@ int tool_restart(int argument_count, char **arguments) {
     }
     if (call.has_node) printf("  stopping %s\n", call.node.name);
     if (call.has_node ? !supervisor_end(&call.deployment, &call.node, SUPERVISOR_DRAIN_NODE)
-                      : !tool_end_all(&call.deployment)) {
+                      : !restart_end_host(&call.deployment)) {
         log_error("a daemon did not stop, so nothing was started. `tessera status` shows which.");
         return 1;
     }

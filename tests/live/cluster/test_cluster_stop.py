@@ -74,6 +74,27 @@ def test_hosts_that_stop_in_turn_start_without_the_last():
 
 
 @pytest.mark.slow
+@needs_etcd
+def test_the_second_voter_drains_for_a_restart_or_for_several_hosts():
+    with Machine("first") as first, Machine("second") as second, Machine("witness") as witness, Machine("fourth") as fourth:
+        first.options += ("--timeout-scale", "3")
+        invitation = first.found().invite()
+        first.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY)")
+        second.join(invitation)
+        witness.join(invitation, "--witness")
+        has_whole_etcd(first)
+        witness.tool("down")
+        assert "keeps its replicas" not in second.tool("restart")
+        witness.up()
+        fourth.join(invitation)
+        first.tool("replicas", "3")
+        second.tool("health", "stoppable", "--wait=60")
+        witness.tool("down")
+        assert "keeps its replicas" not in second.tool("down")
+        assert commits(first, "REPLACE INTO d.t VALUES (1), (2), (3), (4)")
+
+
+@pytest.mark.slow
 def test_the_cluster_serves_again_after_an_interrupted_stop(check):
     with Directories() as cluster:
         ledger.create(cluster.port)

@@ -155,8 +155,11 @@ def test_the_first_of_two_hosts_starts_only_with_the_second_or_a_confirmation():
         first.tool("down")
         first.tool("up", "--background", "--alone")
         first.tool("restart", "meta1")  # The running daemons show that the host was not restored.
+        first.tool("restart")
         first.mysql("CREATE DATABASE d")
         first.tool("down")
+        assert starts_and_waits(first)
+        first.tool("restart", "--timeout=1", check=False)  # This one confirms nothing.
         assert starts_and_waits(first)
         second.up()
         first.tool("health", "ready", "--wait=60")
