@@ -152,7 +152,7 @@ static bool end_role(const struct deployment *deployment, uint8_t role, enum sup
     return all_ended;
 }
 
-/* What the rest of the cluster does when this host has stopped. */
+/* The state of the remaining cluster after this host has stopped. */
 enum remainder {
     REMAINDER_NONE,   /* No storage daemon runs on another host, or all hosts stop. */
     REMAINDER_SERVES, /* The others take this host's shards over. */
