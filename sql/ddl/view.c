@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
+#include "sql/bind/authorize.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
@@ -235,6 +236,37 @@ static enum status check_view(struct session *session, const struct ast_name *ma
                              arena_text(session->frame->arena, made->object));
 }
 
+static enum status require_any_privilege(const struct bind_catalog *base,
+                                         const struct ast_name *name, uint32_t needed) {
+    struct session *session =
+        CONTAINER_OF((struct bind_catalog *)base, struct catalog, base)->session;
+    const uint64_t held = privilege_column(session, name->schema, name->object, SLICE_EMPTY);
+    if ((held & (NEED_SELECT | NEED_INSERT | NEED_UPDATE | NEED_DELETE)) != 0) return STATUS_OK;
+    return privilege_check_columns(session, needed, name, NULL, 0);
+}
+
+/* As in MySQL, a forbidden definer is reported after a table that is hidden from the account or
+ * missing, and before the other errors of the query. */
+static enum status check_definer(struct session *session, const struct ast_create_view *ast,
+                                 const struct view *view) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (ddl_check_definer(session, &ast->definer) == STATUS_OK) return STATUS_OK;
+    diagnostics_clear(diagnostics);
+    struct catalog catalog;
+    catalog_open(&catalog, session);
+    catalog.base.authorize_table = require_any_privilege;
+    const struct bind_input input = catalog_bind_input(&catalog, session->frame->arena);
+    const struct ast_statement select = {.kind = AST_SELECT, .query = ast->query};
+    enum status status = bind_authorize_tables(&input, &select);
+    if (status != STATUS_OK) return status;
+    status = check_query(session, view);
+    const uint16_t number = diagnostics->error.number;
+    if (status != STATUS_OK && (number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR))
+        return status;
+    diagnostics_clear(diagnostics);
+    return ddl_check_definer(session, &ast->definer);
+}
+
 static enum status not_a_view(struct session *session, struct slice database, struct slice name) {
     struct arena *arena = session->frame->arena;
     return diagnostics_error(session->frame->diagnostics, ER_WRONG_OBJECT,
@@ -317,7 +349,6 @@ static enum status create_view(struct session *session, const struct ast_stateme
     struct slice database;
     enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK) status = check_algorithm_name(session, ast->algorithm);
-    if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status != STATUS_OK) return status;
     static const enum bind_view_check checks[] = {[AST_VIEW_CHECK_NONE] = VIEW_CHECK_NONE,
                                                   [AST_VIEW_CHECK_LOCAL] = VIEW_CHECK_LOCAL,
@@ -335,6 +366,8 @@ static enum status create_view(struct session *session, const struct ast_stateme
                         .collation = session->settings->connection_collation,
                         .check = checks[ast->check],
                         .is_invoker = ast->security == AST_VIEW_INVOKER};
+    if (ast->has_definer && (status = check_definer(session, ast, &view)) != STATUS_OK)
+        return status;
     if (statement->kind == AST_ALTER_VIEW) keep_unnamed(session, ast, database, &view);
     const struct ast_name made = {.schema = database, .object = ast->name.object};
     if (check_name(session, statement, database) != STATUS_OK) {
