@@ -186,7 +186,9 @@ def test_a_recovered_cluster_begins_a_new_stream():
         await_healthy(cluster)
         assert binlog_of(cluster)["uuid"] != uuid and "binlog2.000001" in cluster.mysql("SHOW BINARY LOGS")
         cluster.mysql("INSERT INTO ledger.pair VALUES (0, 0), (1, 0)")
-        Follower(cluster.port).expect_table(cursor_of(cluster))
+        with pytest.raises(pymysql.err.MySQLError, match=str(POSITION_IS_GONE)):  # This consumer lacks the recovered tables (S10).
+            list(Consumer(cluster.port).from_gtids(""))
+        Follower(cluster.port, f"{binlog_of(cluster)['uuid']}:1").expect_table(cursor_of(cluster))
 
 
 @pytest.mark.slow

@@ -28,10 +28,11 @@ class Follower(threading.Thread):
     """Reads one dump from the start, without ever reconnecting. It notes when each transaction has arrived whole, and
     collects the pairs that the clients of ledger.py have inserted."""
 
-    def __init__(self, port):
+    def __init__(self, port, first_gtid=""):
+        """`first_gtid` stands for the data that is older than the stream, if there is any (S10)."""
         super().__init__(daemon=True)
-        self.consumer = Consumer(port).from_gtids("", BLOCKS)
-        self.count, self.pairs, self.error = 0, [], None
+        self.consumer = Consumer(port).from_gtids(first_gtid, BLOCKS)
+        self.count, self.pairs, self.error = 1 if first_gtid else 0, [], None
         self.arrival_times, self.arrived = [], threading.Condition()
         self.start()
 
@@ -75,4 +76,5 @@ class Follower(threading.Thread):
         cursor.execute("SELECT DISTINCT first FROM ledger.pair ORDER BY 1")
         pairs = [first for first, in cursor.fetchall()]
         assert wait_until(lambda: len(self.pairs) >= len(pairs) or self.error, 60)
-        assert self.error is None and sorted(self.pairs) == pairs
+        assert self.error is None, repr(self.error)
+        assert sorted(self.pairs) == pairs
