@@ -83,14 +83,14 @@ def test_a_cluster_grows_and_shrinks_under_load(check):
 @pytest.mark.slow
 def test_an_interrupted_change_is_withdrawn_or_completed():
     with Cluster("--replicas", "1", "--memory", "1G") as cluster:
-        cluster.mysql(TABLES)
-        cluster.tool("pause", "store2")
+        cluster.mysql(TABLES + "; CREATE USER guest; GRANT SELECT ON s.* TO guest")
+        locker = guest(cluster, "BEGIN", "SELECT * FROM t FOR SHARE")  # Its locks keep the rows from moving.
         with subprocess.Popen([TOOL, "scale", "--storage", "1", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as command:
             assert "goes on if this command ends" in command.stdout.readline()
             assert "another `tessera scale`" in cluster.tool("scale", "--sql", "2", check=False)
             command.kill()
         cluster.tool("scale", "--storage", "2", "--background")
-        cluster.tool("resume", "store2")
+        locker.close()
         assert "runs 2 storage daemons" in cluster.tool("scale", "--storage", "2")
         assert min(rows_by_daemon(cluster)) > 0
 
@@ -166,7 +166,10 @@ def test_the_work_that_blocks_a_move_is_named_and_can_be_forced():
 @pytest.mark.slow
 def test_a_backup_that_blocks_a_move_is_named():
     with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster:
-        cluster.mysql(TABLES + "; CALL mysql.tessera_backup_begin(600); UPDATE s.t SET u = -1 WHERE id = 0")
+        cluster.mysql(TABLES)
+        with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True) as connection:
+            run(connection, "CALL mysql.tessera_backup_begin(600)")
+        cluster.mysql("UPDATE s.t SET u = -1 WHERE id = 0")
         cluster.tool("scale", "--storage", "2", "--background")
         await_blocker(cluster, "waiting for a backup")
 
