@@ -11,6 +11,9 @@ import pymysql
 from generators.indexes import Difference
 
 QUERIES = 40  # in each case
+# A case with plain tables must use each rule. A rule shapes about one query in eight, so one such case in 200 needs more
+# than QUERIES. The chance that it needs more than this number is below one in a million.
+QUERIES_MAX = 120
 RULES = ("broadcast_joins", "colocated_joins")
 ON = "SET tessera_switch = 'default'"
 OFF = f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in RULES)}'"
@@ -127,7 +130,9 @@ class ShardJoins:
         rng = random.Random(f"{self.seed} joins {number}")
         is_plain = number % 4 == 0
         statements, fired = self.tables(client, rng, is_plain), set()
-        for at in range(QUERIES):
+        for at in range(QUERIES_MAX if is_plain else QUERIES):
+            if at >= QUERIES and fired == set(RULES):
+                break
             if at == QUERIES // 2:
                 writes = ["BEGIN", *(write.format(x=rng.choice(TABLES[1:])) for write in WRITES)]
                 statements += writes
@@ -202,7 +207,9 @@ class Probes:
         is_plain = number % 4 == 0
         statements, fired = self.tables(client, rng, is_plain), set()
         off = f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in RULES + self.RULES)},long_reads=off'"
-        for _ in range(QUERIES):
+        for at in range(QUERIES_MAX if is_plain else QUERIES):
+            if at >= QUERIES and fired == set(self.RULES):
+                break
             query = self.query(rng)
             client.execute(off)
             expected = outcome(client, query)
