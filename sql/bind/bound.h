@@ -602,6 +602,9 @@ struct bound_statement {
     uint32_t in_set_count; /* number of long IN lists that are hashed (sql/expr/in_set.h) */
     struct bound_match *matches;
     uint32_t match_count;
+    /* The casts of the string literals that are compared with dates (OPERATOR-3). */
+    struct expr **compared_dates;
+    uint32_t compared_date_count;
 };
 
 #endif

@@ -8,6 +8,10 @@
  *       operand is. As in MySQL, a sum has one more digit than its longer operand, a product has
  *       the digits of both, and a quotient has div_precision_increment more decimal places than its
  *       dividend.
+ *   (OPERATOR-3) As in MySQL, comparing a date with a string literal that is no valid date fails
+ *       even if no row reaches the comparison. A cached plan serves other literals too, so the
+ *       binder only lists them, and each execution checks them first. Variables and placeholders
+ *       are checked when they are read.
  */
 #include "sql/bind/private.h"
 #include "sql/expr/bits.h"
@@ -77,6 +81,21 @@ static void align_scales(struct arena *arena, struct expr **args) {
     }
 }
 
+/* OPERATOR-3. A table's own expressions are exempt, so that any sql_mode can read it. */
+static void list_compared_date(struct binder *binder, struct expr *operand) {
+    struct bound_statement *statement = binder->statement;
+    if (binder->is_stored_text) return;
+    for (; operand->kind == EXPR_CAST; operand = operand->args[0]) {
+        const struct expr *text = operand->args[0];
+        const bool is_literal =
+            text->kind == EXPR_CONSTANT ||
+            (text->kind == EXPR_PARAMETER && text->ordinal < binder->input->literal_count);
+        if (operand->operation == CAST_CHECKED && is_literal)
+            *BIND_PUSH(binder->arena, &statement->compared_dates, &statement->compared_date_count) =
+                operand;
+    }
+}
+
 static enum status compare_scalars(struct binder *binder, enum program_op op, struct expr *left,
                                    struct expr *right, struct expr **out) {
     struct expr *expr = expr_new(binder->arena, EXPR_COMPARE, 2);
@@ -88,6 +107,7 @@ static enum status compare_scalars(struct binder *binder, enum program_op op, st
     enum status status = is_order ? spatial_refuse_args(&call) : STATUS_OK;
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 2);
     if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < 2; i++) list_compared_date(binder, expr->args[i]);
     align_scales(binder->arena, expr->args);
     bind_set_boolean(expr);
     if (op == PROGRAM_NULL_SAFE_EQ) expr->flags &= (uint8_t)~EXPR_NULLABLE;
@@ -256,6 +276,15 @@ static void accept_invalid_dates(struct expr *equality) {
     }
 }
 
+/* A list of one item refuses an invalid date as the = operator does. */
+static enum status compare_only_item(struct binder *binder, struct expr *operand, struct expr *item,
+                                     struct expr **out) {
+    binder->compares_item = operand->kind == EXPR_ROW;
+    const enum status status = bind_compare(binder, PROGRAM_EQ, operand, item, out);
+    binder->compares_item = false;
+    return status;
+}
+
 static enum status compare_item(struct binder *binder, struct expr *operand, struct expr *item,
                                 struct expr **out) {
     binder->compares_item = true;
@@ -277,10 +306,9 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
         const bool is_year = count > 1 && args[0]->type.kind == COLUMN_YEAR &&
                              !column_kind_is_temporal(args[i + 1]->type.kind);
         struct expr *left = is_year ? coerce_cast(binder->arena, args[0], &number) : args[0];
-        enum status status =
-            count > 1 || left->kind == EXPR_ROW
-                ? compare_item(binder, left, args[i + 1], &any->args[i])
-                : bind_compare(binder, PROGRAM_EQ, left, args[i + 1], &any->args[i]);
+        enum status status = count > 1
+                                 ? compare_item(binder, left, args[i + 1], &any->args[i])
+                                 : compare_only_item(binder, left, args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
     }
     bind_set_boolean(any);

@@ -451,6 +451,17 @@ static void count_reads(struct exec_counts *counts, const struct plan_reads *rea
     counts->kept_tables += reads->kept_tables;
 }
 
+/* OPERATOR-3. The trial discards warnings, because the comparison itself will raise them. */
+static enum status check_compared_date(const struct expr *cast, struct eval_context *eval) {
+    if (cast->operation != CAST_CHECKED) return STATUS_OK; /* It is an item of IN or CASE. */
+    struct diagnostics ignored;
+    diagnostics_open(&ignored, eval->arena, 0);
+    struct eval_context trial = *eval;
+    trial.diagnostics = &ignored;
+    struct value date;
+    return expr_eval(cast, &trial, &date) == STATUS_OK ? STATUS_OK : expr_eval(cast, eval, &date);
+}
+
 enum status execution_open(struct execution *execution, struct exec_context *context) {
     const struct plan *plan = context->plan;
     count_reads(context->counts, &plan->reads);
@@ -468,6 +479,11 @@ enum status execution_open(struct execution *execution, struct exec_context *con
     context->eval->slots = execution->slots;
     context->eval->regexps = regexps_open(context->arena);
     if (context->eval->arena == context->arena) context->eval->arena = exec_arena_open(execution);
+    for (uint32_t i = 0; i < plan->bound->compared_date_count; i++) {
+        const enum status status =
+            check_compared_date(plan->bound->compared_dates[i], context->eval);
+        if (status != STATUS_OK) return status;
+    }
     return plan->bound->match_count == 0 ? STATUS_OK : exec_matches_open(execution);
 }
 
