@@ -24,6 +24,7 @@ enum option_trait {
  * sql/statement/show_create.c that prints its value. */
 #define OWN_OPTIONS(O)                                                                             \
     O(AUTO_ID_CACHE, 0, apply_auto_id_cache, "auto_id_cache", put_auto_id_cache)                   \
+    O(PLAIN_COMMENT, 0, ndb_comment_plain_option, "plain_comment", put_plain_comment)              \
     O(SHARD_KEY, 0, ddl_shard_key_option, "shard_key", put_shard_key)                              \
     O(SHARD_RUN_LENGTH, 0, ddl_run_length_option, "shard_run_length", put_run_length)
 

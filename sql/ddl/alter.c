@@ -334,10 +334,12 @@ static uint32_t pass_of(const struct ast_alter *action) {
     return 3;
 }
 
-/* Such an action also runs first, because new columns take the table's new collation. */
-static bool sets_collation(const struct ast_alter *action) {
-    return action->kind == AST_ALTER_OPTION &&
-           (action->option.kind == AST_OPTION_CHARSET || action->option.kind == AST_OPTION_COLLATE);
+/* Such an action also runs first, because new columns take the table's new collation, and new
+ * comments depend on PLAIN_COMMENT. */
+static bool affects_other_actions(const struct ast_alter *action) {
+    return action->kind == AST_ALTER_OPTION && (action->option.kind == AST_OPTION_CHARSET ||
+                                                action->option.kind == AST_OPTION_COLLATE ||
+                                                action->option.kind == AST_OPTION_PLAIN_COMMENT);
 }
 
 /* Adds the keys and CHECK constraints that are written in a column's definition. */
@@ -377,7 +379,7 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
             const struct ast_alter *action = &actions->items[i];
             status = alter_yield(alter);
             if (status == STATUS_OK &&
-                (pass_of(action) == pass || (pass == 0 && sets_collation(action))))
+                (pass_of(action) == pass || (pass == 0 && affects_other_actions(action))))
                 status = alter_apply(alter, action);
             bool has_column = action->kind == AST_ALTER_ADD_COLUMN ||
                               action->kind == AST_ALTER_MODIFY_COLUMN ||

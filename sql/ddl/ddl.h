@@ -74,6 +74,7 @@ struct ddl_table {
     bool states_shard_key;      /* The statement has the option SHARD_KEY. */
     bool states_run_length;     /* The statement has SHARD_RUN_LENGTH with a number. */
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
+    bool states_plain_comment;  /* The statement has PLAIN_COMMENT = 1. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
     struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */
     struct slice ring_column;   /* The name in the option MAX_ROWS_PER_PK, or empty without it. */

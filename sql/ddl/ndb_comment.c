@@ -11,6 +11,10 @@
  *       the option is then added to that comment.
  *   (NDB-COMMENT-3) On MySQL, only NDB reads the options. A copy of a table of another engine takes
  *       its comments as plain text too, because a TTL would delete rows that the source keeps.
+ *   (NDB-COMMENT-4) Such a comment stays plain text in every copy of the table. SHOW CREATE TABLE
+ *       and the binlog add PLAIN_COMMENT=1, which makes the comments of one statement plain text.
+ *       That option is not stored, because a comparison of the comment with the definition shows
+ *       whether it is needed.
  */
 #include "sql/ddl/ndb_comment.h"
 
@@ -243,11 +247,15 @@ static bool resembles_list(struct slice comment) {
             offset_of_any(comment, 0, SLICE_LITERAL("@")) < comment.size);
 }
 
+static bool deletes_rows(const struct ddl_table *table) {
+    return table->expiry_column.size > 0 || table->ring_column.size > 0;
+}
+
 /* NDB-COMMENT-3. An import sets original_server_version if its source is MySQL. */
 static bool is_plain_text(const struct ddl_table *table) {
     struct session *session = table->session;
-    if (table->definition.is_ndb || table->expiry_column.size > 0 || table->ring_column.size > 0)
-        return false;
+    if (table->states_plain_comment) return true;
+    if (table->definition.is_ndb || deletes_rows(table)) return false;
     return session->frame->repeats_mysql ||
            (ddl_keeps_stale(session) &&
             settings_read(session, AST_SCOPE_SESSION, VARIABLE_original_server_version).u !=
@@ -257,7 +265,6 @@ static bool is_plain_text(const struct ddl_table *table) {
 static enum status apply_list(struct ddl_table *table, const struct option_list *list,
                               struct slice comment) {
     struct ndb_option options[OPTION_COUNT_MAX];
-    if (is_plain_text(table)) return STATUS_OK;
     if (list_offset(comment, slice_of_text(list->prefix)) == 0 && resembles_list(comment))
         diagnostics_warn_text(
             table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
@@ -271,13 +278,17 @@ static enum status apply_list(struct ddl_table *table, const struct option_list 
 }
 
 static const struct option_list table_list = {TABLE_PREFIX, table_rules, ARRAY_COUNT(table_rules)};
+static const struct option_list column_list = {COLUMN_PREFIX, column_rules,
+                                               ARRAY_COUNT(column_rules)};
 
 enum status ndb_comment_apply(struct ddl_table *table) {
+    if (is_plain_text(table)) return STATUS_OK;
     return apply_list(table, &table_list, table->definition.comment);
 }
 
 enum status ndb_comment_apply_default(struct ddl_table *table, const char *name) {
     struct ndb_option options[OPTION_COUNT_MAX];
+    if (is_plain_text(table)) return STATUS_OK;
     uint32_t i = 0;
     while (strcmp(table_rules[i].name, name) != 0) i++;
     enum status status = parse(table, &table_list, table->definition.comment, options);
@@ -288,8 +299,31 @@ enum status ndb_comment_apply_default(struct ddl_table *table, const char *name)
 }
 
 enum status ndb_comment_check_column(struct ddl_table *table, struct slice comment) {
-    static const struct option_list list = {COLUMN_PREFIX, column_rules, ARRAY_COUNT(column_rules)};
-    return apply_list(table, &list, comment);
+    return is_plain_text(table) ? STATUS_OK : apply_list(table, &column_list, comment);
+}
+
+enum status ndb_comment_plain_option(struct ddl_table *table, const struct ast_option *option) {
+    table->states_plain_comment = option->number != 0;
+    if (!table->states_plain_comment ||
+        !(deletes_rows(table) || table_is_replicated(&table->definition)))
+        return STATUS_OK;
+    return diagnostics_error_text(table->diagnostics,
+                                  ER_ILLEGAL_HA_CREATE_OPTION, /* NDB-COMMENT-2 */
+                                  "PLAIN_COMMENT needs a table without TTL, MAX_ROWS_PER_PK and "
+                                  "FULLY_REPLICATED; turn these options off first");
+}
+
+bool ndb_comment_needs_plain_option(const struct table_definition *definition,
+                                    struct arena *arena) {
+    if ((definition->options & (TABLE_EXPIRES | TABLE_RINGS)) != 0) return false;
+    struct diagnostics ignored;
+    diagnostics_open(&ignored, arena, 0);
+    struct ddl_table trial = {.arena = arena, .diagnostics = &ignored, .definition = *definition};
+    enum status status = apply_list(&trial, &table_list, definition->comment);
+    for (uint32_t i = 0; i < definition->column_count && status == STATUS_OK; i++)
+        status = apply_list(&trial, &column_list, definition->columns[i].comment);
+    return status != STATUS_OK || deletes_rows(&trial) ||
+           trial.definition.options != definition->options;
 }
 
 void ndb_comment_add(struct ddl_table *table, const char *name, struct slice value) {

@@ -29,6 +29,13 @@ MUST_USE enum status ndb_comment_check_column(struct ddl_table *table, struct sl
 /* Adds NAME=value to the table's comment, which must not have that option (NDB-COMMENT-2). */
 void ndb_comment_add(struct ddl_table *table, const char *name, struct slice value);
 
+/* Applies the option PLAIN_COMMENT, which must precede the statement's comments (NDB-COMMENT-4). */
+MUST_USE enum status ndb_comment_plain_option(struct ddl_table *table,
+                                              const struct ast_option *option);
+/* Returns whether a statement that repeats the comments of this table needs PLAIN_COMMENT, because
+ * it would otherwise fail or put an option into force. */
+bool ndb_comment_needs_plain_option(const struct table_definition *definition, struct arena *arena);
+
 /* Reads the value of a given option that is either on or off. */
 MUST_USE enum status ndb_option_switch(struct ddl_table *table, const struct ndb_option *option,
                                        bool *is_on_out);
@@ -37,7 +44,8 @@ MUST_USE enum status ndb_option_refuse_value(struct ddl_table *table,
                                              const struct ndb_option *option, const char *expected);
 
 /* The options that change how a table behaves have their own files. Each function is called for
- * every new comment, also if the option is not given. */
+ * every new comment, also if the option is not given. It must not use the table's session, because
+ * ndb_comment_needs_plain_option has none. */
 MUST_USE enum status ddl_replicated_option(struct ddl_table *table,
                                            const struct ndb_option *option);
 MUST_USE enum status ddl_expiry_option(struct ddl_table *table, const struct ndb_option *option);

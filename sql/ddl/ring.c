@@ -43,9 +43,6 @@ enum status ddl_ring_option(struct ddl_table *table, const struct ndb_option *op
     }
     table->ring_column = SLICE_EMPTY;
     if (slice_is_word(option->value, "OFF")) return STATUS_OK;
-    if (cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(table->diagnostics,
-                                       OPTION_NAME " before the upgrade is finished");
     struct slice fields[FIELD_COUNT] = {[FIELD_INDEX] = SLICE_LITERAL("ring_idx")};
     uint64_t size;
     if (!option_split(option->value, fields) ||
@@ -117,6 +114,9 @@ static void propose_shard_key(struct ddl_table *table) {
 enum status ddl_ring_finish(struct ddl_table *table, struct table_definition *definition) {
     definition->options &= ~(uint32_t)TABLE_RINGS;
     if (table->ring_column.size == 0) return STATUS_OK;
+    if (cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_0_10)
+        return diagnostics_unsupported(table->diagnostics,
+                                       OPTION_NAME " before the upgrade is finished");
     const char *need = unmet_need(table, definition);
     if (need != NULL)
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,

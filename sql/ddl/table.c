@@ -333,7 +333,7 @@ static enum status create_definition(struct ddl_table *table,
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
         if (create->options.items[i].kind != AST_OPTION_COMMENT)
             status = ddl_table_option(table, &create->options.items[i]);
-    /* The meaning of the comment may depend on the engine (NDB-COMMENT-3). */
+    /* The meaning of the comment may depend on ENGINE and PLAIN_COMMENT (NDB-COMMENT-3). */
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
         if (create->options.items[i].kind == AST_OPTION_COMMENT)
             status = ddl_table_option(table, &create->options.items[i]);

@@ -9,7 +9,7 @@
  *       number such as 1e5, 0x1F or 0b01.
  *   (LEXER-3) An executable comment begins with '!' and an optional version number. Its content is
  *       read as SQL unless the version is above Tessera's. MariaDB's executable comments are
- *       ordinary comments.
+ *       ordinary comments. LEXER_PLAIN_COMMENT is read despite its version.
  *   (LEXER-4) An optimizer hint comment is a token only directly after SELECT, INSERT, REPLACE,
  *       UPDATE or DELETE.
  *   (LEXER-5) Strings that are separated only by white space and comments form one token, and
@@ -106,6 +106,9 @@ static bool skip_block(struct lexer *lexer, int nested) {
 /* Enters an executable comment at its '!', or skips the comment if it is for a later version
  * (LEXER-3). Returns false if a skipped comment is unterminated. */
 static bool enter_executable(struct lexer *lexer) {
+    const struct slice own = SLICE_LITERAL(LEXER_PLAIN_COMMENT);
+    const struct slice rest = slice_of(lexer->at - 2, (size_t)(lexer->end - lexer->at) + 2);
+    const bool is_own = slice_equal(slice_part(rest, 0, own.size), own);
     lexer->saw_executable = true;
     lexer->at++;
     size_t digits = 0;
@@ -121,7 +124,7 @@ static bool enter_executable(struct lexer *lexer) {
     }
     if (digits >= 5) {
         lexer->at += digits;
-        if (version > EXECUTABLE_VERSION) return skip_block(lexer, true);
+        if (version > EXECUTABLE_VERSION && !is_own) return skip_block(lexer, true);
     }
     lexer->in_executable = true;
     return true;

@@ -45,6 +45,10 @@ struct lexer {
     bool saw_executable, saw_comment;
 };
 
+/* The form of PLAIN_COMMENT in SHOW CREATE TABLE. Many clients remove feature comments from a dump,
+ * and losing this option would delete rows. They keep versioned comments. MySQL skips this one. */
+#define LEXER_PLAIN_COMMENT "/*!999999 PLAIN_COMMENT=1 */"
+
 /* Returns a lexer that starts at `offset`. The text must outlive the lexer and be shorter than 4
  * GiB. It needs no terminating NUL. */
 struct lexer lexer_of(struct slice text, size_t offset, uint32_t mode);

@@ -4,6 +4,7 @@
  *   - Tessera's own options go into feature comments, which MySQL ignores and Tessera reads.
  *   - So do other engines than InnoDB, tablespaces, and the partitioning of an NDB table. They do
  *     not change how Tessera stores rows, and MySQL would refuse them or lose transactions.
+ *   - A comment from MySQL gets PLAIN_COMMENT if Tessera would otherwise read options in it.
  *   - VECTOR becomes BLOB, which MySQL 8.4 has. For a column, a feature comment keeps the type.
  *   - The schedule of an event has its values, because it may read variables and tables.
  *   - NDB_STORED_USER becomes USAGE, which is its effect here.
@@ -20,6 +21,7 @@
 #include "sql/catalog/event.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/database_quota.h"
+#include "sql/ddl/ndb_comment.h"
 #include "sql/ddl/replica.h"
 #include "sql/ddl/user.h"
 #include "sql/parse/grammar.h"
@@ -299,6 +301,39 @@ static void put_merged_comment(struct copier *copier) {
     buffer_append_byte(&copier->out, '\'');
 }
 
+/* Returns whether the statement may set a comment, and lacks the option PLAIN_COMMENT. */
+static bool has_unmarked_comments(const struct ast_statement *statement) {
+    if (statement->kind == AST_CREATE_TABLE) {
+        const struct ast_options *options = &statement->create_table->options;
+        for (uint32_t i = 0; i < options->count; i++)
+            if (options->items[i].kind == AST_OPTION_PLAIN_COMMENT) return false;
+        return !statement->create_table->is_like;
+    }
+    if (statement->kind != AST_ALTER_TABLE) return false;
+    bool has_comment = false;
+    for (uint32_t i = 0; i < statement->alter_table->actions.count; i++) {
+        const struct ast_alter *action = &statement->alter_table->actions.items[i];
+        has_comment |= action->column != NULL && action->column->comment.size > 0;
+        if (action->kind != AST_ALTER_OPTION) continue;
+        if (action->option.kind == AST_OPTION_PLAIN_COMMENT) return false;
+        has_comment |= action->option.kind == AST_OPTION_COMMENT;
+    }
+    return has_comment;
+}
+
+/* Appends the options that give the comments the same meaning on a replica (NDB-COMMENT-4). */
+static void put_comment_options(struct copier *copier) {
+    const struct table_definition *definition = copier->change->definition;
+    put_merged_comment(copier);
+    if (definition == NULL || table_is_replicated(definition) ||
+        !has_unmarked_comments(copier->statement) ||
+        !ndb_comment_needs_plain_option(definition, copier->out.arena))
+        return;
+    const bool is_alter = copier->statement->kind == AST_ALTER_TABLE;
+    put_comment(copier, feature_of(TOKEN_PLAIN_COMMENT),
+                slice_of_text(is_alter ? " , PLAIN_COMMENT=1" : " PLAIN_COMMENT=1"));
+}
+
 static bool adds_counter(const struct ast_alters *actions) {
     for (uint32_t i = 0; i < actions->count; i++) {
         const struct ast_column *column = actions->items[i].column;
@@ -324,7 +359,7 @@ static void copy_table_statement(struct copier *copier) {
     }
     bool is_past_options = false;
     while (!is_at_end(copier)) {
-        if (is_at_partitioning(copier)) put_merged_comment(copier);
+        if (is_at_partitioning(copier)) put_comment_options(copier);
         is_past_options = is_past_options || is_at_partitioning(copier);
         struct copier next = *copier;
         if (copier->token.kind == TOKEN_COMMA) advance(&next);
@@ -341,7 +376,7 @@ static void copy_table_statement(struct copier *copier) {
             copy_token(copier);
         }
     }
-    if (!is_past_options) put_merged_comment(copier);
+    if (!is_past_options) put_comment_options(copier);
 }
 
 static void copy_database_statement(struct copier *copier) {

@@ -26,8 +26,10 @@
 #include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/database_quota.h"
+#include "sql/ddl/ndb_comment.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
+#include "sql/parse/lexer.h"
 #include "sql/session/encryption.h"
 #include "sql/statement/show.h"
 #include "sql/statement/statement.h"
@@ -283,6 +285,10 @@ static void put_auto_id_cache(struct buffer *out, const struct table_definition 
     if (definition->auto_id_cache != 0) buffer_printf(out, "%u", definition->auto_id_cache);
 }
 
+static void put_plain_comment(struct buffer *out, const struct table_definition *definition) {
+    if (ndb_comment_needs_plain_option(definition, out->arena)) buffer_append_text(out, "1");
+}
+
 static void put_run_length(struct buffer *out, const struct table_definition *definition) {
     if (definition->names_run_length) buffer_printf(out, "%u", 1u << definition->shard_run_bits);
 }
@@ -306,6 +312,10 @@ static void put_own_options(struct buffer *out, const struct table_definition *d
         struct buffer value = buffer_of(out->arena);
         forms[i].put(&value, definition);
         if (value.size == 0) continue;
+        if (forms[i].put == put_plain_comment) {
+            buffer_append_text(out, " " LEXER_PLAIN_COMMENT);
+            continue;
+        }
         buffer_append_text(out, forms[i].before);
         buffer_append(out, buffer_slice(&value));
         buffer_append_text(out, " */");

@@ -406,6 +406,16 @@ static void expiry_read(const char *comment, struct table_definition *table) {
     table->options |= TABLE_EXPIRES;
 }
 
+/* Forgets the TTL if the table's comment is plain text (NDB-COMMENT-4). */
+static bool expiry_confirm(struct query_link *link, struct server_table *table) {
+    struct query_result shown = {.column_count = 2};
+    if ((table->definition.options & TABLE_EXPIRES) == 0) return true;
+    if (!query_fetch(link, &shown, "SHOW CREATE TABLE %s", table->title)) return false;
+    if (shown.count > 0 && strstr(shown.cells[1], " PLAIN_COMMENT=1 */") != NULL)
+        table->definition.options &= ~(uint32_t)TABLE_EXPIRES;
+    return true;
+}
+
 static bool tables_read(struct query_link *link, const struct choice *choice, const char *database,
                         struct listing *listing) {
     struct arena *arena = link->arena;
@@ -435,6 +445,7 @@ static bool tables_read(struct query_link *link, const struct choice *choice, co
         if (strstr(query_cell(&rows, i, 5), "partitioned") != NULL) /* for invisible_key_exists */
             table.definition.partitioning = arena_new(arena, struct partitioning);
         if (link->is_tessera) expiry_read(query_cell(&rows, i, 4), &table.definition);
+        if (!expiry_confirm(link, &table)) return false;
         listing->tables = array_grow(arena, listing->tables, listing->table_count,
                                      &listing->table_capacity, sizeof table);
         listing->tables[listing->table_count++] = table;

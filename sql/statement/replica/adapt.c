@@ -44,7 +44,7 @@ bool adapt_is_local(struct slice text, uint32_t parse_mode) {
 }
 
 struct slice adapt_comments(struct session *session, struct slice text) {
-    const struct slice mark = SLICE_LITERAL("/*T![");
+    const struct slice mark = SLICE_LITERAL("/*T!["), plain = SLICE_LITERAL(LEXER_PLAIN_COMMENT);
     uint8_t *copy = (uint8_t *)arena_text(session->frame->arena, text);
     text = slice_of(copy, text.size);
     struct lexer lexer = lexer_of(text, 0, session->settings->parse_mode);
@@ -54,7 +54,9 @@ struct slice adapt_comments(struct session *session, struct slice text) {
         bool is_changed = false;
         /* A mark counts only between two tokens, and not inside a string. */
         for (size_t at = (size_t)(before.at - copy); copy + at < token.data; at++) {
-            if (!slice_equal(slice_part(text, at, mark.size), mark)) continue;
+            if (!slice_equal(slice_part(text, at, mark.size), mark) &&
+                !slice_equal(slice_part(text, at, plain.size), plain))
+                continue;
             copy[at + 2] = ' ';
             is_changed = true;
         }

@@ -88,7 +88,9 @@ CREATE TABLE e.bag (n INT, m INT DEFAULT 1, KEY (n))
 CREATE TABLE e.words (w VARCHAR(9) PRIMARY KEY)
 CREATE TABLE e.gone (n INT)
 CREATE TABLE e.logins (at DATETIME) COMMENT 'NDB_TABLE=TTL=60@at'
+CREATE TABLE e.kept (at DATETIME) COMMENT 'NDB_TABLE=TTL=60@at' PLAIN_COMMENT=1
 CREATE VIEW e.v AS SELECT 1 AS n
+INSERT INTO e.kept VALUES ('2000-01-01')
 INSERT INTO e.logins VALUES ('2000-01-01'), (NULL)
 INSERT INTO e.bag (n) VALUES (1), (1), (1), (2)
 INSERT INTO e.words VALUES ('a\\n')""")
@@ -96,6 +98,7 @@ INSERT INTO e.words VALUES ('a\\n')""")
     east.tool("backup", str(tmp_path))
     run_all(replica, """
 DELETE FROM e.bag WHERE n = 1 LIMIT 2
+DELETE FROM e.kept
 ALTER TABLE e.bag DROP KEY n, MODIFY m BIGINT DEFAULT 1, ADD more INT
 UPDATE e.words SET w = UPPER(w)
 ALTER VIEW e.v AS SELECT 2 AS n
@@ -103,8 +106,9 @@ DROP TABLE e.gone""")
     for other in (east.port, tmp_path):
         text = compare(west, other, "--database", "e", status=DIFFERENT)
         for line in ("row (n = 1, m = 1) of `e`.`bag`: missing here, 2 times", r"row (w = 'A\x0a') of `e`.`words`: extra here",
+                     "of `e`.`kept`: missing here",
                      "table `e`.`gone`: missing here", "index `e`.`bag`.`n`: missing here", "column `e`.`bag`.`more`: extra here",
-                     "column `e`.`bag`.`m`: ", "view `e`.`v`: ", "the rows of 2 of 3 tables, and 5 definitions"):
+                     "column `e`.`bag`.`m`: ", "view `e`.`v`: ", "the rows of 3 of 4 tables, and 5 definitions"):
             assert line in text
 
 

@@ -174,3 +174,25 @@ def test_a_table_map_names_a_generated_invisible_key(root):
     events = events_of(root, "INSERT INTO t VALUES (500, 7)\nALTER TABLE t ALTER my_row_id SET VISIBLE\nDELETE FROM t")
     assert [event.body[6] & HAS_INVISIBLE_KEY for event in events if event.type == TABLE_MAP] == [HAS_INVISIBLE_KEY, 0]
     assert replay(root, events) == 13146 and not run(root, "SELECT * FROM copy.t")
+
+
+def as_from_mysql(event):
+    """Adds the status variable Q_DDL_LOGGED_WITH_XID (17), by which a replica recognizes a statement of MySQL."""
+    if event.type != QUERY:
+        return event
+    status_size, = struct.unpack_from("<H", event.body, 11)
+    return event._replace(body=event.body[:11] + struct.pack("<HBQ", status_size + 9, 17, 1) + event.body[13:])
+
+
+def test_the_binlog_marks_a_plain_comment_from_mysql(root):
+    """NDB-COMMENT-4"""
+    comment = "COMMENT 'NDB_TABLE=TTL=0@ends'"
+    events = events_of(root, f"CREATE TABLE t (ends DATETIME) {comment} PARTITION BY KEY (ends)\nCREATE TABLE u (ends DATETIME)\nALTER TABLE u {comment}")
+    events = [as_from_mysql(event) for event in statements_of(events)]
+    for _ in range(2):  # The second round replays the statements that the first has logged.
+        run(root, "DROP TABLE t, u")
+        before = value(root, "SELECT @@gtid_executed")
+        assert replay(root, events, "ONLY DATABASE live AS live") is None
+        assert all("PLAIN_COMMENT=1" in run(root, f"SHOW CREATE TABLE {name}")[0][1] for name in "tu")
+        run(root, "SELECT @@gtid_executed")
+        events = statements_of(list(Consumer(root.port).from_gtids(before))[1:])

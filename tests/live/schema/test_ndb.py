@@ -113,6 +113,37 @@ def test_a_replica_gets_the_same_definitions(cluster, target):
     expect_same(state_of(cluster), state_of(target))
 
 
+PLAIN_COMMENTS = {"expiring": "TTL=0@ends", "ring": "MAX_ROWS_PER_PK=1", "everywhere": "FULLY_REPLICATED=1", "unknown": "COLOUR=red"}
+
+
+def test_a_plain_comment_stays_plain_in_every_copy(target, tmp_path):
+    """NDB-COMMENT-4"""
+    def check_and_drop():
+        for name, option in PLAIN_COMMENTS.items():
+            assert f"PLAIN_COMMENT=1 */ COMMENT='NDB_TABLE={option}'" in target.mysql(f"SHOW CREATE TABLE d.{name}")
+            assert target.mysql(f"SELECT COUNT(*) FROM d.{name}", "-N") == "2\n"
+        target.mysql("DROP DATABASE d")
+
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--binlog") as source:
+        source.mysql("CREATE DATABASE d")
+        for name, option in PLAIN_COMMENTS.items():
+            source.mysql(f"""USE d; CREATE TABLE model (ring_idx INT PRIMARY KEY, ends DATETIME) COMMENT 'NDB_TABLE={option}' PLAIN_COMMENT=1;
+                CREATE TABLE {name} LIKE model; DROP TABLE model; TRUNCATE {name};
+                INSERT INTO {name} VALUES (1, '2001-01-01'), (5, '2001-01-01');
+                ALTER TABLE {name} MODIFY ring_idx BIGINT; ALTER TABLE {name} ENGINE=NDB, ALGORITHM=COPY; ALTER TABLE {name} ENGINE=InnoDB""")
+        dump = tmp_path / "dump.sql"
+        dump.write_text(output_of(["mariadb-dump", *Server(source.port).options, "--databases", "d"]))
+        Server(target.port).sql(dump.read_text())  # This client removes ordinary comments.
+        check_and_drop()
+        target.tool("import", str(dump))
+        check_and_drop()
+        source.tool("backup", str(tmp_path / "store"))
+        target.tool("restore", str(tmp_path / "store"), "--database", "d")
+        check_and_drop()
+        target.tool("import", f"mysql://root@127.0.0.1:{source.port}")
+        check_and_drop()
+
+
 def random_statement(chance):
     a, b, v = chance.randrange(6), chance.randrange(6), chance.randrange(50)
     name, other = (chance.choice(("ann", "ANN", "bob", "cy", "x" * 700 + "1", "x" * 700 + "2")) for _ in range(2))
