@@ -205,8 +205,7 @@ static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
     machine_move(&controller->decider->machine, LOADING);
-    /* A retry time of now makes this same call of controller_step start to reload the configuration
-     * store. */
+    /* A retry time of now starts the reload of the configuration store at once. */
     controller->retry_at_us = controller->now_us;
 }
 
@@ -419,6 +418,16 @@ static void decision_build(struct controller *controller, struct decision *decis
     placement_store_decide(controller, decision);
 }
 
+static bool decision_removes_in_sync(const struct decision *decision) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        const struct configuration_shard *shard = &decision->proposed.shards[i];
+        const struct configuration_shard *stored =
+            placement_shard(&decision->state->placement, shard->shard);
+        if (stored != NULL && shard->replica_count < stored->replica_count) return true;
+    }
+    return false;
+}
+
 static void controller_decide(struct controller *controller) {
     controller_schedule_decisions(controller);
     if (controller->decider->machine.state != LEADING || !controller->is_placement_due) return;
@@ -437,6 +446,11 @@ static void controller_decide(struct controller *controller) {
     }
     if (!has_write) {
         inbox_answer(controller);
+        return;
+    }
+    if (!controller->is_recovering && election_may_be_isolated(controller) &&
+        decision_removes_in_sync(decision)) {
+        controller_load_again(controller); /* Decide again if the store answers (ELECTION-9). */
         return;
     }
     machine_move(&controller->decider->machine, DECIDING);

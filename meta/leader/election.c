@@ -385,6 +385,15 @@ static bool leader_must_rewrite(struct controller *controller) {
     return has_lost_standby && 2 * live_count >= store_count;
 }
 
+bool election_may_be_isolated(const struct controller *controller) {
+    if (!placement_store_is_shared(controller) || !has_other_controllers(controller)) return false;
+    uint64_t heard_us = controller->election->last_read_us;
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (is_other_controller(controller, controller->members[i].node))
+            heard_us = MAX(heard_us, controller->members[i].vote.at_us);
+    return controller->now_us > heard_us + controller_scaled(controller, ELECTION_RECENT_US);
+}
+
 static void leader_beat(struct controller *controller) {
     controller->election->tick_us = (controller->now_us / LEADER_BEAT_US + 1) * LEADER_BEAT_US;
     for (uint32_t i = 0; i < controller->member_count; i++)

@@ -30,6 +30,10 @@
  *       controllers, it is claimed only after they have all polled. If they stay silent, or if the
  *       files are a copy, the operator must confirm it, unless a daemon of this host has run since
  *       it was written. It is given up as soon as another controller leads, or knows of the move.
+ *   (ELECTION-9) A leader that hears no other controller reads the store before it removes a
+ *       replica from an in-sync set. If its host sends packets but receives none, all other hosts
+ *       seem dead, and its write could still commit and leave the only in-sync replica on that
+ *       host. The read fails there, because it needs replies from a quorum of etcd.
  *
  * takeover.h has the one case in which a standby replaces a leader that it hears.
  */
@@ -56,7 +60,7 @@ struct election {
     struct abdication abdication;
     uint64_t missed_since_us;
     uint64_t tick_us;      /* When to next send heartbeats, or ask who still hears the leader. */
-    uint64_t last_read_us; /* When a standby last finished reading the store, or 0. */
+    uint64_t last_read_us; /* When the last read of the store finished, or 0. */
     /* The store's last revision, and since when it is unchanged. A live leader would rewrite it. */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
@@ -87,6 +91,9 @@ void election_on_read_failed(struct controller *controller);
 bool election_on_loaded(struct controller *controller);
 /* Called when a configuration change is committed and applied, before any node hears of it. */
 void election_on_committed(struct controller *controller);
+/* Returns whether neither another controller nor a read of the store has lately shown that this
+ * host receives packets (ELECTION-9). Call it only while the placement is loaded. */
+bool election_may_be_isolated(const struct controller *controller);
 /* Turns the leader into a standby, and asks `nominee` to take over (ABDICATION-3). */
 void election_nominate(struct controller *controller, uint16_t nominee);
 /* Deposes this controller, because a later leader has written the dictionary. */

@@ -109,6 +109,7 @@ void fake_store_take(struct fake_store *store, const struct effects *effects) {
 }
 
 bool fake_store_next(struct fake_store *store, struct event *event_out) {
+    if (store->drops_replies) fake_store_forget(store);
     static struct fake_completion current;
     done_free(&current);
     if (store->done_count == 0) return false;

@@ -31,7 +31,8 @@ struct fake_store {
     enum fake_loss loss;
     uint32_t lose_count; /* The number of upcoming changes to which `loss` applies. */
     uint64_t change_count, lost_count;
-    bool is_full; /* Changes fail with STATUS_FULL, but reads still work. */
+    bool is_full;       /* Changes fail with STATUS_FULL, but reads still work. */
+    bool drops_replies; /* Operations take effect, but never complete. */
 };
 
 void fake_store_open(struct fake_store *store);

@@ -108,6 +108,62 @@ Test(election, a_store_with_an_earlier_epoch_than_a_leader_had_stops_the_control
     meta_world_close(&world);
 }
 
+static void hear_standby(void) {
+    meta_world_send(&world,
+                    &(struct message){.header = {.kind = MESSAGE_POLL, .from_node = OTHER}});
+}
+
+/* Opens a leader on a shared store. Its standby and B have been silent for 400 ms. */
+static void open_with_silent_peers(void) {
+    meta_world_open(&world, 2, 2, DURABILITY_SYNC);
+    world.options.has_external_store = true;
+    meta_world_restart(&world);
+    meta_world_register(&world, A, 101, 0);
+    meta_world_register(&world, B, 102, 0);
+    hear_standby();
+    meta_world_live(&world, 400000, A, 0);
+}
+
+Test(election, a_leader_that_receives_nothing_writes_no_failover) {
+    open_with_silent_peers();
+    world.store.drops_replies = true;
+    const uint64_t change_count = world.store.change_count;
+    meta_world_suspect(&world, A, B, 0);
+    meta_world_live(&world, 2 * ELECTION_REQUEST_US, A, 0);
+    cr_assert_eq(world.store.change_count, change_count);
+    cr_assert_eq(controller_epoch(world.controller), 0);
+    meta_world_close(&world);
+}
+
+Test(election, a_leader_that_receives_nothing_removes_no_backup) {
+    open_with_silent_peers();
+    world.store.drops_replies = true;
+    const uint64_t change_count = world.store.change_count;
+    meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, meta_world_incarnation(&world, B));
+    meta_world_live(&world, 2 * ELECTION_REQUEST_US, A, 0);
+    cr_assert_eq(world.store.change_count, change_count);
+    meta_world_close(&world);
+}
+
+Test(election, a_leader_without_standbys_fails_over_when_the_store_answers) {
+    open_with_silent_peers();
+    cr_assert_eq(meta_world_shard(&world, 2)->primary, B);
+    meta_world_suspect(&world, A, B, 1);
+    meta_world_pass(&world, 0);
+    cr_assert_eq(meta_world_shard(&world, 2)->primary, A);
+    meta_world_close(&world);
+}
+
+Test(election, a_leader_that_hears_a_standby_fails_over_without_a_read) {
+    open_with_silent_peers();
+    hear_standby();
+    world.store.drops_replies = true;
+    const uint64_t change_count = world.store.change_count;
+    meta_world_suspect(&world, A, B, 1);
+    cr_assert_eq(world.store.change_count, change_count + 1);
+    meta_world_close(&world);
+}
+
 Test(election, a_joined_controller_never_forms_a_cluster) {
     meta_world_open(&world, 1, 1, DURABILITY_SYNC);
     fake_store_close(&world.store);
