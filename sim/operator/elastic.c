@@ -25,7 +25,21 @@
 /* From this size on, the system shard's group has no buckets. Each node has one shard here. */
 #define SYSTEM_GROUP_APART_SHARDS 64
 
+#define LARGE_FILE_SCALE        16
+#define LARGE_READ_PAUSE_US_MAX 1000u
+
 /* ---- Drawing ---- */
+
+/* The first shard gives its buckets to 143 targets in turn. Each move reads all keys of the shard
+ * (EXPORT-2), and waits for the older snapshots (E4). With the smallest blocks and the longest
+ * pauses, both take seconds for cold rows, during which the clients add more rows. Tiny buffers also
+ * make all nodes flush all the time, so such a seed would run for many minutes. */
+static void elastic_draw_large(struct sim_cluster_options *options) {
+    options->store_count = LARGE_STORES;
+    options->write_buffer_bytes *= LARGE_FILE_SCALE;
+    options->sorted_block_bytes *= LARGE_FILE_SCALE;
+    options->long_read_pause_us = MIN(options->long_read_pause_us, LARGE_READ_PAUSE_US_MAX);
+}
 
 void elastic_draw(struct sim_cluster_options *options) {
     static const uint16_t replicas[] = {1, 2, 2, 2, 3};
@@ -35,7 +49,7 @@ void elastic_draw(struct sim_cluster_options *options) {
     const uint64_t groups = seed_range(options->seed, "groups", 2, 6u / options->replica_count);
     options->store_count = (uint16_t)(groups * options->replica_count +
                                       seed_range(options->seed, "spare nodes", 0, 1));
-    if (options->has[FEATURE_LARGE]) options->store_count = LARGE_STORES;
+    if (options->has[FEATURE_LARGE]) elastic_draw_large(options);
     options->shards_per_group = 1;
     options->founder_count = options->replica_count;
     options->host_count = options->store_count;

@@ -14,6 +14,7 @@
 #include "cluster/dictionary/ddl.h"
 #include "cluster/read.h"
 #include "cluster/table.h"
+#include "cluster/topology.h"
 #include "cluster/transaction.h"
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
@@ -26,6 +27,10 @@
 #define INSERT_ROWS_MAX 50
 /* The inserts that are under way are looked for among this many of the newest ledger rows. */
 #define PENDING_ROWS_MAX 64u
+/* Every node stores each schema change, so above this many nodes the probes make only a share of
+ * theirs. They would otherwise take most of a seed's CPU time. */
+#define MANY_NODES              64
+#define MANY_NODES_CHANGE_SHARE 0.03
 
 static const struct slice database = {(const uint8_t *)"sim", 3};
 
@@ -674,6 +679,9 @@ static void hold_transaction(struct workload_client *client) {
 
 /* Creates or drops a database, which needs the controller and every SQL daemon. */
 static void change_schema(struct workload_client *client) {
+    if (cluster_configuration(client->options.cluster)->node_count > MANY_NODES &&
+        !random_chance(&client->random, MANY_NODES_CHANGE_SHARE))
+        return;
     const struct slice name = SLICE_LITERAL("probe");
     struct ddl_change change = {.kind = DDL_DROP_DATABASE, .database = name};
     if (random_chance(&client->random, 0.5))

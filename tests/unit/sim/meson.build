@@ -17,7 +17,7 @@ endforeach
 #   - how many of the first seeds `./runtests` runs too,
 #   - how many of the first seeds CI repeats under the sanitizers.
 # A new range should overlap no other, because a seed draws the same further features in every world.
-# Worlds with short runs have more seeds. One seed of `large` takes up to a minute, so CI has one
+# Worlds with short runs have more seeds. One seed of `large` can take minutes, so CI has one
 # that draws `calm` and no eviction.
 foreach row : [
     ['any',             1,   80,  5,  7, 5],
