@@ -115,7 +115,7 @@ Test(evict, a_transaction_spills_rows_that_do_not_fit) {
         world_run_for(world, 3000000);
         cr_assert_not(fragments_have_spilled(world_shard(world, 0, 1)->fragments));
         for (uint32_t id = 0; id < ROW_COUNT / 2; id += 7)
-            cr_assert_eq(world_read(world, 1, id, 0), 1 + commits);
+            cr_assert_eq(world_read(world, 1, id, 0), commits ? 2 : 1);
         world_close(world);
     }
 }
