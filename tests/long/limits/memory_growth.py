@@ -4,6 +4,9 @@
 Clients update, delete and reinsert the same rows. The updates change an indexed column and the length of a string.
 Another client holds each of its snapshots open for a second, which delays garbage collection.
 
+The write buffers and the tails of the logs grow until they have their shares of --memory. The daemons therefore get little
+memory, and updates of all rows fill those shares first.
+
 The test samples the resident memory of each daemon at least once a second. The median of the last quarter of the
 samples may exceed that of the second quarter by 5% plus 4 MiB. The first quarter is the warm-up. The last line is
 "N passed, M failed".
@@ -23,6 +26,7 @@ from live import Cases, Cluster, expect  # noqa: E402
 NODES = ("meta1", "store1", "store2", "sql1")
 ROWS = 2000
 CLIENTS = 4
+FILLING_UPDATES = 100
 
 
 def resident_kb(pid):
@@ -72,6 +76,7 @@ def runs(cluster, seconds, samples):
     cluster.mysql("CREATE DATABASE m; CREATE TABLE m.t (id INT PRIMARY KEY, k INT, s VARCHAR(400), KEY (k))")
     rows = ",".join(f"({n}, {n}, '')" for n in range(ROWS))
     cluster.mysql(f"INSERT INTO m.t VALUES {rows}")
+    cluster.mysql("UPDATE m.t SET k = RAND() * 1000000, s = REPEAT('x', RAND() * 400);" * FILLING_UPDATES)
     until = time.monotonic() + seconds
     clients = [Client(cluster, n, until, updates) for n in range(CLIENTS)]
     clients.append(Client(cluster, CLIENTS, until, holds_snapshot))
@@ -98,7 +103,7 @@ def is_flat(samples):
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 60
     cases, samples = Cases(), {node: [] for node in NODES}
-    with Cluster("--storage", "2", "--replicas", "2") as cluster:
+    with Cluster("--storage", "2", "--replicas", "2", "--memory", "256M") as cluster:
         cases.run(f"updates for {seconds:.0f} s", runs, cluster, seconds, samples)
         for node in NODES:
             cases.run(f"{node} stays flat", is_flat, samples[node])
