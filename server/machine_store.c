@@ -84,6 +84,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .source = &daemon->heap.source,
         .step_rows = (uint32_t)daemon->options.batch_rows,
         .eviction_mode = eviction_mode_of_tests(),
+        .spills_only_large = getenv("TESSERA_TEST_SPILLS_ONLY_LARGE") != NULL,
         .seed = entropy_u64(),
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));

@@ -84,11 +84,11 @@ def print_crashes(cluster):
 
 
 @contextlib.contextmanager
-def tessera(server_type, deployment):
+def tessera(server_type, deployment, **cluster_options):
     """Yields server_type(ports). `deployment` is a name in DEPLOYMENTS, or the ports of a running cluster's SQL daemons, with commas."""
     with contextlib.ExitStack() as stack:
         if deployment in DEPLOYMENTS:
-            cluster = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment]))
+            cluster = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment], **cluster_options))
             stack.callback(print_crashes, cluster)
             ports = cluster.sql_ports()
         else:

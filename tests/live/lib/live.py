@@ -105,13 +105,14 @@ class Cluster:
     The defaults do not depend on the machine: two storage daemons, one SQL daemon, and one shard
     for each replica of a group, so that every storage daemon is a primary.
 
-    With eviction="always" or "random", rows leave memory although it is not short.
+    With eviction="always" or "random", rows leave memory although it is not short. Small transactions then spill too,
+    unless spills_only_large is set.
     With own_rsa_pair=True, the cluster generates its RSA key pair, as that of a user does.
     """
 
     running = []  # conftest.py shows the logs of these clusters when a test fails.
 
-    def __init__(self, *options, build=None, eviction=None, own_rsa_pair=False):
+    def __init__(self, *options, build=None, eviction=None, spills_only_large=False, own_rsa_pair=False):
         if "--embedded" not in options:
             replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
             options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
@@ -119,6 +120,8 @@ class Cluster:
         self.data = os.path.join(self.directory, "data")
         self.build, self.own_rsa_pair = build or BUILD, own_rsa_pair
         self.environment = {"TESSERA_TEST_EVICTION": eviction} if eviction else {}
+        if spills_only_large:
+            self.environment["TESSERA_TEST_SPILLS_ONLY_LARGE"] = "1"
 
     def tool(self, *arguments, check=True, timeout=120):
         """Runs a `tessera` command on this cluster and returns its output. No verdict of `status` is a failure."""

@@ -34,8 +34,19 @@ final t (10,2)(15,1)(20,1)
 
 
 @pytest.fixture(scope="module", params=launch.DEPLOYMENTS)
-def server(request):
-    with launch.tessera(servers.Tessera, request.param) as server:
+def deployment(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def server(deployment):
+    with launch.tessera(servers.Tessera, deployment) as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def server_without_spills(deployment):
+    with launch.tessera(servers.Tessera, deployment, spills_only_large=True) as server:
         yield server
 
 
@@ -151,6 +162,25 @@ def test_every_rule_is_documented():
 
 
 @pytest.mark.parametrize("case, trace", RECORDED, ids=[case.name for case, _ in RECORDED])
-def test_recorded_case(server, case, trace):
+def test_recorded_case(request, server, case, trace):
+    if os.environ.get("TESSERA_TEST_EVICTION") and any("ROLLBACK TO" in step.sql for step in case.steps):
+        # Small transactions spill in this mode, and an undone spill keeps more locks than InnoDB does (L11). So the model
+        # checks the play with spills, and a play without them is compared with MySQL's.
+        spilled = player.play(server, case, trace)
+        assert "stuck" not in spilled.outcomes.values(), spilled.text()
+        assert not compare.History(case, spilled, trace).anomaly, spilled.text()
+        server = request.getfixturevalue("server_without_spills")
     verdict = sample.check(server, case, trace)
     assert not verdict.fault, verdict.report()
+
+
+def test_an_undone_insert_releases_its_key_among_cold_rows():
+    with launch.tessera(servers.Tessera, "embedded", eviction="always", spills_only_large=True) as server:
+        *holders, other = (server.connections[name] for name in "ABC")
+        other.query("CREATE TABLE w (id INT PRIMARY KEY); SET innodb_lock_wait_timeout = 1")
+        for key, holder in enumerate(holders):  # Without spills_only_large, one of two consecutive transactions spills.
+            holder.query(f"BEGIN; INSERT INTO w VALUES ({key}0); SAVEPOINT s; INSERT INTO w VALUES ({key}1)")
+        other.query("DO SLEEP(0.5)")  # A spill needs time for its flush.
+        for key, holder in enumerate(holders):
+            holder.query("ROLLBACK TO s")
+            assert other.query(f"INSERT INTO w VALUES ({key}1)") == 1
