@@ -2,6 +2,7 @@
  *
  *   (CLUSTER-QUOTA-1) Each byte by which this daemon's writes have grown a database is in
  *       open_bytes, in ended_bytes or in the last measurement. It may briefly be in two of them.
+ *       The exception is a commit that a shard had not applied yet when it was measured.
  *   (CLUSTER-QUOTA-2) A write is refused for lack of room only after it has waited for a newer
  *       measurement. Deleted rows and aborted transactions therefore cause no refusal. After a
  *       refusal, the same transaction does not wait again for QUOTA_BUSY_INTERVAL_US.

@@ -38,6 +38,12 @@ def write(client, prefix, count, expiry=lambda i: ()):
             for reply in client.pipeline([("SET", f"{prefix}{i}", VALUE, *expiry(i)) for i in range(first, first + 10)])}
 
 
+def fill_almost(client, expiry=lambda i: ()):
+    """Writes 180 keys, and waits until the quota counts them. The shards apply a commit after its client has had OK."""
+    assert write(client, "k", 180, expiry) == {"OK"}
+    assert wait_until(lambda: info(client, "used_memory") > 180 * len(VALUE), 5)
+
+
 def numbers(client, prefix):
     return sorted(int(key[len(prefix):]) for key in client("KEYS", prefix + "*"))
 
@@ -45,8 +51,8 @@ def numbers(client, prefix):
 @pytest.mark.parametrize("policy", ["noeviction", "volatile-ttl", "volatile-random"])
 def test_a_full_cache_without_a_key_to_evict_refuses_only_growth(redis, policy):
     redis("CONFIG", "SET", "maxmemory-policy", policy)
-    assert write(redis, "k", 180) == {"OK"}
-    assert 170 * len(VALUE) < info(redis, "used_memory") < info(redis, "maxmemory") == QUOTA
+    fill_almost(redis)
+    assert 180 * len(VALUE) < info(redis, "used_memory") < info(redis, "maxmemory") == QUOTA
     refusal, *others = redis.pipeline([("SET", "more", VALUE * 30), "STRLEN k0", "DEL k0", "DBSIZE"])
     assert refusal.startswith(OOM) and others == [5000, 1, 179]
 
@@ -130,7 +136,7 @@ def test_other_tables_cannot_displace_all_keys(cluster, redis):
 
 
 def test_a_read_only_cluster_evicts_nothing_for_an_administrator(cluster, redis):
-    assert write(redis, "k", 180) == {"OK"}
+    fill_almost(redis)
     redis("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
     cluster.mysql("SET GLOBAL read_only = ON")
     replies = redis.pipeline([("SET", "more", VALUE * 30), "DBSIZE"])
@@ -163,7 +169,7 @@ def test_a_script_is_atomic_in_a_full_cache(redis):
     script = """local count = redis.call('INCR', 'count')
         for i = 1, 20 do redis.pcall('HSET', KEYS[1], i, ARGV[1]) redis.pcall('DBSIZE') end
         return {count, redis.call('HLEN', KEYS[1])}"""
-    assert write(redis, "k", 180, lambda i: ("EX", 1000)) == {"OK"}
+    fill_almost(redis, lambda i: ("EX", 1000))
     assert redis("EVAL", script, 1, "h0", VALUE * 2).startswith(OOM)
     assert redis.pipeline(["EXISTS count h0", "DBSIZE"]) == [0, 180]
     redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
