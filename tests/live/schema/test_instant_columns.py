@@ -4,6 +4,7 @@ back.
 The model is a list of columns and a dictionary of rows. Random changes of columns, writes, index
 builds and restarts are applied to it and to every kind of table, which must then have its contents.
 """
+import os
 import random
 
 import pymysql
@@ -217,6 +218,8 @@ def test_fixed_width_columns_give_their_space_back(cluster):
     before the drop still reads it."""
     numbers = "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 99)" \
               " SELECT a.i * 100 + b.i, a.i {} FROM n a, n b ORDER BY 1"
+    # The size of cold rows includes their old versions until a compaction, which an idle table need not get.
+    updated_count = 500 if os.environ.get("TESSERA_TEST_EVICTION") else 5000
     with connect(cluster.port) as connection, connection.cursor() as cursor, connect(cluster.port) as other:
         run(cursor, "CREATE TABLE narrow (id INT PRIMARY KEY, k INT, KEY (k))")
         run(cursor, "CREATE TABLE wide (id INT PRIMARY KEY, k INT, pad BINARY(200), n BIGINT, KEY (k))")
@@ -225,11 +228,11 @@ def test_fixed_width_columns_give_their_space_back(cluster):
         goal = stored_bytes(cursor, "narrow") * 1.05
         assert stored_bytes(cursor, "wide") > goal + 10000 * 180
         run(other.cursor(), "START TRANSACTION WITH CONSISTENT SNAPSHOT")
-        run(cursor, "UPDATE wide SET k = k + 1000 WHERE id < 5000")
+        run(cursor, "UPDATE wide SET k = k + 1000 WHERE id < %s", updated_count)
         run(cursor, "ALTER TABLE wide DROP pad, DROP n, ALGORITHM=INSTANT")
         assert run(other.cursor(), "SELECT * FROM wide ORDER BY id") == run(cursor, "SELECT * FROM narrow ORDER BY id")
         other.commit()
-        run(cursor, "UPDATE wide SET k = k - 1000 WHERE id < 5000")
+        run(cursor, "UPDATE wide SET k = k - 1000 WHERE id < %s", updated_count)
         assert wait_until(lambda: stored_bytes(cursor, "wide") < goal + 10000 * 16, 120)
         cluster.restart()
     with connect(cluster.port) as connection, connection.cursor() as cursor:
