@@ -222,7 +222,7 @@ def test_errors_mean_not_committed(ports):
     killer, rng = fresh(ports)[0], random.Random(1)
     outcomes = {}
     for race in range(RACES):
-        victim, first = Session(ports[race % 2]), 10 * (race + 1)
+        victim, first = Session(ports[race % 2]), 1000 + 10 * race  # No row of fresh() has such a value.
         sql = "INSERT INTO t VALUES " + ", ".join(f"({first + i}, {first})" for i in range(rng.choice((1, 4))))
         if rng.random() < 0.4:
             victim.do("BEGIN", sql)
