@@ -295,12 +295,9 @@ uint8_t column_type_decimals(const struct column_type *type) {
 struct slice column_member_from_utf8(uint16_t collation, struct slice name, struct arena *arena) {
     const uint8_t charset = collation_charset(collation)->id;
     struct slice converted;
-    /* A hexadecimal literal has the native bytes of the character set. */
-    const uint8_t from =
-        charset_check(CHARSET_UTF8MB4, name) == name.size ? CHARSET_UTF8MB4 : CHARSET_BINARY;
-    if (from == CHARSET_BINARY && !charset_is_recoded(charset)) return name;
+    if (charset_check(CHARSET_UTF8MB4, name) != name.size) return name;
     /* As in MySQL, a character that the set lacks becomes '?'. */
-    const enum status status = charset_convert(from, charset, name, arena, &converted);
+    const enum status status = charset_convert(CHARSET_UTF8MB4, charset, name, arena, &converted);
     return status == STATUS_OK || status == STATUS_TRUNCATED ? converted : name;
 }
 

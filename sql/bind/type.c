@@ -5,6 +5,7 @@
  * ER_TOO_BIG_DISPLAYWIDTH (1439).
  */
 #include "base/hash.h"
+#include "row/type/member_bytes.h"
 #include "row/type/vector.h"
 #include "sql/bind/private.h"
 
@@ -219,6 +220,22 @@ static bool member_is_new(const struct slice *members, uint32_t at, uint32_t *pl
     return true;
 }
 
+/* Converts a member as a statement has it. Bytes that are not UTF-8 come from a hexadecimal
+ * literal, which is in the native encoding of the character set. The exception is an ill-formed
+ * member from SHOW CREATE TABLE. It is in the internal encoding (charset_codes.c), because its
+ * native bytes would be padded or read as UTF-8. */
+static struct slice member_from_literal(uint16_t collation, struct slice name,
+                                        struct arena *arena) {
+    const uint8_t charset = collation_charset(collation)->id;
+    if (!charset_is_recoded(charset) || charset_check(CHARSET_UTF8MB4, name) == name.size)
+        return column_member_from_utf8(collation, name, arena);
+    const struct slice bytes = member_to_bytes(collation, name, arena);
+    const bool is_internal = member_is_ill_formed(collation, name) &&
+                             slice_equal(member_from_bytes(collation, bytes, arena), name);
+    if (!is_internal) (void)!charset_convert(CHARSET_BINARY, charset, name, arena, &name);
+    return name;
+}
+
 static enum status member_type(const struct type_source *source, uint8_t kind,
                                struct column_type *type) {
     const struct ast_identifiers *values = &source->ast->values;
@@ -240,8 +257,8 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
             return diagnostics_error(source->diagnostics, ER_ILLEGAL_VALUE_FOR_TYPE, "set",
                                      arena_text(source->arena, name));
         }
-        members[i] = column_member_from_utf8(type->collation, arena_copy(source->arena, name),
-                                             source->arena);
+        members[i] =
+            member_from_literal(type->collation, arena_copy(source->arena, name), source->arena);
         if (member_is_new(members, i, places, place_count)) continue;
         if (!source->is_lenient)
             return diagnostics_error(source->diagnostics, ER_DUPLICATED_VALUE_IN_TYPE, source->name,

@@ -1,3 +1,4 @@
+#include "row/type/member_bytes.h"
 #include "row/type/type.h"
 #include "tests/unit/row/tables.h"
 
@@ -107,6 +108,22 @@ Test(type, every_type_round_trips) {
         cr_assert_eq(back.collation, types[i].collation);
     }
     cr_assert_eq(reader_left(&reader), 0);
+    fixture_close(&fixture);
+}
+
+Test(type, an_ill_formed_member_round_trips) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    const uint16_t utf16 = charset_find(CHARSET_UTF16)->collation_default;
+    const struct slice member = member_from_bytes(utf16, SLICE_LITERAL("abc"), arena);
+    const struct column_type type = {
+        .kind = COLUMN_ENUM, .collation = utf16, .member_count = 1, .members = &member};
+    struct buffer out = buffer_of(arena);
+    column_type_encode(&type, &out);
+    struct reader reader = reader_of(buffer_slice(&out));
+    struct column_type back;
+    column_type_decode(&reader, arena, &back);
+    cr_assert(slice_equal(back.members[0], member));
     fixture_close(&fixture);
 }
 
