@@ -651,6 +651,11 @@ static void store_on_message(struct store *store, const struct message *message,
         store_refuse(message, out);
         return;
     }
+    if (message->header.kind == MESSAGE_APPEND &&
+        message->append.records.size >= REPLICA_BULK_BYTES) {
+        for (uint32_t i = 0; i < store->shard_count; i++)
+            replica_note_bulk(store->shards[i], &message->header);
+    }
     quantum_note_message(store, message);
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);

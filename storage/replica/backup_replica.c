@@ -11,6 +11,7 @@
 
 #include "base/planted.h"
 #include "storage/log/redo.h"
+#include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
 
@@ -80,6 +81,7 @@ static struct confirm *backup_answer(struct shard *shard, enum status status, st
         shard_message(shard, MESSAGE_CONFIRM, following->node, shard->id, out);
     message->header.to_incarnation = following->incarnation;
     message->confirm = (struct confirm){.status = (uint8_t)status, .round = following->round};
+    following->answered_us = shard->store->now_us;
     return &message->confirm;
 }
 
@@ -263,8 +265,11 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
     uint64_t held = backup_held(shard);
     following->is_confirm_owed = true;
     /* The reply to a probe shows the primary that only the disk is slow, which is no reason by
-     * itself to remove this replica (R10). */
-    if (append->record_count == 0 || held >= last) backup_confirm(shard, held, out);
+     * itself to remove this replica (R10). Bulk APPENDs delay the probes, so they get such
+     * replies too (REPLICA-8). */
+    const bool is_reply_due = append->records.size >= REPLICA_BULK_BYTES &&
+                              shard->store->now_us >= following->answered_us + REPLICA_PROBE_US;
+    if (append->record_count == 0 || is_reply_due || held >= last) backup_confirm(shard, held, out);
 }
 
 /* ---- joining ---- */

@@ -70,6 +70,7 @@ struct following {
         uint64_t position;
         size_t first_bytes, bytes_max; /* the log in memory at its start, and the limit by now */
     } long_commit;
+    uint64_t answered_us; /* when the last CONFIRM was sent (REPLICA-8) */
 };
 
 struct following *backup_replica_open(struct shard *shard);

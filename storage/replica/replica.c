@@ -379,14 +379,27 @@ static void replica_probe(struct shard *shard, struct replica_peer *peer, struct
         replica_begin_append(shard, peer, out);
 }
 
+void replica_note_bulk(struct shard *shard, const struct message_header *header) {
+    struct replica_peer *peer = replica_find(shard, header->from_node, header->from_incarnation);
+    if (peer != NULL) peer->bulk_us = shard->store->now_us;
+}
+
+/* Returns whether the primary must give up waiting for the peer's reply (REPLICA-8). */
+static bool replica_is_late(const struct store_common *store, const struct replica_peer *peer) {
+    if (peer->asked_us == 0) return false;
+    const uint64_t silence_us = timeout_scaled(
+        store->options.timeout_scale, peer->copy.is_read ? COPY_SILENCE_US : REPLICA_LEAVE_US);
+    if (store->now_us < peer->asked_us + silence_us) return false;
+    const uint64_t wait_us_max = timeout_scaled(store->options.timeout_scale, REPLICA_LEAVE_US_MAX);
+    return store->now_us >= MIN(peer->bulk_us + silence_us, peer->asked_us + wait_us_max);
+}
+
 static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer,
                                   struct effects *out) {
     CHECK(peer->node != shard->store->options.node);
     if (peer->machine.state == REPLICA_GONE) return;
     uint64_t now_us = shard->store->now_us;
-    uint64_t silence_us = timeout_scaled(shard->store->options.timeout_scale,
-                                         peer->copy.is_read ? COPY_SILENCE_US : REPLICA_LEAVE_US);
-    bool is_late = peer->asked_us != 0 && now_us >= peer->asked_us + silence_us;
+    bool is_late = replica_is_late(shard->store, peer);
     if (is_late && replica_may_leave(peer)) {
         replica_leave(shard, peer, out);
     } else if (is_late && !replica_is_required(peer)) {

@@ -29,6 +29,10 @@
  *   (REPLICA-7) Records are sent again only on a new connection, or when the peer reports that it
  *       lacks them. A late reply causes a probe, which is an APPEND without records. The peer is
  *       usually only slow, and repeated records would fill the send buffer and slow it further.
+ *   (REPLICA-8) All shards of two daemons share one link, so a probe and its reply can each wait
+ *       for megabytes of records. A backup therefore also replies while bulk APPENDs arrive, and a
+ *       peer is not silent while its own bulk APPENDs for other shards arrive. Those do not prove
+ *       that it hears us, so they delay its removal only until REPLICA_LEAVE_US_MAX.
  */
 #ifndef STORAGE_REPLICA_REPLICA_H
 #define STORAGE_REPLICA_REPLICA_H
@@ -45,6 +49,9 @@
 #define REPLICA_TELL_US  5000
 #define REPLICA_PROBE_US 100000 /* the interval of the probes while a reply is outstanding */
 #define REPLICA_LEAVE_US 500000 /* after this much silence, the peer's removal is proposed */
+/* The longest wait for a reply, and the least size of a bulk APPEND (REPLICA-8). */
+#define REPLICA_LEAVE_US_MAX 3000000
+#define REPLICA_BULK_BYTES   (16 * KIB)
 /* The interval at which a request to the controller to change the in-sync set is repeated. */
 #define REPLICA_PROPOSE_US 200000
 /* When a learner lacks at most this many records, commits begin to wait for it, and it is proposed
@@ -102,6 +109,7 @@ struct replica_peer {
     uint64_t distance, distance_max;
     /* The end of the log when a learner's present pass began, and the number of passes (join.c). */
     uint64_t pass_end, pass_count;
+    uint64_t bulk_us;   /* when the peer's last bulk APPEND for another shard arrived */
     uint64_t base;      /* the log position from which the peer began to catch up */
     uint64_t joined_at; /* a learner's own log is known to have all records after this position */
     uint64_t told;      /* the last confirmed position that was announced to the peer */
@@ -148,6 +156,8 @@ void replication_close(struct shard *shard);
  * redo_record_bytes_max. */
 uint64_t replica_append(struct shard *shard, struct record *record, struct effects *out);
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out);
+/* Notes that a bulk APPEND for any shard of this daemon has arrived (REPLICA-8). */
+void replica_note_bulk(struct shard *shard, const struct message_header *header);
 void replica_on_join(struct shard *shard, const struct message *message, struct effects *out);
 /* Asks the controller to remove a backup that is about to stop from the in-sync set. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);

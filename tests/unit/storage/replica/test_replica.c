@@ -511,6 +511,51 @@ Test(replica, a_slow_backup_gets_each_record_once) { /* REPLICA-7 */
     world_close(world);
 }
 
+/* Commits long rows at intervals, without waiting for the replies. */
+static void write_bulk_for(struct shard_world *world, uint16_t shard, uint64_t us) {
+    for (const uint64_t end_us = world->now_us + us; world->now_us < end_us;) {
+        struct world_write write = {.shard = shard,
+                                    .kind = WRITE_PUT,
+                                    .id = (uint32_t)world->now_us,
+                                    .note_bytes = WORLD_NOTE_MAX,
+                                    .mode = COMMIT_AFTER};
+        world_send(world, world_write_message(world, &write));
+        world_run_for(world, 2 * REPLICA_PROBE_US);
+    }
+}
+
+static bool is_confirm_of_shard_2(struct shard_world *world, const struct message *message) {
+    (void)world;
+    return message->header.kind == MESSAGE_CONFIRM && message->header.shard == 2;
+}
+
+Test(replica, bulk_from_a_backup_delays_its_removal_for_a_limited_time) { /* REPLICA-8 */
+    struct shard_world *world = world_open(2, 2);
+    cr_assert_neq(world_primary(world, 1), world_primary(world, 2));
+    world_create_table(world);
+    world->drops = is_confirm_of_shard_2;
+    write_bulk_for(world, 2, 1);
+    write_bulk_for(world, 1, REPLICA_LEAVE_US_MAX - REPLICA_LEAVE_US);
+    cr_assert_eq(world->shards[1].replica_count, 2);
+    write_bulk_for(world, 1, 2 * REPLICA_LEAVE_US);
+    cr_assert_eq(world->shards[1].replica_count, 1);
+    world_close(world);
+}
+
+static bool is_probe_or_reply_after_sync(struct shard_world *world, const struct message *message) {
+    if (message->header.kind == MESSAGE_APPEND) return message->append.record_count == 0;
+    return message->header.kind == MESSAGE_CONFIRM &&
+           message->confirm.position == world_shard(world, 1, 1)->log.appended;
+}
+
+Test(replica, a_backup_replies_to_bulk_before_its_disk_has_it) { /* REPLICA-8 */
+    struct shard_world *world = world_with_table(2);
+    world->drops = is_probe_or_reply_after_sync;
+    write_bulk_for(world, 1, 2 * REPLICA_LEAVE_US);
+    cr_assert_eq(world->shards[0].replica_count, 2);
+    world_close(world);
+}
+
 static bool cut_records_short(struct shard_world *world, const struct message *message) {
     (void)world;
     if (message->header.kind == MESSAGE_APPEND && message->append.record_count > 0)
