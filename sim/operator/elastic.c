@@ -32,8 +32,8 @@
 
 /* The first shard gives its buckets to 143 targets in turn. Each move reads all keys of the shard
  * (EXPORT-2), and waits for the older snapshots (E4). With the smallest blocks and the longest
- * pauses, both take seconds for cold rows, during which the clients add more rows. Tiny buffers also
- * make all nodes flush all the time, so such a seed would run for many minutes. */
+ * pauses, both take seconds for cold rows, during which the clients add more rows. Tiny buffers
+ * also make all nodes flush all the time, so such a seed would run for many minutes. */
 static void elastic_draw_large(struct sim_cluster_options *options) {
     options->store_count = LARGE_STORES;
     options->write_buffer_bytes *= LARGE_FILE_SCALE;
