@@ -1,11 +1,11 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
 # argument. tests/run.py passes them, and adds them to the timeout.
 
-# These get more time. The soak test and the mixed work must load their data and go through each kind of
-# event, and the others may have to compile the programs again.
-release_tests = ['cluster/arm64.sh', 'hosts/helm_chart.py', 'hosts/container_image.py', 'hosts/debian_package.py',
-    'hosts/soak.py', 'hosts/binary_tarball.py', 'cluster/upgrade_from_release.py', 'limits/mixed_work.sh',
-    'limits/large_transactions.sh']
+# These get more time, because they have many minutes of fixed work, or may have to compile the programs again.
+longest_tests = ['binlog/copies_equal_source.sh', 'cluster/arm64.sh', 'cluster/upgrade_from_release.py',
+    'hosts/binary_tarball.py', 'hosts/container_image.py', 'hosts/debian_package.py', 'hosts/grow_and_shrink.py',
+    'hosts/helm_chart.py', 'hosts/image_from_source.py', 'hosts/operator_incidents.py', 'hosts/soak.py',
+    'limits/large_transactions.sh', 'limits/mixed_work.sh', 'sql/cold_rows.sh']
 other_builds = {'security/decoder_fuzzers.sh': 'needs-clang', 'security/statement_fuzzer.sh': 'needs-asan',
     'security/unprivileged_fuzzer.sh': 'needs-asan'}
 
@@ -42,6 +42,7 @@ foreach script : [
     'hosts/distant_zones.py',
     'hosts/grow_and_shrink.py',
     'hosts/helm_chart.py',
+    'hosts/image_from_source.py',
     'hosts/operator_incidents.py',
     'hosts/soak.py',
     'limits/checkpoint_stalls.py',
@@ -78,5 +79,5 @@ foreach script : [
 ]
     test(fs.parent(script) / fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
         depends: [installed_executables, newer_executables, sim_executable], env: live_env, workdir: source_root,
-        suite: ['long', other_builds.get(script, [])], is_parallel: false, timeout: script in release_tests ? 2400 : 600)
+        suite: ['long', other_builds.get(script, [])], is_parallel: false, timeout: script in longest_tests ? 2400 : 600)
 endforeach

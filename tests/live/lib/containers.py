@@ -1,4 +1,4 @@
-"""Runs the image of etc/build/release with podman on test hosts (hosts.py). It needs root and no registry."""
+"""Runs the container image with podman on test hosts (hosts.py). It needs root and no registry."""
 import contextlib
 import json
 import os
@@ -10,7 +10,7 @@ import tempfile
 import uuid
 
 from hosts import has_namespaces
-from live import conda_installation, expect, output_of, wait_until
+from live import ROOT, conda_installation, expect, output_of, wait_until
 from releases import release_file, skip
 
 IMAGE = "localhost/tessera-test:latest"
@@ -49,15 +49,29 @@ def folder(parent, files=(), mode=0o755):
     return path
 
 
+def load_release_image(_work):
+    loaded = output_of(["sh", "-c", 'zcat "$0" | podman load --quiet', release_file("tessera-*-image-*.tar.gz")], timeout=1800)
+    podman("tag", loaded.split()[-1], IMAGE)
+
+
+def compile_image(work):
+    """Builds the image from this tree as its Containerfile says. A minimal Debian from the archive stands in for the base image."""
+    base = "localhost/tessera-test-base:latest"
+    output_of(["mmdebstrap", "--variant=minbase", "bookworm", f"{work}/base.tar"], timeout=1800)
+    podman("import", f"{work}/base.tar", base)
+    output_of(["podman", "build", "--format=docker", "--isolation=chroot", "--layers=false", f"--build-arg=BASE={base}", f"--tag={IMAGE}",
+               "--file=etc/container/Containerfile", "."], cwd=ROOT, timeout=3600)
+
+
 @contextlib.contextmanager
-def built_image():
+def built_image(make=load_release_image):
+    """`make` gets a temporary directory, and creates IMAGE."""
     if not has_namespaces():
         skip("containers need root and network namespaces")
     with tempfile.TemporaryDirectory(prefix="tessera-image-") as work:
         os.environ["CONTAINERS_CONF"] = f"{work}/containers.conf"
         pathlib.Path(work, "containers.conf").write_text(CONFIGURATION.format(files=resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-        loaded = output_of(["sh", "-c", 'zcat "$0" | podman load --quiet', release_file("tessera-*-image-*.tar.gz")], timeout=1800)
-        podman("tag", loaded.split()[-1], IMAGE)
+        make(work)
         yield
 
 

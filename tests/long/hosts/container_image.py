@@ -209,9 +209,9 @@ def the_compose_file_forms_a_cluster_that_outlives_a_volume_and_all_containers(h
         expect(run(1, "mysql", "-uroot", "-Ne", "SELECT a FROM d.t") == "42\n", "the row is lost")
 
 
-def main():
+def main(image):
     cases = Cases()
-    with built_image(), Hosts(2) as hosts:
+    with image, Hosts(2) as hosts:
         for case in (wordpress_needs_only_the_variables_of_the_mysql_image,
                      scripts_run_once_before_any_client_and_again_after_an_interruption,
                      options_of_mysqld_apply_until_they_are_removed,
@@ -226,4 +226,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    main(built_image())
