@@ -3,6 +3,8 @@
 The tests count a statement's requests, and compare its results with those that it has when the
 rule blind_upsert is switched off.
 """
+import contextlib
+import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,10 +19,22 @@ ER_LOCK_NOWAIT = 3572
 ASSIGN = "AS new ON DUPLICATE KEY UPDATE v = new.v, n = new.n"
 
 
+@contextlib.contextmanager
+def started(**options):
+    with Cluster("--storage", "2", "--shards", "4", "--sql", "2", **options) as pool:
+        pool.mysql("CREATE DATABASE d")
+        yield pool
+
+
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("--storage", "2", "--shards", "4", "--sql", "2") as pool:
-        pool.mysql("CREATE DATABASE d")
+    with started() as pool:
+        yield pool
+
+
+@pytest.fixture
+def cluster_without_spills(cluster):
+    with started(spills_only_large=True) if os.environ.get("TESSERA_TEST_EVICTION") else contextlib.nullcontext(cluster) as pool:
         yield pool
 
 
@@ -102,7 +116,8 @@ def test_an_expired_row_counts_as_absent(sessions):
     assert ann.cursor().execute("REPLACE t VALUES (1, NULL)") == 1
 
 
-def test_sorted_batches_never_deadlock(cluster, sessions):
+def test_sorted_batches_never_deadlock(cluster_without_spills):
+    """A batch that has spilled can deadlock, because its undo may keep a range of later keys locked (L11)."""
     def work(number):
         rng = random.Random(number)
         with connect(ports[number % 2]) as session:
@@ -111,8 +126,9 @@ def test_sorted_batches_never_deadlock(cluster, sessions):
                 for sql in ["BEGIN", f"REPLACE t VALUES {rows}", "COMMIT"] if turn % 2 else [f"INSERT t VALUES {rows} {ASSIGN}"]:
                     run(session, sql)
 
-    ports = cluster.sql_ports()
-    create(sessions[0], "t")
+    ports = cluster_without_spills.sql_ports()
+    with connect(ports[0]) as session:
+        create(session, "t")
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(work, range(4)))
 
