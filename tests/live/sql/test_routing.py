@@ -1,4 +1,5 @@
 """Tests that a statement asks only the shards that it needs, and that its answer does not depend on that (K1, K2, K4)."""
+import os
 import random
 
 import pymysql
@@ -33,6 +34,15 @@ def requests(cursor, sql):
     before = int(run(cursor, "SHOW SESSION STATUS LIKE 'Tessera_shard_requests'")[0][1])
     run(cursor, sql)
     return int(run(cursor, "SHOW SESSION STATUS LIKE 'Tessera_shard_requests'")[0][1]) - before
+
+
+def shards_asked(cursor, sql):
+    """Runs the statement, and returns how many different shards it has asked."""
+    total = ("SELECT IFNULL(SUM(shards_asked), 0) FROM tessera.statement_statistics "
+             f"WHERE period = 'all' AND digest = STATEMENT_DIGEST({cursor.connection.escape(sql)})")
+    before = run(cursor, total)[0][0]
+    run(cursor, sql)
+    return run(cursor, total)[0][0] - before
 
 
 def error_of(cursor, sql):
@@ -86,7 +96,11 @@ def test_consecutive_ids_ask_at_most_two_shards(cursor):
         assert run(cursor, f"SELECT id FROM orders {condition}") == tuple((id,) for id in range(first, first + 100))
         for sql in ("SELECT * FROM orders {}", "SELECT SUM(total) FROM orders {}", "SELECT DISTINCT day FROM orders {} ORDER BY day",
                     "SELECT * FROM orders {} FOR UPDATE", "UPDATE orders SET total = total + 1 {}"):
-            assert requests(cursor, sql.format(condition)) <= 2, sql.format(condition)
+            if os.environ.get("TESSERA_TEST_EVICTION") and sql.startswith("UPDATE"):
+                # A shard returns its progress when the next row needs a read from the disk, and is then asked again (L7).
+                assert shards_asked(cursor, sql.format(condition)) in (1, 2), sql.format(condition)
+            else:
+                assert requests(cursor, sql.format(condition)) <= 2, sql.format(condition)
     run(cursor, "BEGIN")
     assert requests(cursor, "INSERT INTO orders (total) VALUES " + ", ".join(["(0)"] * 100)) <= 2
     run(cursor, "ROLLBACK")
