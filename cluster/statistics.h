@@ -28,6 +28,8 @@ struct table_statistics {
     uint64_t backfilled_rows;
     /* The estimated number of distinct complete keys, parallel to definition->indexes. */
     uint64_t distinct[TABLE_INDEX_COUNT_MAX];
+    /* The rows of each index's own table, likewise. It is 0 for an index that has no such table. */
+    uint64_t index_table_rows[TABLE_INDEX_COUNT_MAX];
     struct key_sample *samples; /* SAMPLED_SHARDS histograms for each index. */
     /* The number of indexes that have histograms. An index that was added since has none. */
     uint32_t sampled_count;

@@ -357,7 +357,10 @@ static void reply_gather(struct statistics_round *round, const struct statistics
     const struct statistics_reply *reply = &request->rpc.answer.statistics_reply;
     round->gathered.bytes += reply->bytes_used;
     round->gathered.is_sampling |= reply->is_sampling != 0;
-    if (request->index == 0) counts_gather(&round->gathered, reply);
+    if (request->index == 0)
+        counts_gather(&round->gathered, reply);
+    else
+        round->gathered.index_table_rows[request->index] += reply->rows;
     if (request->index == 0 && round->replies != NULL) {
         if (reply->rows > 0) round->replies[request->number] = reply;
         return;

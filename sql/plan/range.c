@@ -77,10 +77,15 @@ static bool range_contains(const struct key_range *outer, const struct key_range
            (inner->upper.size > 0 && slice_compare(inner->upper, outer->upper) <= 0);
 }
 
-/* Returns the fraction of the sampled rows that have NULL in the first column of the index. */
+/* Returns the fraction of the rows that have NULL in the first column of a unique index. If that is
+ * its only column, they are the rows without an entry. The sample is a far coarser estimate. */
 static double null_fraction(const struct access_path *path,
                             const struct table_statistics *statistics, struct arena *arena) {
-    const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    const uint64_t entry_count = MIN(statistics->index_table_rows[path->index], statistics->rows);
+    if (index->part_count == 1 && entry_count > 0)
+        return 1 - (double)entry_count / (double)statistics->rows;
+    const uint32_t column = index->parts[0].column;
     struct slice *rows = arena_array(arena, struct slice, SAMPLE_ROWS_ALL);
     uint32_t count = statistics_rows(statistics, path->table, rows), null_count = 0;
     for (uint32_t i = 0; i < count; i++) {

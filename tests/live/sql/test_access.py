@@ -80,6 +80,16 @@ def test_a_rare_statement_locks_only_its_rows(server, seed, rest, sql, changed, 
     assert outcome.locked <= locked
 
 
+def test_the_few_values_of_a_unique_column_are_counted(server):
+    """An estimate from the sampled rows can be so high that a cold table is scanned instead."""
+    table = generate.Table(INT)
+    table.definition = "CREATE TABLE t (id INT PRIMARY KEY, b INT, n INT, c INT UNIQUE)"
+    table.row_count, table.is_sparse = generate.LARGE, True
+    server.play(table, [])
+    plan, = server.actor.query("EXPLAIN SELECT n FROM t WHERE c IS NOT NULL")
+    assert int(plan[9]) == pytest.approx(generate.RARE_ROWS, abs=2)
+
+
 def test_enum_values_with_one_name_match_a_row_once(server):
     """An invalid value has the number 0 and an empty name, which a member may have too."""
     server.play(generate.Table(ENUM), [])
