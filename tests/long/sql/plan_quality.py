@@ -6,6 +6,7 @@ SECONDS, takes a few seconds, and needs an otherwise idle machine. The last line
 """
 import itertools
 import os
+import statistics
 import sys
 import time
 
@@ -15,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from large_statements import Cases, Cluster, expect, numbers  # noqa: E402
 
 FACTS, DIMENSION, JOINED_MAX = 200000, 100, 61
+RATIO_MAX = 1.25
 STAR = """SELECT x.kind, y.kind, z.kind, SUM(amount) FROM d0 x, d1 y, d2 z, fact
     WHERE fact.a = x.id AND fact.b = y.id AND fact.c = z.id GROUP BY 1, 2, 3"""
 # The shapes of join graphs. Each function returns the pairs of tables that have a join condition.
@@ -50,6 +52,13 @@ def within(cursor, statements, most_ms):
     expect(took_ms < most_ms, "too slow")
 
 
+def as_fast_as(cursor, statement, reference):
+    """The two take turns, because the time of a round trip changes when the kernel moves a thread to another processor."""
+    ratio = statistics.median(best_ms(cursor, [statement] * 20) / best_ms(cursor, [reference] * 20) for _ in range(100))
+    print(f"     {ratio:.2f} times as long, of {RATIO_MAX}")
+    expect(ratio < RATIO_MAX, "too slow")
+
+
 def planned(shape, count):
     """Yields EXPLAIN statements for one join. Each uses other aliases, so that the plan cache cannot serve it."""
     for run in "abcdefg":
@@ -65,8 +74,7 @@ def main():
         cursor = MySQLdb.connect(host="127.0.0.1", port=cluster.port, user="root", database="s", autocommit=True).cursor()
         fill(cursor)
         cases.run("a star join", within, cursor, [STAR] * 7, 150)
-        plain_ms = best_ms(cursor, ["SELECT id, amount FROM fact WHERE id = 5"] * 2000)
-        cases.run("a view by its key", within, cursor, ["SELECT * FROM seen WHERE id = 5"] * 2000, plain_ms * 1.25)
+        cases.run("a view by its key", as_fast_as, cursor, "SELECT * FROM seen WHERE id = 5", "SELECT id, amount FROM fact WHERE id = 5")
         cases.run("a key from a subquery", within, cursor, ["SELECT * FROM fact WHERE id = (SELECT 5)"] * 100, 1)
         cases.run("the largest key", within, cursor, ["SELECT MAX(id) FROM fact"] * 100, 1)
         for shape in SHAPES:
