@@ -20,6 +20,7 @@ from queries import run  # noqa: E402
 GIB = 1 << 30
 MACHINE_BYTES = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
 SIZE = min(GIB - (16 << 20), MACHINE_BYTES // 22)  # The escaped literal must fit into a packet of 1 GiB.
+STATEMENT_BYTES = SIZE * 7 // 2  # Three copies of the value fit beside the daemon's other memory, and a fourth one does not.
 WAIT_S_MAX = 3  # The longest allowed wait of another session. It assumes an otherwise idle machine.
 STORES = ("store1", "store2")
 FIRST, SECOND = Value(SIZE, 1), Value(SIZE, 2)
@@ -99,7 +100,7 @@ def given_back(c):
 
 def main():
     cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2", "--memory", f"{12 * SIZE >> 20}M") as c:
+    with Cluster("--storage", "2", "--replicas", "2", "--memory", f"{12 * SIZE >> 20}M", "--statement-memory", f"{STATEMENT_BYTES >> 20}M") as c:
         c.mysql("SET PERSIST max_allowed_packet = 1073741824; CREATE DATABASE d;"
                 "CREATE TABLE d.t (id INT PRIMARY KEY, n INT, bytes LONGBLOB, KEY (bytes(10)))")
         beside_others(cases, f"a literal of {FIRST.size} bytes", c, inserted)
