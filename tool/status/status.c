@@ -281,8 +281,8 @@ static bool has_advanced(const struct status_report *report, const struct node_s
                                            replicas_sum(node, "copy_received_bytes"));
         seen->row_count_max = MAX(before.row_count_max, node_row_count(node));
     }
-    /* A new primary may need minutes for one large transaction, which changes no other figure. */
-    const bool is_working = is_recovering(report, node) || applied_as(node, "restoring") > 0;
+    /* A replica may need minutes for one large transaction, which advances no other figure. */
+    const bool is_working = is_recovering(report, node) || catch_up_position(node) > 0;
     if (is_working && node->cpu_us <= recovery_cpu_us_max(seen))
         seen->cpu_us_max = MAX(before.cpu_us_max, node->cpu_us);
     return seen->position > before.position || seen->read_bytes_max > before.read_bytes_max ||
