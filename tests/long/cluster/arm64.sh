@@ -48,8 +48,8 @@ if [ "${1-}" = --inside ]; then
     register_qemu || skip "binfmt_misc in a user namespace needs Linux 6.7"
     passed=0 failed=0
     fact "unit tests" meson test -C "$build" --no-rebuild --print-errorlogs --quiet --timeout-multiplier 20 --suite unit --no-suite native
-    # The unit tests must not see these plugins, because they run this machine's MySQL client.
-    export BUILD=$build MARIADB_PLUGIN_DIR=$sysroot/usr/lib/aarch64-linux-gnu/libmariadb3/plugin
+    # This machine's MySQL client cannot load these plugins. Only emulated programs get them, and no unit test, which would pass them on.
+    export BUILD=$build QEMU_SET_ENV=MARIADB_PLUGIN_DIR=$sysroot/usr/lib/aarch64-linux-gnu/libmariadb3/plugin
     fact "live tests" /usr/bin/python3 -m pytest -q tests/live/cluster/test_releases.py
     printf '%d passed, %d failed\n' $passed $failed
     exit $((failed > 0))
