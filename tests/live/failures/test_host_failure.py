@@ -6,14 +6,13 @@ is on the first host. No acknowledged commit may be lost (lib/ledger.py).
 """
 import os
 import re
-import select
 import signal
 import time
 
 import pytest
 
 import ledger
-from live import Cluster, wait_until
+from live import Cluster, kill_and_wait, wait_until
 
 CLIENTS = 4
 STALL_SECONDS = 1.0
@@ -34,16 +33,11 @@ class Hosts(Cluster):
                 with open(os.path.join(self.data, node["name"], name)) as file:
                     pids.append(int(file.read().split()[0]))
         # On a busy machine, much time can pass between two kills. The controller is paused meanwhile, so that
-        # it sees them as simultaneous. A killed process closes its sockets only after it has freed its memory.
+        # it sees them as simultaneous.
         with open(os.path.join(self.data, "meta1", "pid")) as file:
             controller = int(file.read().split()[0])
-        processes = [os.pidfd_open(pid) for pid in pids]
         os.kill(controller, signal.SIGSTOP)
-        for pid in pids:
-            os.kill(pid, signal.SIGKILL)
-        for process in processes:
-            select.select([process], [], [], 30)
-            os.close(process)
+        kill_and_wait(pids)
         os.kill(controller, signal.SIGCONT)
         return [node["name"] for node in nodes]
 

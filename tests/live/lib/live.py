@@ -11,8 +11,10 @@ import glob
 import importlib
 import json
 import os
+import pathlib
 import random
 import re
+import select
 import shutil
 import signal
 import socket
@@ -96,6 +98,20 @@ def cached_rsa_pair():
             output_of(["openssl", "genrsa", "-out", private, "2048"])
             output_of(["openssl", "rsa", "-in", private, "-pubout", "-out", public])
     return directory
+
+
+def kill_and_wait(pids):
+    """Sends SIGKILL to the processes in order, and waits until all have exited. A killed process holds its locks and
+    sockets until the kernel has freed its memory, so `tessera up` would take it for a running daemon."""
+    with contextlib.ExitStack() as descriptors:
+        processes = []
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                processes.append(os.pidfd_open(pid))
+                descriptors.callback(os.close, processes[-1])
+                os.kill(pid, signal.SIGKILL)
+        for process in processes:
+            expect(select.select([process], [], [], 120)[0], "a killed process does not exit")
 
 
 class Cluster:
@@ -183,10 +199,8 @@ class Cluster:
 
     def kill(self):
         """Kills all processes. The supervisors go first, so that they restart nothing."""
-        for name in ("supervisor", "pid"):
-            for path in glob.glob(f"{self.data}/*/{name}"):
-                with contextlib.suppress(ProcessLookupError), open(path) as file:
-                    os.kill(int(file.read().split()[0]), signal.SIGKILL)
+        paths = (path for name in ("supervisor", "pid") for path in pathlib.Path(self.data).glob(f"*/{name}"))
+        kill_and_wait(int(path.read_text().split()[0]) for path in paths)
 
     def restart(self):
         """Kills every daemon with SIGKILL, whatever its state, and starts the cluster again from

@@ -28,7 +28,8 @@ def key(number):
 
 class Session:
     def __init__(self, cluster):
-        self.cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
+        self.cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True,
+                                      read_timeout=PATIENCE_S).cursor()
 
     def __call__(self, text):
         began = time.monotonic()
