@@ -30,7 +30,8 @@ struct session {
 
 struct sql_server *sql_server_open(const struct sql_server_options *options) {
     struct sql_server *server = calloc(1, sizeof *server);
-    server->limits = (struct sql_limits){.connect_timeout_s = 10};
+    /* A first login waits while the worker makes an RSA key pair, which is very slow under qemu. */
+    server->limits = (struct sql_limits){.connect_timeout_s = 300};
     if (options->variable_count == 1) /* The only variable that tests pass is max_connections. */
         server->limits.connections_max =
             strtoul((const char *)options->variable_values[0].data, NULL, 10);

@@ -131,7 +131,7 @@ Test(front, rows_flow_through_tls_and_compression) {
 }
 
 Test(front, statements_wait_on_fibers_side_by_side) {
-    expect("for i in 1 2 3 4 5 6 7 8; do " CLIENT "-u root -e SLEEP & done; wait");
+    expect("test $(for i in 1 2 3 4 5 6 7 8; do " CLIENT "-u root -e SLEEP & done | wc -l) = 8");
 }
 
 Test(front, a_client_that_goes_away_in_a_statement_is_forgotten) {
@@ -144,7 +144,7 @@ Test(front, one_connection_too_many_gets_an_error) {
     cr_expect_eq(
         world_run(&world,
                   "cd ${SOCKET%/*} && mkfifo in; " CLIENT "-n -u root <in >out & exec 3>in; "
-                  "echo 'SELECT 1;' >&3; until grep -q 1 out; do :; done; " CLIENT
+                  "echo 'SELECT 1;' >&3; until grep -q 1 out; do kill -0 $! || exit; done; " CLIENT
                   "-u root -e 'SELECT 1' 2>&1 | grep -q 1040; s=$?; exec 3>&-; wait; exit $s"),
         0);
     world_close(&world);
