@@ -501,7 +501,10 @@ static bool reads_columns(const struct bound_table *table) {
 static bool beats_full_scan(const struct access_path *path, const struct access_input *input) {
     if (path->used_columns == 0) return false;
     if (!path->is_sampled) return access_scan_is_costly(input);
-    return input->locks && (access_is_batched(path) || access_part_has_null(&path->parts[0]));
+    if (!input->locks) return false;
+    for (uint32_t i = 0; i < path->used_columns; i++)
+        if (access_part_has_null(&path->parts[i])) return true;
+    return access_is_batched(path);
 }
 
 static bool is_plain_secondary(const struct access_path *path) {
@@ -516,16 +519,19 @@ static bool restricts_column(const struct access_path *path, uint32_t column) {
     return false;
 }
 
-/* Returns whether `path` restricts all columns that the range `other` does, and more. */
+/* Returns whether `other` is a range, and `path` either reads one unique key or restricts all
+ * columns that `other` does, and more. */
 static bool is_narrower(const struct access_path *path, const struct access_path *other) {
+    if (other->kind != ACCESS_RANGE) return false;
+    if (path->kind == ACCESS_POINT && access_is_batched(path)) return !access_is_inverted(other);
     if (!is_plain_secondary(path) || !is_plain_secondary(other)) return false;
     const struct index_part *parts = other->table->definition->indexes[other->index].parts;
     for (uint32_t i = 0; i < other->part_count; i++)
         if (!restricts_column(path, parts[i].column)) return false;
-    return path->part_count > other->part_count && other->kind == ACCESS_RANGE;
+    return path->part_count > other->part_count;
 }
 
-/* A narrower path locks a subset of the other's rows, which coarse estimates may not show. */
+/* A narrower path locks one row or a subset of the other's, which coarse estimates may not show. */
 static bool is_better(const struct access_path *path, const struct access_path *best,
                       const struct access_input *input) {
     if (input->locks && is_narrower(path, best)) return true;

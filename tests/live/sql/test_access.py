@@ -80,6 +80,17 @@ def test_a_rare_statement_locks_only_its_rows(server, seed, rest, sql, changed, 
     assert outcome.locked <= locked
 
 
+@pytest.mark.parametrize("index, condition, locked", [
+    ("UNIQUE (c)", "c = 31 AND b < 2", set()), ("UNIQUE (c)", "c = 5 AND id < 2", {5}),
+    ("KEY (a, c)", "a = 1 AND (c = 5 OR c IS NULL)", {5, *range(generate.RARE_ROWS + 1, generate.LARGE + 1)})])
+def test_a_search_of_a_mostly_null_column_locks_no_other_values(server, index, condition, locked):
+    table = generate.Table(INT)
+    table.definition = f"CREATE TABLE t (id INT PRIMARY KEY, a INT DEFAULT 1, b INT, n INT DEFAULT 0, c INT, KEY (b), {index})"
+    table.row_count, table.is_sparse = generate.LARGE, True
+    outcome, = server.play(table, [generate.Case([], f"SELECT n FROM t WHERE {condition} FOR UPDATE")])
+    assert outcome.locked == locked
+
+
 def test_the_few_values_of_a_unique_column_are_counted(server):
     """An estimate from the sampled rows can be so high that a cold table is scanned instead."""
     table = generate.Table(INT)
