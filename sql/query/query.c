@@ -270,10 +270,13 @@ static bool writes_for_others(const struct bound_statement *bound) {
     return false;
 }
 
-/* The tables of information_schema and performance_schema do not count, as in MySQL. */
+/* As in MySQL, the tables of information_schema and performance_schema do not count. Neither does
+ * the table that SHOW .. WHERE filters. */
 static bool may_use_table(const struct bound_statement *bound) {
-    for (uint32_t i = 0; i < bound->access_count; i++)
-        if (!catalog_is_virtual(bound->accesses[i].schema)) return true;
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct slice database = bound->accesses[i].schema;
+        if (!catalog_is_virtual(database) && !slice_equal(database, FRAME_DATABASE)) return true;
+    }
     return bound->kind != BOUND_QUERY || bound->temporary_count > 0 || bound->has_table_routine;
 }
 
