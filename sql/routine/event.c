@@ -280,19 +280,31 @@ static enum status change(struct session *session, const struct ast_routine *ast
     return status;
 }
 
+/* Checks the name after RENAME TO. MySQL does so before it looks for the event. */
+static enum status check_new_name(struct session *session, const struct ast_routine *ast,
+                                  struct slice database) {
+    const struct ast_name *new_name = &ast->schedule.new_name;
+    struct stored_routine other;
+    struct slice new_database;
+    enum status status = catalog_database(session, new_name->schema, &new_database);
+    if (status != STATUS_OK) return status;
+    if (slice_equal(database, new_database) &&
+        slice_equal_nocase(ast->name.object, new_name->object))
+        return diagnostics_error(session->frame->diagnostics, ER_EVENT_SAME_NAME);
+    status = find_database(session, new_name, &new_database);
+    if (status == STATUS_OK) status = ddl_name_fits(session, new_name->object);
+    if (status == STATUS_OK && routine_find(session, AST_EVENT, new_name, &other, NULL))
+        return exists_already(session, new_name->object);
+    return status;
+}
+
 /* Stores the event under its new name and drops the old one, in one change. Returns OLD_SCHEMA,
  * without an error, if another session has changed the event or taken the name meanwhile. */
 static enum status rename_event(struct session *session, const struct ast_name *new_name,
                                 struct slice database, struct stored_routine *stored) {
-    struct stored_routine other;
-    struct slice new_database, name = stored->name;
+    struct slice new_database;
     enum status status = find_database(session, new_name, &new_database);
-    if (status == STATUS_OK) status = ddl_name_fits(session, new_name->object);
     if (status != STATUS_OK) return status;
-    if (slice_equal(database, new_database) && slice_equal_nocase(name, new_name->object))
-        return diagnostics_error(session->frame->diagnostics, ER_EVENT_SAME_NAME);
-    if (routine_find(session, AST_EVENT, new_name, &other, NULL))
-        return exists_already(session, new_name->object);
     struct dictionary_list list = dictionary_list_of(session);
     define_list(&list, DDL_DROP_OBJECT, database, stored);
     stored->name = new_name->object;
@@ -307,8 +319,11 @@ static enum status rename_event(struct session *session, const struct ast_name *
 static enum status alter_once(struct session *session, const struct ast_routine *ast) {
     struct slice database;
     struct stored_routine stored;
-    enum status status = find_database(session, &ast->name, &database);
+    const struct ast_name *new_name = &ast->schedule.new_name;
+    const bool is_renamed = new_name->object.size > 0;
+    enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
+    if (status == STATUS_OK && is_renamed) status = check_new_name(session, ast, database);
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL))
         return unknown(session, ast->name.object);
@@ -318,8 +333,7 @@ static enum status alter_once(struct session *session, const struct ast_routine 
     if (status == STATUS_OK && !was_enabled && stored.schedule.status == AST_EVENT_ENABLED)
         status = forget_deaths(session, stored.schedule.id);
     if (status != STATUS_OK) return status;
-    const struct ast_name *new_name = &ast->schedule.new_name;
-    if (new_name->object.size > 0) return rename_event(session, new_name, database, &stored);
+    if (is_renamed) return rename_event(session, new_name, database, &stored);
     return define_put(session, DDL_PUT_OBJECT, database, &stored);
 }
 
