@@ -67,13 +67,18 @@ def test_a_long_range_is_read_through_an_index_only_if_that_needs_few_rows(conne
     ("k", "SELECT SUM(k) FROM {} WHERE k < 600 AND pad IS NULL", False),
     ("k", "SELECT k, added FROM {} WHERE k < 600", False)])
 def test_integers_come_from_the_index_alone(cluster, connection, index, query, is_index_only):
-    expected = run(connection, query.format("t USE INDEX ()"))
-    uses = []
-    for _ in range(3):  # The daemon's counter also includes its background work, which can only add to it.
+    """A scan seeks in every sorted run, and their number varies. So the yardstick is a query that needs the rows of the same range."""
+    def uses_of(sql, expected):
         before = block_uses(cluster)
-        assert sorted(run(connection, query.format(f"t FORCE INDEX ({index})")), key=str) == sorted(expected, key=str)
-        uses.append(block_uses(cluster) - before)
-    assert (min(uses) < 1000) == is_index_only
+        assert sorted(run(connection, sql.format(f"t FORCE INDEX ({index})")), key=str) == expected
+        return block_uses(cluster) - before
+
+    def least_uses_of(sql):  # The daemon's counter also includes its background work, which can only add to it.
+        expected = sorted(run(connection, sql.format("t USE INDEX ()")), key=str)
+        return min(uses_of(sql, expected) for _ in range(3))
+
+    with_rows = query.replace(" FROM ", ", COUNT(pad) FROM " if "(" in query else ", pad FROM ")
+    assert (8 * least_uses_of(query) < least_uses_of(with_rows)) == is_index_only
 
 
 EXTREMES = {
