@@ -90,8 +90,9 @@ def test_the_option_follows_the_changes_of_its_table(db):
         run(db, f"ALTER TABLE t {change}")
         assert len(warnings(db)) == warning_count, change
         assert options(db, "t") == shown, change
-        assert requests(db, f"SELECT * FROM t WHERE {condition}") == 1, change
         assert run(db, f"SELECT * FROM t WHERE {condition}") == run(db, f"SELECT * FROM t WHERE ({condition}) + 0") != (), change
+        # The count follows a first read, because a scan that has to wait for the disk may take a second request.
+        assert requests(db, f"SELECT * FROM t WHERE {condition}") == 1, change
         assert run(db, "SELECT COUNT(*) FROM t")[0][0] == 200
     run(db, "ALTER TABLE t DROP PRIMARY KEY")
     assert "SHARD_KEY is removed" in warnings(db)[0] and options(db, "t") == ""
