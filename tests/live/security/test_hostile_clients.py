@@ -238,7 +238,8 @@ def test_tls_starts_while_the_daemon_is_overloaded(address, pid):
             assert sock.recv(1) == hello[:1]  # The type of a handshake record.
 
 
-def test_thousands_of_idle_connections(port, address, pid, check):
+def test_thousands_of_idle_connections(cluster, port, address, pid, check):
+    cluster.mysql("SET GLOBAL connect_timeout = 600")  # Each login's timer fires once, which must not fall into the measurement.
     subprocess.run(["mariadb", *CLIENT_OPTIONS, "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-e",
                     f"SET GLOBAL max_connections = {IDLE_CONNECTIONS - RESERVED_CONNECTIONS}"], check=True, timeout=120)
     before = resident_kb(pid)
@@ -257,6 +258,7 @@ def test_thousands_of_idle_connections(port, address, pid, check):
     for sock in idle:
         sock.close()
     check("clients are served afterwards", wait_until(lambda: selects_one(port)))
+    cluster.mysql("SET GLOBAL connect_timeout = DEFAULT")
 
 
 def test_a_client_waits_while_the_daemon_has_no_descriptors(cluster, address, pid):
