@@ -211,10 +211,11 @@ def test_a_lost_hole_costs_no_rows_that_a_peer_can_read():
 def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
     with Directories(*ALONE) as cluster:
         create_orders(cluster)
+        # Later, the file that holds the transaction's log may have the marker too. The next test removes that one.
+        saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", 500)}
         cluster.mysql("XA START 'x'; UPDATE d.orders SET k = -1 WHERE id = 500; UPDATE d.t SET b = 'x' WHERE id = 1;"
                       "UPDATE d.orders SET b = REPEAT('x', 50000) WHERE id BETWEEN 501 AND 700; XA END 'x'; XA PREPARE 'x'")
         crash(cluster, "store1")
-        saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", 500)}
         for path in saved:
             path.unlink()
         cluster.up()
@@ -228,6 +229,26 @@ def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back():
         assert wait_until(lambda: has_repaired(cluster, "store1"))
         assert f"\n{ROWS}\t{sum(range(ROWS)) - 501}\n" in orders(cluster)
         assert cluster.mysql("SELECT COUNT(*) FROM d.orders WHERE LENGTH(b) = 50000; SELECT b FROM d.t WHERE id = 1", "-N") == "200\nx\n"
+
+
+def test_the_only_replica_waits_for_the_file_with_the_log_of_a_prepared_transaction():
+    with Directories(*ALONE) as cluster:
+        create_orders(cluster)
+        cluster.mysql("XA START 'x'; UPDATE d.orders SET b = CONCAT(RANDOM_BYTES(200), UNHEX(MD5('log')), RANDOM_BYTES(200)) WHERE id = 500;"
+                      "UPDATE d.orders SET b = REPEAT('x', 50000) WHERE id BETWEEN 501 AND 700; XA END 'x'; XA PREPARE 'x'")
+        settle(cluster)
+        crash(cluster, "store1")
+        saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", "log")}
+        for path in saved:
+            path.unlink()
+        assert "not ready" in cluster.tool("up", "--background", "--timeout", "2", check=False)
+        assert wait_until(lambda: any(path.name in (cluster.node("store1")["note"] or "") for path in saved))
+        cluster.tool("down")
+        for path, contents in saved.items():
+            path.write_bytes(contents)
+        cluster.up()
+        assert cluster.mysql("XA COMMIT 'x'; SELECT COUNT(*), SUM(LENGTH(b) = 50000), SUM(INSTR(b, UNHEX(MD5('log'))) > 0) FROM d.orders",
+                             "-N").split() == [str(ROWS), "200", "1"]
 
 
 def test_a_daemon_without_its_files_is_rebuilt_only_from_a_healthy_peer():
