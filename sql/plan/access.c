@@ -519,11 +519,13 @@ static bool restricts_column(const struct access_path *path, uint32_t column) {
     return false;
 }
 
-/* Returns whether `other` is a range, and `path` either reads one unique key or restricts all
- * columns that `other` does, and more. */
-static bool is_narrower(const struct access_path *path, const struct access_path *other) {
+/* Returns whether `other` is a range, and `path` either reads one unique key for all outer rows
+ * or restricts all columns that `other` does, and more. */
+static bool is_narrower(const struct access_path *path, const struct access_path *other,
+                        const struct access_input *input) {
     if (other->kind != ACCESS_RANGE) return false;
-    if (path->kind == ACCESS_POINT && access_is_batched(path)) return !access_is_inverted(other);
+    if (path->kind == ACCESS_POINT && access_is_batched(path) && reads_no_slot(path, input))
+        return !access_is_inverted(other);
     if (!is_plain_secondary(path) || !is_plain_secondary(other)) return false;
     const struct index_part *parts = other->table->definition->indexes[other->index].parts;
     for (uint32_t i = 0; i < other->part_count; i++)
@@ -534,8 +536,8 @@ static bool is_narrower(const struct access_path *path, const struct access_path
 /* A narrower path locks one row or a subset of the other's, which coarse estimates may not show. */
 static bool is_better(const struct access_path *path, const struct access_path *best,
                       const struct access_input *input) {
-    if (input->locks && is_narrower(path, best)) return true;
-    if (input->locks && is_narrower(best, path)) return false;
+    if (input->locks && is_narrower(path, best, input)) return true;
+    if (input->locks && is_narrower(best, path, input)) return false;
     return path_cost(path, input) < path_cost(best, input);
 }
 
@@ -548,7 +550,8 @@ struct access_path *access_best(const struct access_input *input) {
         if (path->kind == ACCESS_FULL && whole == NULL) whole = path;
         if (path->kind == ACCESS_FULL && i > 0) continue;
         note_weighed(input, path);
-        if (beats_full_scan(path, input)) equal = path;
+        if (beats_full_scan(path, input) && (equal == NULL || is_better(path, equal, input)))
+            equal = path;
         if (best == NULL || is_better(path, best, input)) best = path;
     }
     if (equal != NULL && best->kind == ACCESS_FULL) {

@@ -91,6 +91,18 @@ def test_a_search_of_a_mostly_null_column_locks_no_other_values(server, index, c
     assert outcome.locked == locked
 
 
+@pytest.mark.parametrize("columns, sql, locked", [
+    ("UNIQUE (c)", "SELECT id, n FROM o LEFT JOIN t ON c = v AND id < 2 FOR UPDATE", {1}),
+    ("z INT AS (b > 180) STORED, KEY (z), KEY (a, c)", "SELECT n FROM t WHERE z = 1 AND a = 1 AND (c = 5 OR c IS NULL) FOR UPDATE",
+     set(range(181, generate.LARGE + 1)))])
+def test_neither_a_joined_unique_key_nor_a_null_displaces_a_narrower_range(server, columns, sql, locked):
+    table = generate.Table(INT)
+    table.definition = f"CREATE TABLE t (id INT PRIMARY KEY, a INT DEFAULT 1, b INT, n INT DEFAULT 0, c INT, {columns})"
+    table.row_count, table.is_sparse = generate.LARGE, True
+    outcome, = server.play(table, [generate.Case([], sql)])
+    assert outcome.locked == locked
+
+
 def test_the_few_values_of_a_unique_column_are_counted(server):
     """An estimate from the sampled rows can be so high that a cold table is scanned instead."""
     table = generate.Table(INT)
