@@ -252,15 +252,13 @@ static void derive_status(struct session *session, struct stored_schedule *sched
         schedule->status = AST_EVENT_DISABLED;
 }
 
-/* Applies the clauses of ALTER EVENT to *stored. The statement also sets a new definer, by default
- * the current account. As in MySQL, it sets the character set and the collations even without a new
- * body, but not the SQL mode. */
+/* Applies the clauses of ALTER EVENT other than the schedule to *stored. The statement also sets a
+ * new definer, by default the current account. As in MySQL, it sets the character set and the
+ * collations even without a new body, but not the SQL mode. */
 static enum status change(struct session *session, const struct ast_routine *ast,
                           struct slice database, struct stored_routine *stored) {
-    derive_status(session, &stored->schedule);
-    enum status status = schedule_of(session, &ast->schedule, &stored->schedule);
-    if (status == STATUS_OK)
-        status = check_past(session, ast, ER_EVENT_CANNOT_ALTER_IN_THE_PAST, &stored->schedule);
+    enum status status =
+        check_past(session, ast, ER_EVENT_CANNOT_ALTER_IN_THE_PAST, &stored->schedule);
     if (status != STATUS_OK) return status;
     struct stored_routine next = define_stored(session, ast, database_collation(session, database));
     if (ast->body.size > 0) {
@@ -280,7 +278,7 @@ static enum status change(struct session *session, const struct ast_routine *ast
     return status;
 }
 
-/* Checks the name after RENAME TO. MySQL does so before it looks for the event. */
+/* Checks the name after RENAME TO. */
 static enum status check_new_name(struct session *session, const struct ast_routine *ast,
                                   struct slice database) {
     const struct ast_name *new_name = &ast->schedule.new_name;
@@ -316,18 +314,22 @@ static enum status rename_event(struct session *session, const struct ast_name *
                                                               : ddl_refused(session, status);
 }
 
+/* As in MySQL, an error in the schedule or the new name precedes that for an unknown event. */
 static enum status alter_once(struct session *session, const struct ast_routine *ast) {
     struct slice database;
-    struct stored_routine stored;
+    struct stored_routine stored = {0};
     const struct ast_name *new_name = &ast->schedule.new_name;
     const bool is_renamed = new_name->object.size > 0;
     enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
+    if (status != STATUS_OK) return status;
+    const bool exists = routine_find(session, AST_EVENT, &ast->name, &stored, NULL);
+    const bool was_enabled = stored.schedule.status == AST_EVENT_ENABLED;
+    if (exists) derive_status(session, &stored.schedule);
+    status = schedule_of(session, &ast->schedule, &stored.schedule);
     if (status == STATUS_OK && is_renamed) status = check_new_name(session, ast, database);
     if (status != STATUS_OK) return status;
-    if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL))
-        return unknown(session, ast->name.object);
-    bool was_enabled = stored.schedule.status == AST_EVENT_ENABLED;
+    if (!exists) return unknown(session, ast->name.object);
     status = privilege_check_system_definer(session, stored.definer.user, stored.definer.host);
     if (status == STATUS_OK) status = change(session, ast, database, &stored);
     if (status == STATUS_OK && !was_enabled && stored.schedule.status == AST_EVENT_ENABLED)
