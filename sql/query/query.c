@@ -270,8 +270,8 @@ static bool writes_for_others(const struct bound_statement *bound) {
     return false;
 }
 
-/* As in MySQL, the tables of information_schema and performance_schema do not count. Neither does
- * the table that SHOW .. WHERE filters. */
+/* The tables of information_schema and performance_schema do not count. Neither does the table
+ * that SHOW .. WHERE filters. MySQL counts those among them that show its data dictionary. */
 static bool may_use_table(const struct bound_statement *bound) {
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct slice database = bound->accesses[i].schema;
