@@ -38,10 +38,14 @@ def write(client, prefix, count, expiry=lambda i: ()):
             for reply in client.pipeline([("SET", f"{prefix}{i}", VALUE, *expiry(i)) for i in range(first, first + 10)])}
 
 
+def await_counted(client, size):
+    """Waits until the quota counts this many bytes. The shards apply a commit after its client has had OK."""
+    assert wait_until(lambda: info(client, "used_memory") > size, 5)
+
+
 def fill_almost(client, expiry=lambda i: ()):
-    """Writes 180 keys, and waits until the quota counts them. The shards apply a commit after its client has had OK."""
     assert write(client, "k", 180, expiry) == {"OK"}
-    assert wait_until(lambda: info(client, "used_memory") > 180 * len(VALUE), 5)
+    await_counted(client, 180 * len(VALUE))
 
 
 def numbers(client, prefix):
@@ -86,6 +90,7 @@ def test_a_volatile_policy_keeps_the_keys_without_expiry(redis, policy):
 def test_an_evicted_large_hash_makes_its_room_before_other_keys_go(cluster, redis):
     redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
     assert redis.pipeline([("HSET", "h", *(word for i in range(2500) for word in (i, "v" * 200))), "EXPIRE h 500"]) == [2500, 1]
+    await_counted(redis, 2500 * 200)
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis.pipeline(["EXISTS h", "DBSIZE"]) == [0, 150]
     assert wait_until(lambda: cluster.mysql("SELECT COUNT(*) FROM redis.keyspace_fields", "-N") == "0\n")
@@ -111,6 +116,7 @@ def test_evicting_a_forged_header_leaves_the_fields_to_their_key(cluster, redis)
     cluster.mysql("INSERT redis.keyspace (name, is_hash, value, expires_at) SELECT 'twin', 2, "
                   f"CONCAT(SUBSTRING_INDEX(value, ' ', 3), ' {check}'), UTC_TIMESTAMP() + INTERVAL 500 SECOND FROM redis.keyspace")
     assert "may lack fields" in redis("HLEN", "twin")
+    await_counted(redis, 100 * len(VALUE))
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis("EXISTS", "twin") == 0 and len(redis("HKEYS", "h")) == 100
     assert redis("DEL", "h") == 1
@@ -128,7 +134,7 @@ def test_other_tables_cannot_displace_all_keys(cluster, redis):
         redis("FLUSHALL")
         add_rows(100)
         assert write(redis, "k", 40) == {"OK"}
-        assert wait_until(lambda: info(redis, "used_memory") > 900000)
+        await_counted(redis, 900000)
         refusal, count = redis.pipeline([("SET", "more", VALUE * 40), "DBSIZE"])
         assert refusal.startswith(OOM) and "other tables take most of the quota" in refusal and count == 40
     finally:
