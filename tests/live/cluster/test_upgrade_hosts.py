@@ -14,10 +14,10 @@ def test_one_command_at_a_time_restarts_daemons():
     with with_release(Cluster("--memory", "512M"), OLD) as cluster:
         install(NEW, programs(cluster))
         command = [f"{programs(cluster)}/tessera", "upgrade", "--data", cluster.data]
+        pid = cluster.pid("meta1")
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as first:
             try:
                 # The command pauses after a controller's restart, so the signal meets it between two daemons.
-                pid = cluster.pid("meta1")
                 assert "restarting meta1" in first.stdout.readline()
                 assert wait_until(lambda: cluster.tool("pid", "meta1", check=False).strip() not in ("", str(pid)) and
                                   are_in_sync(cluster), 60)
