@@ -51,6 +51,7 @@ def primary_of(nodes):
 def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability, timing):
     disks = {"store1": SmallDisk("ext4", 128), "store2": SmallDisk("ext4", 128)}
     with under_load(check, disks, "--shards", "1", "--durability", durability) as (cluster, clients):
+        start_size = len(log_of(cluster, "meta1"))  # During a start, the controller may notice the exit of an earlier process.
         for role in ("backup", "primary"):
             victim = next(name for name in disks if (name == primary_of(cluster.status())) == (role == "primary"))
             pid = cluster.pid(victim)
@@ -59,7 +60,8 @@ def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability, tim
                 if durability == "sync":
                     # The daemon has logged the stall by now, and its event loop must still answer.
                     check("status explains", wait_until(lambda: "stalled disk" in stores_of(cluster)[victim]["note"], 10))
-                    check("its event loop has not stopped", f"{victim} is declared dead" not in log_of(cluster, "meta1"))
+                    decisions = log_of(cluster, "meta1")[start_size:]
+                    check("its event loop has not stopped", f"{victim} is declared dead" not in decisions, decisions)
                 time.sleep(1)
                 nodes = cluster.status()  # This takes three seconds if the stall blocks the victim's event loop.
                 primary = next(node for node in nodes if node["name"] == primary_of(nodes))
