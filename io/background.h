@@ -6,10 +6,13 @@
  *
  *   (BACKGROUND-1) A paced thread sleeps after each SCHEDULER_QUANTUM_US of CPU time. It has the
  *       policy SCHED_BATCH, so it preempts no other thread when it wakes.
- *   (BACKGROUND-2) It does not sleep while it has had less than a fifth of the recent time. It then
- *       competes on equal terms, so neither clients nor other programs can starve it.
+ *   (BACKGROUND-2) It does not sleep while it has had less than a fifth of the recent time, or a
+ *       twelfth if it backs off. It then competes on equal terms, so neither clients nor other
+ *       programs can starve it.
  *   (BACKGROUND-3) A writer has at most two pieces of a file outstanding. A sync of the redo log
  *       would otherwise wait until the device has written the whole file.
+ *   (BACKGROUND-4) A thread that backs off sleeps longer while it wakes late. Short sleeps would
+ *       keep it runnable on a crowded host, and many such threads would outnumber the event loops.
  *
  * All functions concern the calling thread, which is unpaced at first.
  */
@@ -20,8 +23,9 @@
 
 enum background_pace {
     BACKGROUND_UNPACED,
-    BACKGROUND_YIELDING, /* The sleeps are as short as the kernel allows. */
-    BACKGROUND_RESTING,  /* The thread runs for at most two fifths of the time. */
+    BACKGROUND_YIELDING,    /* The sleeps are as short as the kernel allows. */
+    BACKGROUND_BACKING_OFF, /* They are as short while a processor is free (BACKGROUND-4). */
+    BACKGROUND_RESTING,     /* The thread backs off, and runs for at most two fifths of the time. */
 };
 
 /* Begins a piece of work. The time for which the thread was idle does not count as starvation. */

@@ -56,7 +56,10 @@ static enum background_pace job_pace(const struct task_job *job) {
     if (!job->tasks->is_contended) return BACKGROUND_UNPACED;
     const enum task_urgency urgency = job->tasks->urgencies[job->queue_index];
     if (urgency == TASK_URGENT) return BACKGROUND_UNPACED;
-    return urgency == TASK_NEEDED ? BACKGROUND_YIELDING : BACKGROUND_RESTING;
+    if (urgency == TASK_DEFERRABLE) return BACKGROUND_RESTING;
+    /* A long read must not back off, because a read by key may wait for one of its blocks. */
+    const bool is_merge = job->queue_index == TASK_FLUSH || job->queue_index == TASK_COMPACTION;
+    return is_merge ? BACKGROUND_BACKING_OFF : BACKGROUND_YIELDING;
 }
 
 static void task_yield(struct task_disk *disk) {

@@ -67,10 +67,20 @@ Test(background, only_a_yielding_thread_sleeps_after_each_quantum) {
     cr_assert_eq(work(BACKGROUND_UNPACED), 100);
 }
 
-Test(background, a_thread_keeps_a_fifth_if_each_sleep_costs_a_time_slice) {
+Test(background, a_thread_keeps_its_share_if_each_sleep_costs_a_time_slice) {
     wakeup_us = 4000;
-    const uint64_t percent = work(BACKGROUND_RESTING);
+    const uint64_t percent = work(BACKGROUND_YIELDING);
     cr_assert(percent == 19 || percent == 20);
+    cr_assert_eq(work(BACKGROUND_BACKING_OFF), 8);
+    cr_assert_eq(work(BACKGROUND_RESTING), 8);
+}
+
+Test(background, a_thread_backs_off_only_while_it_wakes_late) {
+    wakeup_us = 300;
+    cr_assert_eq(work(BACKGROUND_BACKING_OFF), 12);
+    cr_assert_eq(work(BACKGROUND_YIELDING), 39);
+    wakeup_us = 60;
+    cr_assert_geq(work(BACKGROUND_BACKING_OFF), 75);
 }
 
 Test(background, urgent_work_gets_its_policy_back) {
