@@ -57,6 +57,8 @@ def compare_replica(site):
 
 def compare_restore(site):
     """Restores the present moment from the oldest backup that is left, so that it replays the most binlog."""
+    for host in site.members:
+        site.schedule_backups(host, kept_periods=100)  # The oldest backup could otherwise expire during the restore.
     ((moment,),) = site.query("SELECT UTC_TIMESTAMP(6)")
     time.sleep(0.1)  # The binlog's times are exact to about 10 ms.
     site.query("CREATE DATABASE too_late")

@@ -192,9 +192,9 @@ class Site:
 
     # ---- copies ----
 
-    def schedule_backups(self, host):
+    def schedule_backups(self, host, kept_periods=2):
         every = max(120, self.options.seconds // 6)
-        host.tool("backup", "schedule", self.backup_store, "--every", f"{every}s", "--keep", f"{2 * every}s")
+        host.tool("backup", "schedule", self.backup_store, "--every", f"{every}s", "--keep", f"{kept_periods * every}s")
 
     def connect_replica(self):
         return pymysql.connect(host="127.0.0.1", port=self.replica_port, user="root", autocommit=True)
