@@ -1,10 +1,10 @@
-"""Tests the scheduler, the report and the journal of ./runtests, with small shell commands as jobs."""
+"""Tests the scheduler, the report and the journal of ./runtests, mostly with small shell commands as jobs."""
 import os
 import sys
 
 import pytest
 
-from live import import_from
+from live import ROOT, import_from, output_of
 
 report, scheduler = import_from(".", "report", "scheduler")
 Queue = scheduler.Queue
@@ -97,3 +97,9 @@ def test_a_later_seed_does_not_hide_one_that_has_failed(job, run, tmp_path):
     assert log.read_text().startswith("seed 7")
     assert not report.print_summary(results, 0, [log])
     assert not report.Journal(tmp_path / "journal", "two").failures()
+
+
+def test_the_live_tests_can_be_listed_before_anything_is_built(tmp_path):
+    """`./runtests PATTERN` needs that list to decide what to build."""
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "--assert=plain", "tests/live"]
+    output_of(command, cwd=ROOT, env={**os.environ, "BUILD": str(tmp_path)})

@@ -5,6 +5,7 @@ Statuses are their names, such as "NOT_FOUND". A result is a Result, which compa
 import ctypes
 import datetime
 import decimal
+import functools
 import os
 from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_uint32, c_uint64, c_void_p
 
@@ -36,11 +37,16 @@ Poll = struct(fd=c_int, events=ctypes.c_short, timeout_ms=c_int, generation=c_ui
 RawResult = struct(error=Error, values=POINTER(Value), row_count=c_size_t, column_count=c_size_t,
                    affected_rows=c_uint64, insert_id=c_uint64)
 
-lib = ctypes.CDLL(PATH)
-lib.tessera_status_name.restype = lib.tessera_table_column_name.restype = lib.tessera_table_key_name.restype = c_char_p
-lib.tessera_last_error.restype = lib.tessera_batch_error.restype = POINTER(Error)
-lib.tessera_batch_open.restype = lib.tessera_completed.restype = c_void_p
-lib.tessera_batch_result.restype = POINTER(RawResult)
+
+@functools.cache
+def library():
+    """Loads the library at its first use, because `./runtests PATTERN` imports all test files before it builds anything."""
+    lib = ctypes.CDLL(PATH)
+    lib.tessera_status_name.restype = lib.tessera_table_column_name.restype = lib.tessera_table_key_name.restype = c_char_p
+    lib.tessera_last_error.restype = lib.tessera_batch_error.restype = POINTER(Error)
+    lib.tessera_batch_open.restype = lib.tessera_completed.restype = c_void_p
+    lib.tessera_batch_result.restype = POINTER(RawResult)
+    return lib
 
 
 def encoded(options):
@@ -84,7 +90,7 @@ def load(value):
 
 class Result(str):
     def __new__(cls, error, raw=None):
-        result = super().__new__(cls, lib.tessera_status_name(error.status).decode())
+        result = super().__new__(cls, library().tessera_status_name(error.status).decode())
         result.number, result.message = error.number, error.message.decode(errors="replace")
         if raw:
             result.affected_rows, result.insert_id = raw.affected_rows, raw.insert_id
@@ -106,7 +112,7 @@ class Connection:
         self.handle = c_void_p()
         options = Options(size=ctypes.sizeof(Options), **encoded({"hosts": hosts, "user": user, **options}))
         try:
-            self.check(lib.tessera_connect(byref(options), byref(self.handle)))
+            self.check(library().tessera_connect(byref(options), byref(self.handle)))
         except Failure:
             self.__exit__()
             raise
@@ -115,20 +121,20 @@ class Connection:
         return self
 
     def __exit__(self, *_):
-        lib.tessera_close(self.handle)
+        library().tessera_close(self.handle)
 
     def check(self, status):
         if status != 0:
-            raise Failure(Result(lib.tessera_last_error(self.handle).contents))
+            raise Failure(Result(library().tessera_last_error(self.handle).contents))
 
     def table(self, name, **options):
         table = c_void_p()
-        self.check(lib.tessera_table_open(self.handle, byref(TableOptions(**encoded({"name": name, **options}))), byref(table)))
+        self.check(library().tessera_table_open(self.handle, byref(TableOptions(**encoded({"name": name, **options}))), byref(table)))
         return table
 
     def statement(self, sql):
         statement = c_void_p()
-        self.check(lib.tessera_statement_open(self.handle, sql.encode(), byref(statement)))
+        self.check(library().tessera_statement_open(self.handle, sql.encode(), byref(statement)))
         return statement
 
     def batch(self):
@@ -139,19 +145,19 @@ class Connection:
 
     def step(self):
         poll = Poll()
-        lib.tessera_step(self.handle, byref(poll))
+        library().tessera_step(self.handle, byref(poll))
         return poll
 
     def completed(self, wait_ms):
         """Returns the address of a batch, or None."""
-        return lib.tessera_completed(self.handle, wait_ms)
+        return library().tessera_completed(self.handle, wait_ms)
 
 
 class Batch:
     """The methods that add an operation or submit the batch return the batch."""
 
     def __init__(self, connection):
-        self.connection, self.handle = connection, c_void_p(lib.tessera_batch_open(connection.handle))
+        self.connection, self.handle = connection, c_void_p(library().tessera_batch_open(connection.handle))
 
     def call(self, function, *arguments):
         self.connection.check(function(self.handle, *arguments))
@@ -159,35 +165,36 @@ class Batch:
 
     def read(self, table, *keys, lock=0):
         for key in keys:
-            self.call(lib.tessera_read, table, values_of(key), lock)
+            self.call(library().tessera_read, table, values_of(key), lock)
         return self
 
     def insert(self, table, key, *values):
-        return self.call(lib.tessera_insert, table, values_of(key), values_of(values))
+        return self.call(library().tessera_insert, table, values_of(key), values_of(values))
 
     def update(self, table, key, *values):
-        return self.call(lib.tessera_update, table, values_of(key), values_of(values))
+        return self.call(library().tessera_update, table, values_of(key), values_of(values))
 
     def upsert(self, table, key, *values):
-        return self.call(lib.tessera_upsert, table, values_of(key), values_of(values))
+        return self.call(library().tessera_upsert, table, values_of(key), values_of(values))
 
     def delete(self, table, key):
-        return self.call(lib.tessera_delete, table, values_of(key))
+        return self.call(library().tessera_delete, table, values_of(key))
 
     def query(self, statement, *parameters):
-        return self.call(lib.tessera_query, statement, values_of(parameters), c_size_t(len(parameters)))
+        return self.call(library().tessera_query, statement, values_of(parameters), c_size_t(len(parameters)))
 
     def submit(self, mode=AUTOCOMMIT):
-        return self.call(lib.tessera_submit, mode)
+        return self.call(library().tessera_submit, mode)
 
     def wait(self):
         """Returns the outcome of the whole batch."""
-        lib.tessera_wait(self.handle)
-        return Result(lib.tessera_batch_error(self.handle).contents)
+        library().tessera_wait(self.handle)
+        return Result(library().tessera_batch_error(self.handle).contents)
 
     def results(self):
         self.wait()
-        raws = [lib.tessera_batch_result(self.handle, c_size_t(i)).contents for i in range(lib.tessera_batch_count(self.handle))]
+        count = library().tessera_batch_count(self.handle)
+        raws = [library().tessera_batch_result(self.handle, c_size_t(i)).contents for i in range(count)]
         return [Result(raw.error, raw) for raw in raws]
 
     def run(self, mode=AUTOCOMMIT):
