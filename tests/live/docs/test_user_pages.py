@@ -19,6 +19,7 @@ HTML comments directly above a block change how it is treated:
     <!-- process ids vary -->   A number of four or more digits in the output matches any number.
     <!-- cluster: OPTIONS -->   Create the page's cluster with these options of `tessera up`.
     <!-- setup: SQL; SQL -->    First run these statements, which create what the example assumes.
+    <!-- setup command: SH -->  First run this shell command, which a reader must not copy.
 """
 import concurrent.futures
 import decimal
@@ -155,6 +156,8 @@ class Reader:
             raise Mismatch(f"{prompt} {command}\nThe page shows:\n{expected}\nThe output is:\n{actual}")
 
     def run(self, block):
+        if command := block.comment("setup command:"):
+            self.shell(command, check=True)
         for statement in filter(None, (block.comment("setup:") or "").split(";")):
             self.step("mysql>", statement, "")
         if block.language == "sh":
