@@ -22,7 +22,6 @@ JDBC_TYPES = ("BIGINT", "DECIMAL", "DOUBLE", "VARCHAR", "BIGINT UNSIGNED")
 # ODBC and the C extension of Connector/Python cannot send more than 24 hours, so only the others get these steps.
 LONG_TIME = [("UPDATE steps_types SET h = ? WHERE id = 1", (datetime.timedelta(hours=30),), []),
              ("SELECT CONCAT(h) FROM steps_types WHERE id = 1", (), [("30:00:00",)])]
-SKIPPED = 77
 
 
 def drivers(directory, jar, port):
@@ -57,9 +56,9 @@ def main():
         print("skipped Connector/Python and Connector/ODBC: micromamba is not installed, and CONNECTORS_DIRECTORY is not set")
     if not jar:
         print("skipped Connector/J: CONNECTOR_J does not name its jar")
-    if not directory and not jar:
-        sys.exit(SKIPPED)
     results = Cases()
+    if not directory and not jar:
+        results.end()
     if port := os.environ.get("MYSQL_PORT"):
         run_on(results, "MySQL", int(port), directory, jar)
     with Cluster("--storage", "2", "--shards", "8", "--sql", "2") as cluster:

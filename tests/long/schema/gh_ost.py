@@ -14,7 +14,6 @@ from live import Cases, Cluster, expect, output_of  # noqa: E402
 from queries import run  # noqa: E402
 
 PROGRAM = os.environ.get("GH_OST") or shutil.which("gh-ost")
-SKIPPED = 77
 
 
 def migrate(cluster, database, *options):
@@ -29,10 +28,10 @@ def migrate(cluster, database, *options):
 
 
 def main():
+    results = Cases()
     if not PROGRAM:
         print("skipped: gh-ost is not installed, and GH_OST is not set")
-        sys.exit(SKIPPED)
-    results = Cases()
+        results.end()
     with Cluster("--binlog", "--shards", "8", "--sql", "2") as cluster:
         results.run("gh-ost follows files and positions", migrate, cluster, "plain")
         results.run("gh-ost counts the rows and drops the old table", migrate, cluster, "counted", "--exact-rowcount", "--ok-to-drop-table",
