@@ -139,9 +139,17 @@ static enum access_kind path_kind(const struct access_path *path) {
     return ACCESS_POINT;
 }
 
-static void path_slots(struct access_path *path, const struct access_input *input) {
-    path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
-    for (uint32_t i = 0; i < path->part_count; i++) access_part_slots(&path->parts[i], path->slots);
+void access_path_slots(const struct access_path *path, uint64_t *set) {
+    for (uint32_t i = 0; i < path->arm_count; i++) access_path_slots(path->arms[i], set);
+    for (uint32_t i = 0; i < path->part_count; i++) access_part_slots(&path->parts[i], set);
+}
+
+bool access_reads_no_slot(const struct access_path *path, const struct access_input *input) {
+    uint64_t *slots = arena_array(input->sets, uint64_t, input->slot_words);
+    access_path_slots(path, slots);
+    for (uint32_t i = 0; i < input->slot_words; i++)
+        if (slots[i] != 0) return false;
+    return true;
 }
 
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,
@@ -175,7 +183,6 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
     }
     path->kind = path_kind(path);
     path->is_broad = path->part_count > 0 && path->parts[0].is_broad;
-    path_slots(path, input);
     return path;
 }
 
@@ -212,14 +219,7 @@ static void path_take_array(struct access_path *path, const struct access_input 
     }
     path->kind = ACCESS_FULL;
     path->part_count = path->used_columns = 0;
-    path_slots(path, input);
     path_estimate(path, input);
-}
-
-static bool reads_no_slot(const struct access_path *path, const struct access_input *input) {
-    for (uint32_t i = 0; i < input->slot_words; i++)
-        if (path->slots[i] != 0) return false;
-    return true;
 }
 
 /* Returns whether an entry of the index is its key followed by the unchanged primary key. */
@@ -244,7 +244,8 @@ static void path_find_primary(struct access_path *path, const struct access_inpu
         !access_is_batched(path) || !ends_with_primary(table, index))
         return;
     const struct access_path *primary = access_from_part(input, 0, 0);
-    if (primary->kind == ACCESS_RANGE && reads_no_slot(primary, input)) path->primary = primary;
+    if (primary->kind == ACCESS_RANGE && access_reads_no_slot(primary, input))
+        path->primary = primary;
 }
 
 static struct access_path *path_of_parts(const struct access_input *input, uint32_t index) {
@@ -283,14 +284,13 @@ static struct access_input arm_input(const struct access_input *input, struct ex
     return own;
 }
 
-static void path_add_arm(struct access_path *path, struct access_path *arm, uint32_t slot_words) {
+static void path_add_arm(struct access_path *path, struct access_path *arm) {
     path->arms[path->arm_count++] = arm;
     path->array = arm->array;
     path->is_broad |= arm->is_broad;
     path->rows += arm->rows;
     path->weight += arm->weight;
     if (arm->kind != ACCESS_POINT) path->kind = ACCESS_RANGE;
-    for (uint32_t i = 0; i < slot_words; i++) path->slots[i] |= arm->slots[i];
 }
 
 /* Makes the full scan for one arm of an OR depend on a constant among the arm's own conditions, as
@@ -305,7 +305,6 @@ static bool path_guard(struct access_path *path, const struct access_input *inpu
     path->part_count = path->is_broad = 1;
     path->kind = ACCESS_RANGE;
     path->weight *= interval_fraction(all);
-    path_slots(path, input);
     return true;
 }
 
@@ -320,7 +319,6 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
     path->table = input->base;
     path->index = index;
     path->arms = arena_array(input->arena, struct access_path *, any->arg_count);
-    path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
     for (uint32_t i = 0; i < any->arg_count; i++) {
         uint32_t own_count;
         const uint64_t later_work = (uint64_t)(any->arg_count - 1 - i) * input->conjunct_count;
@@ -332,7 +330,7 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
         uint64_t own = own_count < 64 ? ((uint64_t)1 << own_count) - 1 : UINT64_MAX;
         is_exact &= own_count < 64 && (found->covered & own) == own;
         *has_bounds_out &= (found->covered & own) != 0 || found->arm_count > 0;
-        path_add_arm(path, found, input->slot_words);
+        path_add_arm(path, found);
     }
     if (is_exact) path->covered = (uint64_t)1 << conjunct;
     return path;
@@ -359,7 +357,6 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
                                      match != input->conjuncts[at] ? input->conjuncts[at] : NULL,
                                  .rows = MAX(1.0, rows / MATCH_SELECTIVITY),
                                  .weight = MAX(rows, ASSUMED_TABLE_ROWS) / MATCH_SELECTIVITY};
-    path_slots(path, input);
     cost_set_cold(path, input);
     return path;
 }
@@ -370,7 +367,7 @@ static struct access_path *with_further_bounds(struct access_path *path, struct 
                                                const struct access_input *input) {
     if (path->weight < best->weight) return path;
     if (path->is_broad || access_is_inverted(path) || best->arm_count > 0 ||
-        !reads_no_slot(path, input))
+        !access_reads_no_slot(path, input))
         return best;
     path->rows = best->rows;
     path->weight = best->weight;
@@ -524,7 +521,7 @@ static bool restricts_column(const struct access_path *path, uint32_t column) {
 static bool is_narrower(const struct access_path *path, const struct access_path *other,
                         const struct access_input *input) {
     if (other->kind != ACCESS_RANGE) return false;
-    if (path->kind == ACCESS_POINT && access_is_batched(path) && reads_no_slot(path, input))
+    if (path->kind == ACCESS_POINT && access_is_batched(path) && access_reads_no_slot(path, input))
         return !access_is_inverted(other);
     if (!is_plain_secondary(path) || !is_plain_secondary(other)) return false;
     const struct index_part *parts = other->table->definition->indexes[other->index].parts;

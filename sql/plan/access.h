@@ -125,10 +125,6 @@ struct access_path {
     /* `rows`, scaled up as if the table had at least ASSUMED_TABLE_ROWS rows. Paths are compared by
      * this figure, because a cached plan stays in use while a small table grows. */
     double weight;
-    /* The values of outer rows that the bounds read, as a bit set over the statement's slots (its
-     * array of column values). It lives in the planner's scratch arena, so it is valid only during
-     * planning. */
-    uint64_t *slots;
     /* For an OR of ANDs, one path per arm, all through the same index. The path then reads the
      * union of the arms and has no `parts`. */
     struct access_path **arms;
@@ -191,6 +187,10 @@ struct access_input {
     uint8_t has_fixed_zone;
     uint8_t locks; /* The statement may lock the rows that it reads from the table. */
 };
+
+/* Adds the slots that the path's bounds read to `set`. These hold the values of outer rows. */
+void access_path_slots(const struct access_path *path, uint64_t *set);
+bool access_reads_no_slot(const struct access_path *path, const struct access_input *input);
 
 /* Returns whether a full scan is worth avoiding, because the table is large or would be locked. */
 bool access_scan_is_costly(const struct access_input *input);

@@ -102,7 +102,7 @@ static bool pays(struct planner *planner, const struct scan_goal *all, double fo
     if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
     if (planner->gathering->rows == NULL && join_keeps_tiny_table(planner, all, path)) return true;
-    bool is_by_outer = slots_intersect(planner, path->slots, all->known);
+    bool is_by_outer = slots_intersect(planner, path_slots(planner, path), all->known);
     bool is_narrow =
         path->kind == ACCESS_POINT || path->match != NULL ||
         (is_by_outer && (access_is_batched(path) || path->rows < found * COST_FETCHED));

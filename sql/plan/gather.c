@@ -69,8 +69,8 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
     bool may_gather = gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
                       scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
                       plan_path_is_gathered(scan->path) &&
-                      slots_intersect(planner, gathering->rows, scan->path->slots) &&
-                      slots_contain(planner, gathering->known, scan->path->slots) &&
+                      slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
+                      slots_contain(planner, gathering->known, path_slots(planner, scan->path)) &&
                       parameters_are_known(planner, scan);
     if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;
     /* With one outer row there is nothing to batch, and the shard can aggregate the key's rows. */

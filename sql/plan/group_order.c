@@ -245,7 +245,7 @@ static bool finisher_accepts(struct planner *planner, const struct plan_node *gr
     struct program_builder builder;
     struct expr_program program = finisher_begin(planner, grouped, &builder);
     program_operand operand;
-    program.guards = &planner->guards;
+    program.guards = &planner->dependencies.guards;
     program_begin(&builder, SECTION_FILTER);
     return expr_to_condition(condition, &program, &operand) == STATUS_OK && !builder.too_large;
 }

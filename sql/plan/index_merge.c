@@ -282,8 +282,9 @@ bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,
                           const uint64_t *outer) {
     struct parts parts;
     if (all->table->lock_mode == LOCK_NONE || !merge_find(planner, all, &parts)) return false;
-    for (uint32_t i = 0; i < parts.count; i++)
-        if (slots_intersect(planner, plan_path_best(planner, &parts.items[i].want)->slots, outer))
-            return true;
+    for (uint32_t i = 0; i < parts.count; i++) {
+        const struct access_path *path = plan_path_best(planner, &parts.items[i].want);
+        if (slots_intersect(planner, path_slots(planner, path), outer)) return true;
+    }
     return false;
 }

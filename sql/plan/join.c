@@ -481,7 +481,7 @@ static void take_inner_conditions(const struct joining *joining,
     struct scan_goal goal;
     const struct access_path *path = join_access_path(planner, on, table, outer, &goal);
     if ((path->kind != ACCESS_FULL && !path->is_broad) ||
-        !slots_contain(planner, joining->known, path->slots))
+        !slots_contain(planner, joining->known, path_slots(planner, path)))
         return;
     for (uint32_t i = 0; i < on->count; i++) {
         struct condition_pending *item = &on->items[i];

@@ -364,7 +364,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     struct access_path *path =
         join_access_path(planner, conditions_of(search, relation), table, have, &want);
     cost_discount_skew(path, plan_statistics(planner, table->base));
-    found.is_possible = path->kind != ACCESS_FULL && slots_intersect(planner, path->slots, outer);
+    found.is_possible =
+        path->kind != ACCESS_FULL && slots_intersect(planner, path_slots(planner, path), outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
     found.is_kept = found.is_possible && join_keeps_tiny_table(planner, &want, path);

@@ -35,6 +35,17 @@ enum status plan_yield(struct planner *planner) {
     return stack_check(waiter, diagnostics);
 }
 
+struct plan_mark plan_mark(const struct planner *planner) {
+    return (struct plan_mark){arena_mark(planner->arena), arena_mark(planner->sets),
+                              planner->dependencies};
+}
+
+void plan_release(struct planner *planner, const struct plan_mark *mark) {
+    planner->dependencies = mark->dependencies; /* New entries would point into released memory. */
+    arena_release(planner->sets, &mark->sets);
+    arena_release(planner->arena, &mark->arena);
+}
+
 /* ---- sets of slots ---- */
 
 uint64_t *slots_new(struct planner *planner) {
@@ -123,6 +134,12 @@ void node_set_slots(struct planner *planner, struct plan_node *node, const uint6
 uint64_t *node_slots(struct planner *planner, const struct plan_node *node) {
     uint64_t *set = slots_new(planner);
     for (uint32_t i = 0; i < node->slot_count; i++) slots_set(set, node->slots[i]);
+    return set;
+}
+
+uint64_t *path_slots(struct planner *planner, const struct access_path *path) {
+    uint64_t *set = slots_new(planner);
+    access_path_slots(path, set);
     return set;
 }
 
@@ -773,7 +790,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
                               .slot_words = (slot_count + PLAN_SLOTS_MORE) / 64 + 1,
                               .slot_count = slot_count,
                               .row_slots = bound->slot_count,
-                              .guards.eval = input->eval};
+                              .dependencies.guards.eval = input->eval};
     planner.filled = slots_new(&planner); /* allocated first, so that no arena release frees it */
     planner.sizes = arena_array(input->arena, struct plan_size, bound->table_count);
     struct plan *plan = arena_new(input->arena, struct plan);

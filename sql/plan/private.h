@@ -27,6 +27,17 @@ struct gathering {
  * they skip queries with more keys than this. */
 #define PLAN_KEYS_COMPARED_MAX 256
 
+/* The parts of a statement whose values have affected the plan. The plan keeps these lists, so that
+ * it is reused only for similar values (plan/range.c). */
+struct value_dependencies {
+    struct access_ranges ranges; /* the ranges whose size affected the plan */
+    struct expr_guards guards;
+    struct plan_skipping *skippings;
+    uint32_t skipping_count, skipping_capacity;
+    const struct expr **constants; /* the constants that plan_constant_is_quiet has examined */
+    uint32_t constant_count, constant_capacity;
+};
+
 struct planner {
     const struct plan_input *input;
     /* `arena` holds the plan; `sets` is scratch memory, mostly for bit sets of columns */
@@ -68,12 +79,7 @@ struct planner {
     struct subqueries_pending *subqueries; /* the subqueries of the current block */
     struct gathering *gathering;           /* NULL outside a subquery that runs repeatedly */
     uint64_t rules_used;
-    struct access_ranges ranges; /* the ranges whose size affected the plan (plan/range.c) */
-    struct expr_guards guards;
-    struct plan_skipping *skippings;
-    uint32_t skipping_count, skipping_capacity;
-    const struct expr **constants; /* the constants that plan_constant_is_quiet has examined */
-    uint32_t constant_count, constant_capacity;
+    struct value_dependencies dependencies;
     const struct scan_barrier *barriers; /* the merged views whose filters scans enforce */
     /* The results of the subqueries that run before their block's tables are read, as a set of
      * slots. Scans can send these values to the shards as parameters. */
@@ -188,17 +194,14 @@ MUST_USE enum status plan_assignments(struct planner *planner,
                                       const struct bound_assignment *assignments, uint32_t count,
                                       struct plan_node ***applies_out);
 
-/* A position in the planner's arenas. plan_release frees everything allocated since plan_mark. */
+/* A position in the planner's arenas. plan_release frees everything allocated since plan_mark, so
+ * the code between them may only estimate, and must not make a part of the plan. */
 struct plan_mark {
     struct arena_mark arena, sets;
+    struct value_dependencies dependencies;
 };
-static inline struct plan_mark plan_mark(const struct planner *planner) {
-    return (struct plan_mark){arena_mark(planner->arena), arena_mark(planner->sets)};
-}
-static inline void plan_release(const struct planner *planner, const struct plan_mark *mark) {
-    arena_release(planner->sets, &mark->sets);
-    arena_release(planner->arena, &mark->arena);
-}
+struct plan_mark plan_mark(const struct planner *planner);
+void plan_release(struct planner *planner, const struct plan_mark *mark);
 
 /* Yields to other fibers if enough work has been done, and fails if the statement was killed or has
  * used up its stack or memory. Statistics may be replaced during the call, so the caller must not
@@ -228,6 +231,8 @@ struct plan_node *node_new(struct planner *planner, enum plan_kind kind, struct 
 void node_set_slots(struct planner *planner, struct plan_node *node, const uint64_t *set);
 /* Returns a new set with the slots that the node and its inputs fill. */
 uint64_t *node_slots(struct planner *planner, const struct plan_node *node);
+/* Returns a new set with the slots that the bounds of the path read. */
+uint64_t *path_slots(struct planner *planner, const struct access_path *path);
 
 /* Appends a conjunct to the pending conditions, with the columns of merged views replaced. */
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr);

@@ -43,10 +43,9 @@ static bool calls_routine(const struct access_path *path) {
 
 static bool has_values(const struct access_path *path, const struct access_input *input) {
     double positions = 1;
-    for (uint32_t i = 0; i < input->slot_words; i++)
-        if (path->slots[i] != 0) return false;
     for (uint32_t i = 0; i < path->part_count; i++) positions *= access_part_size(&path->parts[i]);
-    return positions <= POSITIONS_WEIGHED && !calls_routine(path);
+    return positions <= POSITIONS_WEIGHED && access_reads_no_slot(path, input) &&
+           !calls_routine(path);
 }
 
 /* Returns whether the sampled keys of the index lack the byte that distinguishes NULL from a value
@@ -173,9 +172,10 @@ static bool constant_raises(const struct expr *constant, const struct plan_input
 }
 
 bool plan_constant_is_quiet(struct planner *planner, const struct expr *constant) {
-    planner->constants = array_grow(planner->arena, planner->constants, planner->constant_count,
-                                    &planner->constant_capacity, sizeof *planner->constants);
-    planner->constants[planner->constant_count++] = constant;
+    struct value_dependencies *kept = &planner->dependencies;
+    kept->constants = array_grow(planner->arena, kept->constants, kept->constant_count,
+                                 &kept->constant_capacity, sizeof *kept->constants);
+    kept->constants[kept->constant_count++] = constant;
     return !constant_raises(constant, planner->input);
 }
 
@@ -207,7 +207,7 @@ void plan_classify(const struct plan *plan, const struct plan_input *input,
 /* Returns whether other literals or parameters, by changing the size of a key range, could lead to
  * a better plan (RANGE-1). */
 static bool has_choice_by_size(const struct planner *planner) {
-    const struct access_ranges *ranges = &planner->ranges;
+    const struct access_ranges *ranges = &planner->dependencies.ranges;
     if (ranges->count != 1 || planner->scan_count > 1 || planner->depends_on_ranges)
         return ranges->count > 0;
     const struct plan_scan *scan = planner->last_scan;
@@ -217,17 +217,17 @@ static bool has_choice_by_size(const struct planner *planner) {
 }
 
 void plan_keep_ranges(struct planner *planner, struct plan *plan) {
-    const struct access_ranges *ranges = &planner->ranges;
+    const struct access_ranges *ranges = &planner->dependencies.ranges;
     struct slice classes;
     plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
-    plan->guards = planner->guards;
+    plan->guards = planner->dependencies.guards;
     plan->guards.eval = NULL; /* Each execution evaluates the guards with its own parameters. */
     plan->limit = planner->limit;
     plan->offset = planner->offset;
-    plan->skippings = planner->skippings;
-    plan->skipping_count = planner->skipping_count;
-    plan->constants = planner->constants;
-    plan->constant_count = planner->constant_count;
+    plan->skippings = planner->dependencies.skippings;
+    plan->skipping_count = planner->dependencies.skipping_count;
+    plan->constants = planner->dependencies.constants;
+    plan->constant_count = planner->dependencies.constant_count;
     plan->class_count = plan->range_count + plan->guards.count + plan->skipping_count +
                         plan->constant_count + (plan->limit != NULL);
     if (plan->class_count == 0) return;

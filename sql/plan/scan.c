@@ -56,7 +56,7 @@ struct access_path *plan_path_best(struct planner *planner, const struct scan_go
 
 struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
-    input.weighed = &planner->ranges;
+    input.weighed = &planner->dependencies.ranges;
     return path_choose(planner, &input);
 }
 
@@ -105,7 +105,7 @@ static bool compiles(struct planner *planner, const struct bound_table *table, s
                                    .table = table,
                                    .filled = planner->filled,
                                    .arena = planner->arena,
-                                   .guards = &planner->guards};
+                                   .guards = &planner->dependencies.guards};
     if (planner->joins_program != NULL) program.joined = planner->joins_program->joined;
     program_operand operand;
     return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large &&

@@ -131,7 +131,6 @@ static bool conditions_note(struct shard_search *search, const struct conditions
 static bool expressions_note(struct shard_search *search, const struct bound_table *any_table) {
     struct planner *planner = search->planner;
     const struct join_relations *relations = search->orders->relations;
-    const struct expr_guards guards = planner->guards;
     uint64_t *all = slots_new(planner);
     uint32_t count = search->orders->where->count;
     for (uint32_t i = 0; i < relations->count; i++) {
@@ -149,7 +148,6 @@ static bool expressions_note(struct shard_search *search, const struct bound_tab
         may_push = relations->items[i].on == NULL ||
                    conditions_note(search, relations->items[i].on, any_table);
     planner->joins_program = NULL;
-    planner->guards = guards; /* They may refer to expressions that end with the search. */
     return may_push;
 }
 

@@ -41,7 +41,7 @@ bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities
     const bool is_unique_key = path->kind == ACCESS_POINT && path->index != 0; /* SCAN-14 */
     if (!rule_is_on(planner, RULE_JOIN_KEY_LOOKUPS) || path->kind == ACCESS_FULL || is_unique_key ||
         !access_is_batched(path) || access_is_inverted(path) || access_is_null_safe_key(path) ||
-        !slots_intersect(planner, path->slots, equalities->known))
+        !slots_intersect(planner, path_slots(planner, path), equalities->known))
         return false;
     const uint32_t routing = table_routing_part_count(path->table, path->index, planner->arena);
     probe_io->scan.path = path;

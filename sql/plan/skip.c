@@ -43,9 +43,10 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
 /* Records the conditions in the plan, because with other literals or parameters the choice for or
  * against a skip scan may differ, and the plan cache must then not reuse this plan (RANGE-3). */
 static void skipping_keep(struct planner *planner, const struct scan_goal *want) {
-    planner->skippings = array_grow(planner->arena, planner->skippings, planner->skipping_count,
-                                    &planner->skipping_capacity, sizeof *planner->skippings);
-    planner->skippings[planner->skipping_count++] =
+    struct value_dependencies *kept = &planner->dependencies;
+    kept->skippings = array_grow(planner->arena, kept->skippings, kept->skipping_count,
+                                 &kept->skipping_capacity, sizeof *kept->skippings);
+    kept->skippings[kept->skipping_count++] =
         (struct plan_skipping){want->table, want->conjuncts, want->conjunct_count};
 }
 

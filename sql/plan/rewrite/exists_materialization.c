@@ -268,7 +268,7 @@ static double rows_without_index(struct planner *planner, const struct materiali
         if (!slots_intersect(planner, slots, correlated)) continue;
         struct scan_goal goal;
         const struct access_path *path = join_access_path(planner, &all, table, outer, &goal);
-        if (slots_intersect(planner, path->slots, outer)) return 0;
+        if (slots_intersect(planner, path_slots(planner, path), outer)) return 0;
         rows = rows == 0 ? path->rows : MIN(rows, path->rows);
     }
     return rows;

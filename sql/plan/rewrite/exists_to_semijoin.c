@@ -205,7 +205,8 @@ static bool would_lock_beyond_limit(struct planner *planner, const struct join_o
     struct scan_goal want;
     const struct access_path *path =
         join_access_path(planner, relation->on, inner, first->slots, &want);
-    if (slots_intersect(planner, path->slots, first->slots) || path->rows > COST_REQUEST)
+    if (slots_intersect(planner, path_slots(planner, path), first->slots) ||
+        path->rows > COST_REQUEST)
         return false;
     const struct bound_query query = {.arms = &(struct bound_arm){.select = modify->source},
                                       .order = modify->order,

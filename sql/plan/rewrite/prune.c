@@ -61,8 +61,7 @@ static void note_query(struct pruning *pruning, const struct plan_query *query) 
     note_node(pruning, query->root);
 }
 
-/* Adds the columns that the bounds of an access path read to pruning->read. It cannot use the set
- * path->slots, because that may have been freed after its operand of a UNION was planned. */
+/* Adds the columns that the bounds of an access path read to pruning->read. */
 static void note_path(struct pruning *pruning, const struct access_path *path) {
     if (path == NULL) return;
     for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
