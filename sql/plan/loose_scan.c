@@ -171,7 +171,7 @@ static bool conditions_fit(struct planner *planner, const struct scan_goal *want
     /* The columns that have a single value within one key range. String columns do not qualify,
      * because 'a' and 'A' can share a range. */
     uint64_t *fixed = slots_new(planner);
-    slots_add(planner, fixed, want->known);
+    slots_add(planner, fixed, plan_known_slots(planner, want));
     for (uint32_t i = 0; i < candidate->loose.prefix_count; i++) {
         uint32_t place = definition->indexes[candidate->path->index].parts[i].column;
         const struct bound_column *column =

@@ -271,6 +271,7 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     const struct access_path *path = node->scan->path;
     struct scan_goal *kept = arena_new(planner->arena, struct scan_goal);
     *kept = want;
+    kept->known = NULL; /* The scan outlives the scratch memory of its operand of a UNION. */
     node->scan->want = kept;
     node->rows = path->rows;
     node->cost = cost_read(path, path->rows);

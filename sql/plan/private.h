@@ -532,10 +532,12 @@ struct scan_goal {
     struct bound_table *table;
     struct expr **conjuncts; /* conditions that read only this table and the values in `known` */
     uint32_t conjunct_count;
-    /* the values that are available before the scan, which the bounds of key ranges may read */
+    /* The values that are available before the scan, which the bounds of key ranges may read. It is
+     * NULL in the goal that a plan keeps, for which plan_known_slots computes the set again. */
     const uint64_t *known;
     uint32_t row_slot; /* the slot for the whole stored row, or UINT32_MAX */
 };
+const uint64_t *plan_known_slots(struct planner *planner, const struct scan_goal *want);
 /* Chooses a scan's access path and compiles its program for the shards. Conditions that cannot be
  * pushed down go to scan->filter. */
 MUST_USE enum status plan_scan_make(struct planner *planner, const struct scan_goal *want,

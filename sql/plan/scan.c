@@ -16,6 +16,15 @@ bool plan_may_lock(const struct planner *planner, const struct bound_table *tabl
                                           input->bound->kind != BOUND_QUERY);
 }
 
+const uint64_t *plan_known_slots(struct planner *planner, const struct scan_goal *want) {
+    if (want->known != NULL) return want->known;
+    /* The conjuncts read only the table and known values, so every other slot counts as known. */
+    uint64_t *known = slots_new(planner);
+    slots_of_table(want->table, known);
+    for (uint32_t i = 0; i < planner->slot_words; i++) known[i] = ~known[i];
+    return known;
+}
+
 struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want) {
     return (struct access_input){.arena = planner->arena,
                                  .sets = planner->sets,
@@ -23,7 +32,7 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .base = want->table->base,
                                  .conjuncts = want->conjuncts,
                                  .conjunct_count = want->conjunct_count,
-                                 .known_slots = want->known,
+                                 .known_slots = plan_known_slots(planner, want),
                                  .slot_words = planner->slot_words,
                                  .eval = planner->input->eval,
                                  .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
