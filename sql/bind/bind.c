@@ -213,7 +213,7 @@ void binder_open(struct binder *binder, const struct bind_input *input) {
 
 /* MySQL shows the year 0 as 0000 only if it comes from a table, which may be the temporary one of
  * a grouping. Other items keep the type YEAR, but get integers as their values. */
-static void unpad_years(struct binder *binder, const struct bound_query *query) {
+static void unpad_years(struct binder *binder, struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->group_count > 0 || select->window_call_count > 0) return;
     const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
@@ -221,7 +221,7 @@ static void unpad_years(struct binder *binder, const struct bound_query *query) 
         struct bound_item *item = &select->items[i];
         if (item->type.kind == COLUMN_YEAR && item->expr->kind != EXPR_COLUMN &&
             item->expr->kind != EXPR_PARAMETER)
-            bind_replace_item(binder, item, coerce_cast(binder->arena, item->expr, &number));
+            bind_replace_item(binder, query, i, coerce_cast(binder->arena, item->expr, &number));
     }
 }
 
@@ -230,7 +230,7 @@ static enum status bind_top_query(struct binder *binder, const struct ast_query 
     struct query_context context = {0};
     enum status status = bind_query(binder, ast, &context, &binder->statement->query);
     if (status != STATUS_OK) return status;
-    const struct bound_query *query = binder->statement->query;
+    struct bound_query *query = binder->statement->query;
     if (binder->input->is_expression ||
         (query->into != NULL && query->into->kind == AST_INTO_VARIABLES))
         for (uint32_t i = 0; i < query->column_count; i++) bind_keep_places(binder, query, i);

@@ -349,8 +349,8 @@ static void select_written_forms(struct binder *binder, const struct bound_inser
         if (is_copied && column_kind_is_real(item->type.kind)) continue;
         struct expr *written = written_form(binder, insert->table, insert->columns[i], item->expr);
         if (written == item->expr) continue;
-        bind_replace_item(binder, item, written);
-        item->type = written->type;
+        bind_replace_item(binder, insert->query, i, written);
+        select->items[i].type = written->type;
     }
 }
 

@@ -523,8 +523,12 @@ uint8_t bind_item_coercibility(const struct bound_item *item);
 void bind_move_below_grouping(struct binder *binder, struct bound_select *select,
                               const struct expr *key);
 void bind_finish_item(struct binder *binder, struct bound_item *item);
-/* Gives a finished item another expression, but leaves its type. */
-void bind_replace_item(struct binder *binder, struct bound_item *item, struct expr *expr);
+/* If ORDER BY reads an item of the query's only SELECT, copies it to a hidden item, so that the
+ * visible one can get another value and slot. The array of items may move. */
+void bind_keep_sort_key(struct binder *binder, struct bound_query *query, uint32_t column);
+/* Gives such an item another expression, but leaves its type. The array of items may move. */
+void bind_replace_item(struct binder *binder, struct bound_query *query, uint32_t column,
+                       struct expr *expr);
 /* Rewrites an expression for evaluation after grouping: replaces group keys by their slots, and
  * checks the remaining columns against ONLY_FULL_GROUP_BY. `list` and `number` (from 1) locate the
  * expression in error messages. */

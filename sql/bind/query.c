@@ -360,21 +360,45 @@ static struct bound_query *query_around(struct binder *binder, struct bound_quer
     return query;
 }
 
-static void cast_arm_column(struct binder *binder, struct bound_arm *arm, uint32_t column,
-                            const struct column_target *target) {
+/* Returns whether a subquery of the arm's select list reads the alias of a varying item. */
+static bool arm_reads_alias(const struct bound_arm *arm, uint32_t column) {
+    for (uint32_t i = 0; arm->query != NULL && i < arm->query->arm_count; i++)
+        if (arm_reads_alias(&arm->query->arms[i], column)) return true;
+    return arm->select != NULL && arm->select->items[column].is_read_by_subquery;
+}
+
+/* Turns an operand of `query` into a derived table, so that it cannot see casts of its columns. */
+static void arm_enclose(struct binder *binder, const struct bound_query *query,
+                        struct bound_arm *arm) {
+    if (arm->query == NULL) {
+        arm->query = arena_new(binder->arena, struct bound_query);
+        arm->query->column_count = query->column_count;
+        arm->query->items = arm->select->items;
+        BIND_PUSH(binder->arena, &arm->query->arms, &arm->query->arm_count)->select = arm->select;
+        bind_inherit_outer(binder, arm->query, query);
+        arm->select = NULL;
+    }
+    arm->query = query_around(binder, arm->query);
+}
+
+static void cast_arm_column(struct binder *binder, struct bound_query *query, uint32_t place,
+                            uint32_t column, const struct column_target *target) {
+    struct bound_arm *arm = &query->arms[place];
+    /* ORDER BY and the readers of an alias need the values from before the cast. A recursive
+     * operand stays as it is, because a derived table is computed only once. */
+    const bool is_sorted = arm->query != NULL && arm->query->order_count > 0;
+    if (!target->is_stored && (is_sorted || arm_reads_alias(arm, column))) {
+        struct expr *value = arm_column(binder, arm, column);
+        if (cast_to_target(binder, value, target) == value) return;
+        arm_enclose(binder, query, arm);
+    }
     if (arm->query != NULL) {
-        /* ORDER BY with LIMIT must choose its rows by the values from before the cast. A
-         * recursive operand stays as it is, because a derived table is computed only once. */
-        if (!target->is_stored && arm->query->order_count > 0 && arm->query->limit != NULL) {
-            struct expr *value = arm_column(binder, arm, column);
-            if (cast_to_target(binder, value, target) == value) return;
-            arm->query = query_around(binder, arm->query);
-        }
         cast_query_column(binder, arm->query, column, target);
     } else if (arm->select != NULL) {
+        struct expr *cast = cast_to_target(binder, arm->select->items[column].expr, target);
+        if (cast == arm->select->items[column].expr) return;
+        if (query->arm_count == 1) bind_keep_sort_key(binder, query, column);
         struct bound_item *item = &arm->select->items[column];
-        struct expr *cast = cast_to_target(binder, item->expr, target);
-        if (cast == item->expr) return;
         item->expr = cast;
         item->type = *target->type;
         item->slot = bind_new_slot(binder);
@@ -388,7 +412,7 @@ static void cast_arm_column(struct binder *binder, struct bound_arm *arm, uint32
 static void cast_query_column(struct binder *binder, struct bound_query *query, uint32_t column,
                               const struct column_target *target) {
     for (uint32_t i = 0; i < query->arm_count; i++) {
-        cast_arm_column(binder, &query->arms[i], column, target);
+        cast_arm_column(binder, query, i, column, target);
     }
     struct bound_item *item = &query->items[column];
     uint8_t is_nullable = item->is_nullable;
@@ -433,8 +457,7 @@ static enum status unite_column(struct binder *binder, struct bound_query *query
     item->type = node->type;
     item->coercibility = node->coercibility;
     for (uint32_t i = 0; i < arm_count && status == STATUS_OK; i++) {
-        cast_arm_column(binder, &query->arms[i], column,
-                        &(struct column_target){.type = &item->type});
+        cast_arm_column(binder, query, i, column, &(struct column_target){.type = &item->type});
         status = bind_yield(binder);
     }
     return status;
@@ -492,7 +515,7 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
         const struct column_target target = {
             .type = &type, .name = cte->column_names[column], .is_stored = true};
         for (uint32_t i = seed_count; i < query->arm_count; i++)
-            cast_arm_column(binder, &query->arms[i], column, &target);
+            cast_arm_column(binder, query, i, column, &target);
     }
 }
 
@@ -513,6 +536,11 @@ static bool is_joined_late(const struct bound_from *from, const struct bound_tab
 static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
                                        const struct bound_arm *arm, uint32_t reference_count) {
     const bool is_strict = !bind_is_in_view(binder);
+    for (uint32_t i = 0; i < cte->query->column_count; i++)
+        if (arm_reads_alias(arm, i))
+            return diagnostics_unsupported(binder->diagnostics,
+                                           "a subquery that uses the alias of a nondeterministic "
+                                           "expression in a recursive query");
     const struct bound_arm *inner = arm;
     bool is_cut = false;
     for (; is_strict && inner->query != NULL && inner->query->arm_count == 1;
@@ -575,6 +603,9 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
             return diagnostics_unsupported(binder->diagnostics,
                                            "UNION ALL after a recursive UNION DISTINCT");
         if (cte == NULL || !cte->is_recursive) seed_count++;
+        /* As in MySQL, the ORDER BY of an operand only chooses the rows for its LIMIT. */
+        struct bound_query *operand = query->arms[i].query;
+        if (operand != NULL && operand->limit == NULL) operand->order_count = 0;
     }
     if (seed_count == query->arm_count) return unite(binder, query, query->arm_count);
     store_recursive_arms(binder, cte, seed_count);

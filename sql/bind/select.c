@@ -101,11 +101,31 @@ void bind_finish_item(struct binder *binder, struct bound_item *item) {
     item->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
 }
 
-void bind_replace_item(struct binder *binder, struct bound_item *item, struct expr *expr) {
+void bind_keep_sort_key(struct binder *binder, struct bound_query *query, uint32_t column) {
+    struct bound_select *select = query->arms[0].select;
+    const struct bound_item item = select->items[column];
+    bool is_key = false;
+    bind_count(binder, query->order_count);
+    for (uint32_t i = 0; i < query->order_count; i++)
+        is_key |=
+            query->order[i].expr->kind == EXPR_SLOT && query->order[i].expr->slot == item.slot;
+    if (!is_key) return;
+    uint32_t count = select->item_count + select->hidden_item_count++;
+    *BIND_PUSH(binder->arena, &select->items, &count) = item;
+    query->items = select->items;
+}
+
+void bind_replace_item(struct binder *binder, struct bound_query *query, uint32_t column,
+                       struct expr *expr) {
+    struct bound_select *select = query->arms[0].select;
+    const struct expr *old = select->items[column].expr;
     /* The item may share its column's slot, which other expressions still read (BOUND-4). */
-    const bool is_slot = item->expr->kind == EXPR_COLUMN || item->expr->kind == EXPR_SLOT;
-    if (is_slot && item->slot == item->expr->slot) item->slot = bind_new_slot(binder);
-    item->expr = expr;
+    const bool is_slot = old->kind == EXPR_COLUMN || old->kind == EXPR_SLOT;
+    if (is_slot && select->items[column].slot == old->slot) {
+        bind_keep_sort_key(binder, query, column);
+        select->items[column].slot = bind_new_slot(binder);
+    }
+    select->items[column].expr = expr;
 }
 
 static struct bound_item *item_push(struct binder *binder, struct bound_select *select,
