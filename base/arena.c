@@ -15,7 +15,9 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/arena_ranges.h"
 #include "base/meter.h"
 
 struct arena_chunk {
@@ -186,6 +188,32 @@ char *arena_printf(struct arena *arena, const char *format, ...) {
         vsnprintf(text, (size_t)length + 1, format, again);
     va_end(again);
     return text;
+}
+
+/* Orders ranges by address. Ranges that overlap are equal, which makes a search find a part. */
+static int range_compare(const void *left, const void *right) {
+    const struct slice *a = left, *b = right;
+    if ((uintptr_t)a->data + a->size <= (uintptr_t)b->data) return -1;
+    return (uintptr_t)b->data + b->size <= (uintptr_t)a->data;
+}
+
+struct arena_ranges arena_ranges_of(const struct arena *arena, struct arena *scratch) {
+    size_t count = 0;
+    for (const struct arena_chunk *chunk = arena->chunks; chunk != NULL; chunk = chunk->next)
+        count++;
+    struct arena_ranges ranges = {.items = arena_array(scratch, struct slice, count)};
+    for (const struct arena_chunk *chunk = arena->chunks; chunk != NULL; chunk = chunk->next) {
+        const bool is_current = (const uint8_t *)chunk + chunk->size == arena->end;
+        const size_t free_bytes = is_current ? (size_t)(arena->end - arena->at) : 0;
+        ranges.items[ranges.count++] = slice_of(chunk, chunk->size - free_bytes);
+    }
+    qsort(ranges.items, count, sizeof *ranges.items, range_compare);
+    return ranges;
+}
+
+bool arena_ranges_contain(const struct arena_ranges *ranges, const void *pointer) {
+    const struct slice byte = slice_of(pointer, 1);
+    return bsearch(&byte, ranges->items, ranges->count, sizeof byte, range_compare) != NULL;
 }
 
 void buffer_grow(struct buffer *buffer, size_t more) {

@@ -79,6 +79,8 @@ struct sql_server_options {
     struct spatial_engine *spatial_engine;
     /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
     void (*log)(const char *line);
+    /* For tests: the process ends if a plan breaks an invariant (sql/plan/verify.h). */
+    bool verifies_plans;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);

@@ -417,6 +417,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .source = options->source,
         .node = options->node,
         .version_comment = SLICE_LITERAL("Tessera"),
+        .verifies_plans = sanitize_address || getenv("TESSERA_TEST_VERIFY_PLANS") != NULL,
         .seed = entropy_u64(),
         .entropy = entropy_u64,
         .memory_bytes = options->memory_bytes,

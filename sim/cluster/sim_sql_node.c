@@ -397,6 +397,7 @@ static void sql_node_open_server(struct sql_node_machine *sql_node,
     const struct slice name = SLICE_LITERAL("tessera_expiry_allowance_ms");
     const struct slice value = SLICE_LITERAL(EXPIRY_ALLOWANCE_MS);
     struct sql_server_options server = {.cluster = sql_node->cluster,
+                                        .verifies_plans = true,
                                         .source = common->source,
                                         .node = sql_node->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),

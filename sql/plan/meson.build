@@ -58,5 +58,6 @@ sources = files(
     'subquery.c',
     'upsert.c',
     'user_variable.c',
+    'verify.c',
     'window.c',
 )

@@ -381,6 +381,11 @@ static enum status push_nearest(struct planner *planner, struct plan_node *sort,
     if (plan_scan_push(planner, &narrow, push) != STATUS_OK)
         return plan_scan_push(planner, scan, push);
     *scan = narrow;
+    for (struct plan_node *node = project->input; node != NULL; node = node->input) {
+        uint64_t *slots = node_slots(planner, node);
+        slots_set(slots, scan->columns[place]->slot);
+        node_set_slots(planner, node, slots);
+    }
     struct bound_item *items =
         arena_array(planner->arena, struct bound_item, project->project.count);
     for (uint32_t i = 0; i < project->project.count; i++) {

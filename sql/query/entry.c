@@ -34,6 +34,7 @@
 #include "sql/common/redact.h"
 #include "sql/expr/coerce.h"
 #include "sql/parse/normalise.h"
+#include "sql/plan/verify.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -366,6 +367,10 @@ static enum status entry_compile(struct session *session, const struct query *qu
     planning_values(session, query, &plan);
     status = plan_statement(&plan, &entry->plan);
     arena_close(&entry->sets);
+    if (status == STATUS_OK && session->server->options.verifies_plans) {
+        const char *violation = plan_verify(entry->plan, &entry->arena, session->waiter);
+        if (violation != NULL) check_failed(violation, __FILE__, __LINE__);
+    }
     entry->schema_version = schema_version(session->schema);
     entry->sized_us = session->server->wall_us;
     *is_cacheable_out =

@@ -67,7 +67,7 @@ OTHERS = {
         "sql/plan/access.c:is_sampled sql/plan/access.c:access_path_slots sql/plan/order.c:single_value",
     "each level ends one recall, and a shard has at most one": "cluster/rpc/recall.c:recall_on_answer",
     "a join has JOIN_RELATIONS_MAX units": "sql/plan/join_order.c:steps_fill",
-    "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path",
+    "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path sql/plan/verify.c:verify_path",
     "a cascade of foreign keys has 15 levels": "sql/dml/foreign_key_action.c:children_change",
     "it calls itself once, for the change of state": "sql/session/frame.c:answer_track_state",
     "a sink passes the call to the next sink, and each statement adds at most two":

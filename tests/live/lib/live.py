@@ -32,6 +32,8 @@ TOOL = os.path.join(BUILD, "bin", "tessera")
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera")
 # conftest.py hides the public certificate authorities from the tests, but package managers need them.
 DOWNLOAD_ENVIRONMENT = dict(os.environ)
+# Every SQL daemon that a test starts verifies its plans (sql/plan/verify.c).
+os.environ["TESSERA_TEST_VERIFY_PLANS"] = "1"
 
 # The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster, and for unknown health.
 HEALTHY, DEGRADED, UNAVAILABLE, UNKNOWN = VERDICTS = (0, 5, 6, 11)

@@ -14,6 +14,7 @@
 #include "sql/parse/ast_statement.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/plan.h"
+#include "sql/plan/verify.h"
 #include "sql/sql.h"
 
 static const struct slice database = SLICE_LITERAL("test");
@@ -247,7 +248,10 @@ static enum status plan_make(struct statement *statement, const struct ast_state
     struct diagnostics unheard;
     diagnostics_open(&unheard, &statement->row_arena, 0);
     struct eval_context eval = evaluation(statement, &unheard);
+    struct arena sets;
+    arena_open(&sets, statement->arena.source, 0);
     struct plan_input planned = {.arena = &statement->arena,
+                                 .sets = &sets,
                                  .eval = &eval,
                                  .diagnostics = &statement->diagnostics,
                                  .bound = bound,
@@ -255,10 +259,16 @@ static enum status plan_make(struct statement *statement, const struct ast_state
                                  .statistics_context = statement->world,
                                  .rules_off = statement->world->rules_off};
     status = plan_statement(&planned, plan_out);
-    if (status == STATUS_OK)
-        statement->world->classes = arena_copy(
-            &statement->world->arena, slice_of((*plan_out)->classes, (*plan_out)->class_count));
-    return status;
+    arena_close(&sets);
+    if (status != STATUS_OK) return status;
+    struct exec_world *world = statement->world;
+    world->classes =
+        arena_copy(&world->arena, slice_of((*plan_out)->classes, (*plan_out)->class_count));
+    if (world->damage != NULL) world->damage(*plan_out, &statement->arena);
+    const char *violation = plan_verify(*plan_out, &statement->arena, NULL);
+    if (violation == NULL) return STATUS_OK;
+    if (world->damage == NULL) check_failed(violation, __FILE__, __LINE__);
+    return diagnostics_unsupported(&statement->diagnostics, violation);
 }
 
 static struct txn *begin(struct statement *statement, enum txn_kind kind) {

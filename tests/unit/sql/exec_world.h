@@ -29,6 +29,8 @@ struct exec_world {
     /* The value classes of the last plan. A cached plan is reused only for values of the same
      * classes. */
     struct slice classes;
+    /* If not NULL, it damages each plan, and the result is then the verifier's complaint. */
+    void (*damage)(struct plan *plan, struct arena *arena);
 };
 
 struct exec_world *exec_world_open(void);

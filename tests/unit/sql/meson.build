@@ -40,7 +40,7 @@ endforeach
 sql_pool_lib = static_library('sql_pool', 'sql_pool.c', 'exec_world.c', 'session_world.c', 'spill_memory.c',
     dependencies: sim_dep)
 sql_pool_tests = {
-    'plan': ['access', 'estimates', 'plan', 'push', 'rules'],
+    'plan': ['access', 'estimates', 'plan', 'push', 'rules', 'verify'],
     'exec': ['exec', 'spill'],
     'keys': ['batch'],
     'statement': ['atomic', 'kill', 'pipeline', 'prepared', 'table_lock'],

@@ -167,6 +167,7 @@ void session_world_reconnect(struct session_world *world, uint32_t session) {
 static void open_server(struct session_world *world, struct chunk_source *source) {
     world->start_count = sql_pool_start_count(world->pool);
     const struct sql_server_options options = {.cluster = sql_pool_cluster(world->pool),
+                                               .verifies_plans = true,
                                                .source = source,
                                                .node = NODE_SQL_FIRST,
                                                .seed = world->start_count};
