@@ -39,7 +39,7 @@ static bool is_constant_lock(const struct binder *binder, const struct expr *cal
     for (uint32_t i = 0; i < call->arg_count; i++)
         if ((call->args[i]->flags & EXPR_STATEMENT_CONSTANT) == 0) return false;
     return binder->scope != NULL && binder->scope->clause == CLAUSE_WHERE &&
-           strstr(call->function->name, "_LOCK") != NULL;
+           expr_is_call_with(call, FUNCTION_NAMED_LOCK);
 }
 
 static void set_flags(const struct binder *binder, struct expr *expr) {
@@ -56,7 +56,7 @@ static void set_flags(const struct binder *binder, struct expr *expr) {
 
 /* Gives each RAND(n) call the number of its own generator state. */
 static void number_state(struct binder *binder, struct expr *expr) {
-    bool is_rand = strcmp(expr->function->name, "RAND") == 0 && expr->arg_count > 0;
+    bool is_rand = expr->function->id == BUILTIN_RAND && expr->arg_count > 0;
     if (is_rand) expr->operation = (uint16_t)binder->statement->rand_state_count++;
 }
 
@@ -89,7 +89,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     *out = expr;
     if (function->flags & FUNCTION_IS_BOOLEAN) bind_array_search(binder, expr);
     enum status status = function->resolve(&call);
-    if (bound_has_definer(binder->security) && strcmp(function->name, "CURRENT_USER") == 0)
+    if (bound_has_definer(binder->security) && function->id == BUILTIN_CURRENT_USER)
         name_definer(binder, expr);
     return status;
 }
@@ -458,11 +458,11 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
     if (has_window) return bind_window_call(binder, ast, function, out);
     if (function->class == FUNCTION_AGGREGATE) return bind_aggregate(binder, ast, function, out);
     if (function_is_of_vectors(function)) return bind_vector_call(binder, ast, function, out);
-    for (uint32_t i = 0; i < ast->arg_count && strcmp(function->name, "NAME_CONST") == 0; i++)
+    for (uint32_t i = 0; i < ast->arg_count && function->id == BUILTIN_NAME_CONST; i++)
         if (ast->args[i]->kind == AST_EXPR_COLUMN)
             return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, function->name);
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
-    const bool is_any_value = strcmp(function->name, "ANY_VALUE") == 0;
+    const bool is_any_value = function->id == BUILTIN_ANY_VALUE;
     binder->scope->any_value_depth += is_any_value;
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
     binder->scope->any_value_depth -= is_any_value;

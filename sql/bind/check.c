@@ -26,7 +26,8 @@ static void relax_json_types(struct expr *expr) {
     const bool is_equality = expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         if (expr->kind == EXPR_AND || expr->kind == EXPR_OR) relax_json_types(expr->args[i]);
-        if ((is_equality || expr->kind == EXPR_IN) && expr_is_call_of(expr->args[i], "JSON_TYPE") &&
+        if ((is_equality || expr->kind == EXPR_IN) &&
+            expr_is_call_of(expr->args[i], BUILTIN_JSON_TYPE) &&
             expr->collation == COLLATION_UTF8MB4_BIN)
             expr->collation = COLLATION_UTF8MB4_GENERAL_CI;
     }

@@ -281,7 +281,7 @@ static bool repeats(struct binder *binder, struct expr *expr, const struct expr 
 static const struct expr *unwrapped(const struct expr *own) {
     const bool converts = own->kind == EXPR_CAST && coerce_is_text(own) &&
                           (coerce_is_text(own->args[0]) || own->args[0]->type.kind == COLUMN_JSON);
-    return converts || expr_is_call_of(own, "JSON_UNQUOTE") ? own->args[0] : NULL;
+    return converts || expr_is_call_of(own, BUILTIN_JSON_UNQUOTE) ? own->args[0] : NULL;
 }
 
 static struct expr *column_for(struct binder *binder, struct bound_table *table, struct expr *expr,

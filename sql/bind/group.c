@@ -618,11 +618,11 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
         return status;
     }
     struct lift_context inner = *context;
-    if (expr_is_call_of(expr, "GROUPING")) return lift_grouping(context, expr);
-    if (expr_is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
+    if (expr_is_call_of(expr, BUILTIN_GROUPING)) return lift_grouping(context, expr);
+    if (expr_is_call_of(expr, BUILTIN_ANY_VALUE)) inner.is_any = true;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         struct expr *arg = expr->args[i];
-        if (expr_is_call_of(expr, "MATCH") && i == expr->key_arg) inner.is_any = true;
+        if (expr_is_call_of(expr, BUILTIN_MATCH) && i == expr->key_arg) inner.is_any = true;
         enum status status = lift(&inner, &arg);
         if (status != STATUS_OK) return status;
         if (arg == expr->args[i]) continue;

@@ -19,7 +19,6 @@ sources = files(
     'modify.c',
     'operator.c',
     'placeholder.c',
-    'placeholder_signature.c',
     'placeholder_value.c',
     'qualify.c',
     'query.c',

@@ -95,7 +95,7 @@ static const char *interval_signature(const struct ast_expr *ast) {
     if (ast->unit == AST_UNIT_SECOND) return is_date_first ? "mn" : "nm";
     if (ast->unit <= AST_UNIT_HOUR) return is_date_first ? "mi" : "im";
     if (ast->unit <= AST_UNIT_YEAR) return is_date_first ? "di" : "id";
-    return ast->unit == AST_UNIT_YEAR_MONTH ? "d" : "m";
+    return ast->unit == AST_UNIT_YEAR_MONTH ? "ds" : "ms";
 }
 
 /* Returns NULL for a node whose operands get their types elsewhere. */
@@ -131,7 +131,7 @@ static const char *signature_of(const struct ast_expr *ast) {
     case AST_EXPR_CALL: {
         const struct function *function =
             ast->call.schema.size > 0 ? NULL : function_find(ast->call.name);
-        return function == NULL ? NULL : bind_signature_of(function);
+        return function == NULL ? NULL : function->signature;
     }
     default: return NULL;
     }
@@ -141,7 +141,12 @@ static enum signature_letter letter_of(const struct ast_expr *ast, const char *s
                                        uint32_t i) {
     const bool is_else =
         ast->kind == AST_EXPR_CASE && ast->branches.has_else && i + 1 == ast->arg_count;
-    return is_else ? SIGNATURE_RESULT : bind_signature_letter(signature, i);
+    if (is_else) return SIGNATURE_RESULT;
+    const size_t head = strcspn(signature, "|");
+    if (i < head) return (enum signature_letter)signature[i];
+    if (signature[head] == '\0') return SIGNATURE_STRING; /* The binder reports the wrong count. */
+    const char *tail = signature + head + 1;
+    return (enum signature_letter)tail[(i - head) % strlen(tail)];
 }
 
 static bool types_result(enum signature_letter letter) {

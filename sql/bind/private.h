@@ -298,31 +298,8 @@ MUST_USE enum status bind_checks(struct binder *binder, struct bound_table *tabl
  * violate. */
 MUST_USE enum status bind_target_checks(struct binder *binder, struct bound_target *target);
 
-/* ---- the types of placeholders: placeholder.c, placeholder_signature.c ---- */
+/* ---- the types of placeholders: placeholder.c ---- */
 
-/* The type that a function or operator gives to an argument that has none. */
-enum signature_letter {
-    SIGNATURE_STRING = 's',
-    SIGNATURE_BYTES = 'b', /* a string, but a value that is sent as a BLOB stays binary */
-    SIGNATURE_INTEGER = 'i',
-    SIGNATURE_DIGITS = 'k', /* an integer, but the function reads it as text, in some base */
-    SIGNATURE_ROW_COUNT = 'r',
-    SIGNATURE_DECIMAL = 'n',
-    SIGNATURE_DOUBLE = 'f',
-    SIGNATURE_DATE = 'd',
-    SIGNATURE_TIME = 't',
-    SIGNATURE_DATETIME = 'm',
-    SIGNATURE_ANY_TIME = 'h', /* a DATETIME, but the function has its own rule for other text */
-    SIGNATURE_JSON = 'j',
-    SIGNATURE_GEOMETRY = 'g',
-    /* All arguments with one of the following letters get the type of the first typed one. */
-    SIGNATURE_COMPARED = 'c',       /* If none is typed, they are strings. */
-    SIGNATURE_DIVIDED = 'v',        /* If none is typed, they are integers. */
-    SIGNATURE_RESULT = 'x',         /* If none is typed, the place of the result decides. */
-    SIGNATURE_NUMERIC_RESULT = 'z', /* The same, but the default is DOUBLE. */
-};
-const char *bind_signature_of(const struct function *function);
-enum signature_letter bind_signature_letter(const char *signature, uint32_t argument);
 /* During PREPARE, gives the expression this type unless it has one. Call it before bind_expr. */
 void bind_derive(struct binder *binder, const struct ast_expr *ast, const struct column_type *type,
                  enum placeholder_use use);

@@ -485,7 +485,7 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     }
     if (item->kind == EXPR_SLOT && item->subquery != NULL)
         *BIND_PUSH(binder->arena, &found->chained, &found->chained_count) = item;
-    const bool is_any_value = expr_is_call_of(item, "ANY_VALUE");
+    const bool is_any_value = expr_is_call_of(item, BUILTIN_ANY_VALUE);
     binder->scope->any_value_depth += is_any_value;
     for (uint32_t i = 0; i < item->arg_count; i++)
         copy->args[i] = copy_for_inner(binder, found, item->args[i]);

@@ -149,9 +149,9 @@ static struct expr *shown(struct binder *binder, struct expr *expr) {
  * from it shows all of them. */
 static struct expr *with_all_places(struct binder *binder, struct expr *expr) {
     if (expr->type.kind != COLUMN_DECIMAL || expr->type.scale != DECIMAL_SCALE_MAX) return expr;
-    const bool is_computed = expr->kind == EXPR_ARITHMETIC || expr->kind == EXPR_NEGATE ||
-                             expr->kind == EXPR_COALESCE || expr_is_call_of(expr, "GREATEST") ||
-                             expr_is_call_of(expr, "LEAST");
+    const bool is_computed =
+        expr->kind == EXPR_ARITHMETIC || expr->kind == EXPR_NEGATE || expr->kind == EXPR_COALESCE ||
+        expr_is_call_of(expr, BUILTIN_GREATEST) || expr_is_call_of(expr, BUILTIN_LEAST);
     if (!is_computed || !bind_has_placeholder(expr)) return expr;
     struct expr *padded = expr_copy(binder->arena, expr);
     padded->places = PLACES_ALL;
@@ -545,7 +545,7 @@ static const struct expr *find_unselected_input(struct binder *binder, uint32_t 
  * ONLY_FULL_GROUP_BY allows none in an ORDER BY key. */
 static const struct expr *find_unselected(struct binder *binder, const struct expr *expr) {
     const struct bound_select *select = binder->scope->select;
-    if (is_selected(binder, expr) || expr_is_call_of(expr, "ANY_VALUE")) return NULL;
+    if (is_selected(binder, expr) || expr_is_call_of(expr, BUILTIN_ANY_VALUE)) return NULL;
     if (expr->kind == EXPR_SLOT && expr->subquery == NULL && bind_reads_window(select, expr))
         return find_unselected_input(binder, expr->slot);
     if (expr->kind == EXPR_COLUMN || (expr->kind == EXPR_SLOT && expr->subquery == NULL))
@@ -561,7 +561,7 @@ static const struct expr *find_unselected(struct binder *binder, const struct ex
     struct expr *const *parts = has_operands ? subquery->operands : expr->args;
     const uint32_t count = has_operands ? subquery->column_count : expr->arg_count;
     const struct expr *found = NULL;
-    const bool is_match = expr_is_call_of(expr, "MATCH"); /* Only its texts count. */
+    const bool is_match = expr_is_call_of(expr, BUILTIN_MATCH); /* Only its texts count. */
     for (uint32_t i = is_match; i < (is_match ? expr->key_arg : count) && found == NULL; i++)
         found = find_unselected(binder, parts[i]);
     return found;

@@ -61,11 +61,9 @@ static struct column_type declared_type(const struct bound_item *item) {
     const struct expr *expr = item->expr;
     struct column_type type = item->type;
     if (expr == NULL || type.kind != expr->type.kind) return type;
-    if (expr_is_call_of(expr, "YEAR"))
+    if (expr_is_call_of(expr, BUILTIN_YEAR))
         return (struct column_type){.kind = COLUMN_YEAR, .collation = COLLATION_BINARY};
-    bool is_formatted = expr_is_call_of(expr, "DATE_FORMAT") ||
-                        expr_is_call_of(expr, "TIME_FORMAT") ||
-                        expr_is_call_of(expr, "FROM_UNIXTIME");
+    bool is_formatted = expr_is_call_with(expr, FUNCTION_FORMATS_DATE);
     if (is_formatted && type.kind == COLUMN_VARCHAR) type.length = formatted_length(expr->args[1]);
     if (!is_result_of(expr, FUNCTION_WINDOW)) return type;
     if (type.kind == COLUMN_CHAR || type.member_count > 0)

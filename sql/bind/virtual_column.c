@@ -14,17 +14,8 @@
  */
 #include "cluster/table.h"
 #include "sql/bind/private.h"
+#include "sql/function/function.h"
 #include "sql/parse/parse.h"
-
-/* Returns whether a built-in function reads the time zone, lc_time_names, default_week_format or
- * block_encryption_mode. */
-static bool function_reads_settings(struct slice name) {
-    static const char *const names[] = {"AES_DECRYPT",   "AES_ENCRYPT", "DATE_FORMAT",    "DAYNAME",
-                                        "FROM_UNIXTIME", "MONTHNAME",   "UNIX_TIMESTAMP", "WEEK"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (slice_is_word(name, names[i])) return true;
-    return false;
-}
 
 /* `varies` marks the columns whose values depend on the session. */
 static bool expression_varies(const struct table_definition *definition, const struct ast_expr *ast,
@@ -37,7 +28,9 @@ static bool expression_varies(const struct table_definition *definition, const s
     if (ast->kind == AST_EXPR_DIVIDE) return true; /* It reads div_precision_increment. */
     if (ast->kind == AST_EXPR_CAST && ast->cast.has_time_zone) return true;
     if (ast->kind == AST_EXPR_EXTRACT && ast->unit == AST_UNIT_WEEK) return true;
-    if (ast->kind == AST_EXPR_CALL && function_reads_settings(ast->call.name)) return true;
+    const struct function *function =
+        ast->kind == AST_EXPR_CALL ? function_find(ast->call.name) : NULL;
+    if (function != NULL && (function->flags & FUNCTION_PURE) == 0) return true;
     for (uint32_t i = 0; i < ast->arg_count; i++)
         if (expression_varies(definition, ast->args[i], varies)) return true;
     return false;

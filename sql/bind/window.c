@@ -334,7 +334,7 @@ static enum status check_form(struct binder *binder, const struct ast_call *deta
         function->class == FUNCTION_AGGREGATE && function->kind == AGGREGATE_KIND_GROUP_CONCAT;
     if (details->ignore_nulls) what = "IGNORE NULLS";
     if (details->from_last) what = "FROM LAST";
-    if (details->is_distinct && strcmp(function->name, "ST_COLLECT") != 0)
+    if (details->is_distinct && function->id != BUILTIN_ST_COLLECT)
         what = "<window function>(DISTINCT ..)";
     if (is_concat) what = "group_concat as window function";
     return what == NULL ? STATUS_OK : diagnostics_unsupported(binder->diagnostics, what);

@@ -16,6 +16,7 @@
 #include "base/grow.h"
 #include "cluster/dictionary.h"
 #include "sql/ddl/ddl.h"
+#include "sql/function/function.h"
 
 /* ---- names ---- */
 
@@ -145,7 +146,8 @@ static bool misspells_json_type(const struct ast_expr *expr) {
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         const struct ast_expr *arg = expr->args[i];
         if (misspells_json_type(arg)) return true;
-        has_call |= arg->kind == AST_EXPR_CALL && slice_is_word(arg->call.name, "JSON_TYPE");
+        has_call |=
+            arg->kind == AST_EXPR_CALL && function_id_of(arg->call.name) == BUILTIN_JSON_TYPE;
         has_name |= is_lower_case_literal(arg);
     }
     return has_call && has_name && (expr->kind == AST_EXPR_EQUAL || expr->kind == AST_EXPR_IN_LIST);

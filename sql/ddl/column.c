@@ -11,6 +11,7 @@
 #include "row/type/temporal.h"
 #include "sql/ddl/ndb_comment.h"
 #include "sql/ddl/replica.h"
+#include "sql/function/function.h"
 
 static enum status refuse_default(struct ddl_table *table, const struct column_definition *column) {
     return diagnostics_error(table->diagnostics, ER_INVALID_DEFAULT, ddl_text(table, column->name));
@@ -21,10 +22,7 @@ static enum status refuse_default(struct ddl_table *table, const struct column_d
 static bool is_now(const struct ast_expr *ast) {
     if (ast->kind != AST_EXPR_CALL || ast->is_parenthesised || ast->call.schema.size > 0)
         return false;
-    static const char *const names[] = {"NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (slice_is_word(ast->call.name, names[i])) return true;
-    return false;
+    return function_id_of(ast->call.name) == BUILTIN_NOW;
 }
 
 static uint64_t now_digits(const struct ast_expr *ast) {

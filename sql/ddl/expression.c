@@ -121,12 +121,9 @@ const char *ddl_call_name(const struct ast_expr *call, struct arena *arena) {
  * not act with the privileges of the account that inserts. Aggregate and window functions are
  * refused too, because their clauses can hold further calls. */
 static bool default_may_call(const struct ast_expr *call) {
-    static const char *const refused[] = {"BENCHMARK", "LAST_INSERT_ID", "LOAD_FILE"};
     const struct function *function = ddl_call_builtin(call);
     if (function == NULL || function->class != FUNCTION_SCALAR) return false;
-    for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
-        if (strcmp(function->name, refused[i]) == 0) return false;
-    return (function->flags & FUNCTION_WAITS) == 0;
+    return (function->flags & (FUNCTION_PURE | FUNCTION_READS_SETTINGS | FUNCTION_IN_DEFAULT)) != 0;
 }
 
 static bool is_one_of(const struct function *function, const struct function_list *list) {
@@ -136,12 +133,9 @@ static bool is_one_of(const struct function *function, const struct function_lis
 
 bool ddl_call_is_deterministic(const struct ast_expr *expr) {
     const struct function *function = ddl_call_builtin(expr);
-    if (function == NULL) return false;
-    bool is_clock = is_one_of(function, &function_clocks);
-    bool is_epoch = expr->arg_count == 0 && strcmp(function->name, "UNIX_TIMESTAMP") == 0;
-    uint8_t varying =
-        FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_READS_SESSION | FUNCTION_INTERNAL;
-    return !is_clock && !is_epoch && (function->flags & varying) == 0;
+    if (function == NULL || (function->flags & FUNCTION_INTERNAL) != 0) return false;
+    bool is_epoch = expr->arg_count == 0 && function->id == BUILTIN_UNIX_TIMESTAMP;
+    return !is_epoch && (function->flags & (FUNCTION_PURE | FUNCTION_READS_SETTINGS)) != 0;
 }
 
 /* Returns whether the expression may be computed again to find an index entry or a partition. Any
@@ -204,10 +198,11 @@ static enum status check_node(const struct expression_check *check, const struct
 /* Refuses the forms that release 0.9 accepted. A table that has one must remain alterable. */
 static enum status check_node_of_new_table(const struct expression_check *check,
                                            const struct ast_expr *expr) {
-    const struct slice name = expr->kind == AST_EXPR_CALL ? expr->call.name : SLICE_EMPTY;
+    const enum builtin id =
+        expr->kind == AST_EXPR_CALL ? function_id_of(expr->call.name) : BUILTIN_OTHER;
     if (check->table->before != NULL || ddl_was_accepted(check->table)) return STATUS_OK;
-    if (slice_is_word(name, "NAME_CONST")) return refuse(check, check->use->query);
-    if (slice_is_word(name, "JSON_MERGE")) return refuse_call(check, "json_merge_preserve");
+    if (id == BUILTIN_NAME_CONST) return refuse(check, check->use->query);
+    if (id == BUILTIN_JSON_MERGE) return refuse_call(check, "json_merge_preserve");
     return expr->kind == AST_EXPR_VALUES_OF ? refuse_call(check, "values") : STATUS_OK;
 }
 

@@ -83,6 +83,7 @@ static bool is_new_expression(struct session *session, struct slice text) {
     const struct parse_input input = {.text = text,
                                       .waiter = session->waiter,
                                       .format_level = FORMAT_LEVEL_0_10 - 1,
+                                      .function_level = function_format_level,
                                       .was_accepted = true};
     struct parse_result result;
     return parse_expression(session->frame->arena, &input, &result) != STATUS_OK ||

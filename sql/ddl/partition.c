@@ -24,6 +24,7 @@
 #include "sql/ddl/ndb.h"
 
 #include "sql/catalog/partition.h"
+#include "sql/expr/function.h"
 #include "sql/parse/ast_print.h"
 #include "sql/parse/parse.h"
 
@@ -35,45 +36,6 @@ static enum status refuse(const struct ddl_table *table, enum mysql_error error)
 
 #define OF_DATES (1u << COLUMN_DATE | 1u << COLUMN_DATETIME)
 #define OF_TIMES (1u << COLUMN_TIME | 1u << COLUMN_DATETIME)
-
-/* A function that a partitioning expression may call. `kinds` is a bit set of column types. At
- * least one argument must be a plain column of such a type, unless `kinds` is 0. A string is not
- * accepted as a date, because its meaning depends on the sql_mode. */
-struct allowed_function {
-    const char *name;
-    uint32_t kinds;
-};
-
-static const struct allowed_function allowed_functions[] = {
-    {"ABS", 0},
-    {"CEIL", 0},
-    {"CEILING", 0},
-    {"DATEDIFF", OF_DATES},
-    {"DAY", OF_DATES},
-    {"DAYOFMONTH", OF_DATES},
-    {"DAYOFWEEK", OF_DATES},
-    {"DAYOFYEAR", OF_DATES},
-    {"FLOOR", 0},
-    {"HOUR", OF_TIMES},
-    {"MICROSECOND", OF_TIMES},
-    {"MINUTE", OF_TIMES},
-    {"MOD", 0},
-    {"MONTH", OF_DATES},
-    {"QUARTER", OF_DATES},
-    {"SECOND", OF_TIMES},
-    {"TIME_TO_SEC", OF_TIMES},
-    {"TO_DAYS", OF_DATES},
-    {"TO_SECONDS", OF_DATES},
-    {"WEEKDAY", OF_DATES},
-    {"YEAR", OF_DATES},
-    {"YEARWEEK", OF_DATES},
-};
-
-static const struct allowed_function *allowed_function(const struct ast_expr *call) {
-    for (size_t i = 0; i < ARRAY_COUNT(allowed_functions); i++)
-        if (slice_is_word(call->call.name, allowed_functions[i].name)) return &allowed_functions[i];
-    return NULL;
-}
 
 /* Returns the column types that EXTRACT(unit FROM ..) accepts, as a bit set. */
 static uint32_t kinds_of_unit(uint8_t unit) {
@@ -125,7 +87,8 @@ static enum status check_named(const struct ddl_table *table, const struct ast_e
     return is_zoned ? refuse(table, ER_WRONG_EXPR_IN_PARTITION_FUNC_ERROR) : STATUS_OK;
 }
 
-/* Checks that at least one argument is a column with a type in `kinds`. */
+/* Checks that at least one argument is a column with a type in `kinds`. A string is not accepted as
+ * a date, because its meaning depends on the sql_mode. */
 static enum status check_kinds(const struct ddl_table *table, const struct ast_expr *expr,
                                uint32_t kinds) {
     for (uint32_t i = 0; i < expr->arg_count; i++) {
@@ -138,9 +101,14 @@ static enum status check_kinds(const struct ddl_table *table, const struct ast_e
 }
 
 static enum status check_call(const struct ddl_table *table, const struct ast_expr *call) {
-    const struct allowed_function *allowed = allowed_function(call);
-    if (allowed == NULL) return refuse(table, ER_PARTITION_FUNCTION_IS_NOT_ALLOWED);
-    return allowed->kinds == 0 ? STATUS_OK : check_kinds(table, call, allowed->kinds);
+    switch ((enum function_partitions)ddl_call_builtin(call)->partitions) {
+    case PARTITIONS_NEVER: return refuse(table, ER_PARTITION_FUNCTION_IS_NOT_ALLOWED);
+    case PARTITIONS_BY_ANY: return STATUS_OK;
+    case PARTITIONS_BY_DATE: return check_kinds(table, call, OF_DATES);
+    case PARTITIONS_BY_TIME: return check_kinds(table, call, OF_TIMES);
+    case PARTITIONS_BY_TIMESTAMP: return check_zone(table, call);
+    }
+    UNREACHABLE();
 }
 
 static bool is_allowed_operator(enum ast_expr_kind kind) {
@@ -163,9 +131,9 @@ static enum status check_expression(const struct ddl_table *table, const struct 
     case AST_EXPR_COLUMN: return check_named(table, expr);
     case AST_EXPR_CALL:
         if (ddl_call_builtin(expr) == NULL) return refuse_varying(table);
-        if (slice_equal_nocase(expr->call.name, SLICE_LITERAL("UNIX_TIMESTAMP")))
-            return check_zone(table, expr);
         status = check_call(table, expr);
+        /* check_named would refuse the TIMESTAMP column. */
+        if (ddl_call_builtin(expr)->partitions == PARTITIONS_BY_TIMESTAMP) return status;
         break;
     case AST_EXPR_EXTRACT: status = check_kinds(table, expr, kinds_of_unit(expr->unit)); break;
     case AST_EXPR_LITERAL: break;
@@ -202,9 +170,8 @@ static bool value_varies(const struct ast_expr *expr) {
 static bool value_is_allowed(const struct ast_expr *expr) {
     bool is_allowed = expr->kind == AST_EXPR_LITERAL || expr->kind == AST_EXPR_COLUMN ||
                       expr->kind == AST_EXPR_EXTRACT || is_allowed_operator(expr->kind);
-    if (expr->kind == AST_EXPR_CALL)
-        is_allowed = allowed_function(expr) != NULL ||
-                     slice_equal_nocase(expr->call.name, SLICE_LITERAL("UNIX_TIMESTAMP"));
+    const struct function *function = expr->kind == AST_EXPR_CALL ? ddl_call_builtin(expr) : NULL;
+    if (function != NULL) is_allowed = function->partitions != PARTITIONS_NEVER;
     for (uint32_t i = 0; i < expr->arg_count && is_allowed; i++)
         is_allowed = value_is_allowed(expr->args[i]);
     return is_allowed;

@@ -218,8 +218,8 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
     }
     /* MySQL casts the date that GREATEST has chosen, but the string that DATE_ADD has made. */
     const bool is_chosen =
-        value->kind == VALUE_STRING &&
-        (expr_is_call_of(expr->args[0], "GREATEST") || expr_is_call_of(expr->args[0], "LEAST"));
+        value->kind == VALUE_STRING && (expr_is_call_of(expr->args[0], BUILTIN_GREATEST) ||
+                                        expr_is_call_of(expr->args[0], BUILTIN_LEAST));
     const struct value read = is_chosen ? operand_as_time(expr->args[0], value) : *value;
     enum status status = integer_of(&read, &expr->type, out);
     /* MySQL takes a DOUBLE through a signed integer, also for CAST(.. AS UNSIGNED). */

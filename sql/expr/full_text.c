@@ -247,10 +247,11 @@ bool expr_is_match(const struct expr *expr) {
 }
 
 static const struct function functions[] = {
-    {FULL_TEXT_FUNCTION, FUNCTION_SCALAR, 2, FUNCTION_ARGS_ANY,
-     FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL | FUNCTION_INTERNAL, resolve_keys, eval_keys, 0},
-    {"MATCH", FUNCTION_SCALAR, 2, FUNCTION_ARGS_ANY,
-     FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL | FUNCTION_INTERNAL, function_resolve_double,
-     eval_match, 0},
+    PURE_FUNCTION(FULL_TEXT_FUNCTION, 2, FUNCTION_ARGS_ANY, "|s",
+                  FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL | FUNCTION_INTERNAL, resolve_keys,
+                  eval_keys),
+    PURE_FUNCTION("MATCH", 2, FUNCTION_ARGS_ANY, "|s",
+                  FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL | FUNCTION_INTERNAL,
+                  function_resolve_double, eval_match, .id = BUILTIN_MATCH),
 };
 const struct function_list function_full_texts = {functions, ARRAY_COUNT(functions)};

@@ -9,8 +9,12 @@
 
 const char *function_name(const struct function *function) { return function->name; }
 
-bool expr_is_call_of(const struct expr *expr, const char *name) {
-    return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
+bool expr_is_call_of(const struct expr *expr, enum builtin id) {
+    return expr->kind == EXPR_CALL && expr->function->id == id;
+}
+
+bool expr_is_call_with(const struct expr *expr, enum function_flag flag) {
+    return expr->kind == EXPR_CALL && (expr->function->flags & flag) != 0;
 }
 
 struct expr *expr_find_distance(struct expr *expr) {

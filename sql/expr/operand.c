@@ -31,10 +31,8 @@ enum status operand_report_json(const struct expr *source, struct eval_context *
 }
 
 static bool is_exempt_function(const struct function *function) {
-    static const char *const names[] = {"ANY_VALUE", "DAYNAME", "GREATEST", "LEAST"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(function->name, names[i]) == 0) return true;
-    if (strcmp(function->name, "GROUP_CONCAT") == 0) return false;
+    if ((function->flags & FUNCTION_QUIET_AS_NUMBER) != 0) return true;
+    if (function->id == BUILTIN_GROUP_CONCAT) return false;
     return function->class == FUNCTION_AGGREGATE || function->class == FUNCTION_WINDOW;
 }
 

@@ -114,38 +114,43 @@ static enum status resolve_json_object(struct function_call *call) {
     return resolve_json_array(call);
 }
 
-#define AGGREGATE(name, min, max, resolve, kind)                                                   \
-    { name, FUNCTION_AGGREGATE, min, max, FUNCTION_ALWAYS_NULLABLE, resolve, NULL, kind }
+/* The variable arguments are `kind` and then any of the later fields, with designators. */
+#define AGGREGATE(name, min, max, signature, resolve, ...)                                         \
+    FUNCTION_ENTRY(FUNCTION_AGGREGATE, name, min, max, signature,                                  \
+                   FUNCTION_PURE | FUNCTION_ALWAYS_NULLABLE, resolve, NULL, .kind = __VA_ARGS__)
 
 static const struct function aggregates[] = {
-    AGGREGATE("AVG", 1, 1, resolve_avg, AGGREGATE_KIND_AVG),
-    AGGREGATE("BIT_AND", 1, 1, resolve_bits, AGGREGATE_KIND_BIT_AND),
-    AGGREGATE("BIT_OR", 1, 1, resolve_bits, AGGREGATE_KIND_BIT_OR),
-    AGGREGATE("BIT_XOR", 1, 1, resolve_bits, AGGREGATE_KIND_BIT_XOR),
-    {"COUNT", FUNCTION_AGGREGATE, 0, FUNCTION_ARGS_ANY, FUNCTION_NEVER_NULL, resolve_count, NULL,
-     AGGREGATE_KIND_COUNT},
-    AGGREGATE("GROUP_CONCAT", 1, FUNCTION_ARGS_ANY, resolve_concat, AGGREGATE_KIND_GROUP_CONCAT),
-    AGGREGATE("JSON_ARRAYAGG", 1, 1, resolve_json_array, AGGREGATE_KIND_JSON_ARRAY),
-    AGGREGATE("JSON_OBJECTAGG", 2, 2, resolve_json_object, AGGREGATE_KIND_JSON_OBJECT),
-    AGGREGATE("MAX", 1, 1, resolve_extreme, AGGREGATE_KIND_MAX),
-    AGGREGATE("MIN", 1, 1, resolve_extreme, AGGREGATE_KIND_MIN),
-    AGGREGATE("STD", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV_POP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV_SAMP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_SAMP),
-    AGGREGATE("ST_COLLECT", 1, 1, spatial_resolve, AGGREGATE_KIND_COLLECT),
-    AGGREGATE("SUM", 1, 1, resolve_sum, AGGREGATE_KIND_SUM),
-    AGGREGATE("VARIANCE", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),
-    AGGREGATE("VAR_POP", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),
-    AGGREGATE("VAR_SAMP", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_SAMP),
+    AGGREGATE("AVG", 1, 1, "f", resolve_avg, AGGREGATE_KIND_AVG),
+    AGGREGATE("BIT_AND", 1, 1, "b", resolve_bits, AGGREGATE_KIND_BIT_AND),
+    AGGREGATE("BIT_OR", 1, 1, "b", resolve_bits, AGGREGATE_KIND_BIT_OR),
+    AGGREGATE("BIT_XOR", 1, 1, "b", resolve_bits, AGGREGATE_KIND_BIT_XOR),
+    FUNCTION_ENTRY(FUNCTION_AGGREGATE, "COUNT", 0, FUNCTION_ARGS_ANY, "|s",
+                   FUNCTION_PURE | FUNCTION_NEVER_NULL, resolve_count, NULL,
+                   .kind = AGGREGATE_KIND_COUNT),
+    AGGREGATE("GROUP_CONCAT", 1, FUNCTION_ARGS_ANY, "|s", resolve_concat,
+              AGGREGATE_KIND_GROUP_CONCAT, .id = BUILTIN_GROUP_CONCAT),
+    AGGREGATE("JSON_ARRAYAGG", 1, 1, "s", resolve_json_array, AGGREGATE_KIND_JSON_ARRAY),
+    AGGREGATE("JSON_OBJECTAGG", 2, 2, "ss", resolve_json_object, AGGREGATE_KIND_JSON_OBJECT),
+    AGGREGATE("MAX", 1, 1, "s", resolve_extreme, AGGREGATE_KIND_MAX),
+    AGGREGATE("MIN", 1, 1, "s", resolve_extreme, AGGREGATE_KIND_MIN),
+    AGGREGATE("STD", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV_POP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV_SAMP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_SAMP),
+    AGGREGATE("ST_COLLECT", 1, 1, "g", spatial_resolve, AGGREGATE_KIND_COLLECT,
+              .id = BUILTIN_ST_COLLECT, .format_level = FORMAT_LEVEL_0_10),
+    AGGREGATE("SUM", 1, 1, "f", resolve_sum, AGGREGATE_KIND_SUM),
+    AGGREGATE("VARIANCE", 1, 1, "n", resolve_variance, AGGREGATE_KIND_VAR_POP),
+    AGGREGATE("VAR_POP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_VAR_POP),
+    AGGREGATE("VAR_SAMP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_VAR_SAMP),
 };
 const struct function_list function_aggregates = {aggregates, ARRAY_COUNT(aggregates)};
 
 /* The internal aggregate that returns any one value of a group. It is not in the list of names,
  * because SQL's ANY_VALUE is a scalar function that only exempts a column from ONLY_FULL_GROUP_BY
  * (sql/bind/group.c). */
-static const struct function any_value =
-    AGGREGATE("ANY_VALUE", 1, 1, resolve_like_arg, AGGREGATE_KIND_ANY_VALUE);
+static const struct function any_value = AGGREGATE(
+    "ANY_VALUE", 1, 1, "x", resolve_like_arg, AGGREGATE_KIND_ANY_VALUE, .id = BUILTIN_ANY_VALUE);
 const struct function *aggregate_any_value(void) { return &any_value; }
 
 /* Resolves LAG and LEAD. The value and the optional default are converted to a common type. */
@@ -159,24 +164,25 @@ static enum status resolve_lag_lead(struct function_call *call) {
     return status;
 }
 
-#define WINDOW(name, min, max, flags, resolve, kind)                                               \
-    { name, FUNCTION_WINDOW, min, max, flags, resolve, NULL, kind }
-#define PLACE(name, args, resolve, kind)                                                           \
-    WINDOW(name, args, args, FUNCTION_NEVER_NULL, resolve, kind)
-#define VALUE(name, min, max, resolve, kind)                                                       \
-    WINDOW(name, min, max, FUNCTION_ALWAYS_NULLABLE, resolve, kind)
+#define WINDOW(name, min, max, signature, flags, resolve, window_kind)                             \
+    FUNCTION_ENTRY(FUNCTION_WINDOW, name, min, max, signature, FUNCTION_PURE | (flags), resolve,   \
+                   NULL, .kind = (window_kind))
+#define PLACE(name, args, signature, resolve, kind)                                                \
+    WINDOW(name, args, args, signature, FUNCTION_NEVER_NULL, resolve, kind)
+#define VALUE(name, min, max, signature, resolve, kind)                                            \
+    WINDOW(name, min, max, signature, FUNCTION_ALWAYS_NULLABLE, resolve, kind)
 
 static const struct function windows[] = {
-    PLACE("CUME_DIST", 0, function_resolve_double, WINDOW_KIND_CUME_DIST),
-    PLACE("DENSE_RANK", 0, function_resolve_unsigned, WINDOW_KIND_DENSE_RANK),
-    VALUE("FIRST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_FIRST_VALUE),
-    VALUE("LAG", 1, 3, resolve_lag_lead, WINDOW_KIND_LAG),
-    VALUE("LAST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_LAST_VALUE),
-    VALUE("LEAD", 1, 3, resolve_lag_lead, WINDOW_KIND_LEAD),
-    VALUE("NTH_VALUE", 2, 2, resolve_like_arg, WINDOW_KIND_NTH_VALUE),
-    PLACE("NTILE", 1, function_resolve_unsigned, WINDOW_KIND_NTILE),
-    PLACE("PERCENT_RANK", 0, function_resolve_double, WINDOW_KIND_PERCENT_RANK),
-    PLACE("RANK", 0, function_resolve_unsigned, WINDOW_KIND_RANK),
-    PLACE("ROW_NUMBER", 0, function_resolve_unsigned, WINDOW_KIND_ROW_NUMBER),
+    PLACE("CUME_DIST", 0, "", function_resolve_double, WINDOW_KIND_CUME_DIST),
+    PLACE("DENSE_RANK", 0, "", function_resolve_unsigned, WINDOW_KIND_DENSE_RANK),
+    VALUE("FIRST_VALUE", 1, 1, "s", resolve_like_arg, WINDOW_KIND_FIRST_VALUE),
+    VALUE("LAG", 1, 3, "crc", resolve_lag_lead, WINDOW_KIND_LAG),
+    VALUE("LAST_VALUE", 1, 1, "s", resolve_like_arg, WINDOW_KIND_LAST_VALUE),
+    VALUE("LEAD", 1, 3, "crc", resolve_lag_lead, WINDOW_KIND_LEAD),
+    VALUE("NTH_VALUE", 2, 2, "sr", resolve_like_arg, WINDOW_KIND_NTH_VALUE),
+    PLACE("NTILE", 1, "r", function_resolve_unsigned, WINDOW_KIND_NTILE),
+    PLACE("PERCENT_RANK", 0, "", function_resolve_double, WINDOW_KIND_PERCENT_RANK),
+    PLACE("RANK", 0, "", function_resolve_unsigned, WINDOW_KIND_RANK),
+    PLACE("ROW_NUMBER", 0, "", function_resolve_unsigned, WINDOW_KIND_ROW_NUMBER),
 };
 const struct function_list function_windows = {windows, ARRAY_COUNT(windows)};

@@ -59,21 +59,22 @@ static enum status eval_sysdate(const struct expr *expr, struct eval_context *co
                        out);
 }
 
-#define FACT FUNCTION_NEVER_NULL
+#define FACT (FUNCTION_NEVER_NULL | FUNCTION_IN_DEFAULT)
 
 static const struct function functions[] = {
-    {"CURDATE", FUNCTION_SCALAR, 0, 0, FACT, resolve_date, eval_local, 0},
-    {"CURRENT_DATE", FUNCTION_SCALAR, 0, 0, FACT, resolve_date, eval_local, 0},
-    {"CURRENT_TIME", FUNCTION_SCALAR, 0, 1, FACT, resolve_time, eval_local, 0},
-    {"CURRENT_TIMESTAMP", FUNCTION_SCALAR, 0, 1, FACT, resolve_now, eval_local, 0},
-    {"CURTIME", FUNCTION_SCALAR, 0, 1, FACT, resolve_time, eval_local, 0},
-    {"LOCALTIME", FUNCTION_SCALAR, 0, 1, FACT, resolve_now, eval_local, 0},
-    {"LOCALTIMESTAMP", FUNCTION_SCALAR, 0, 1, FACT, resolve_now, eval_local, 0},
-    {"NOW", FUNCTION_SCALAR, 0, 1, FACT, resolve_now, eval_local, 0},
-    {"SYSDATE", FUNCTION_SCALAR, 0, 1, FACT | FUNCTION_NOT_DETERMINISTIC, resolve_now, eval_sysdate,
-     0},
-    {"UTC_DATE", FUNCTION_SCALAR, 0, 0, FACT, resolve_date, eval_utc, 0},
-    {"UTC_TIME", FUNCTION_SCALAR, 0, 1, FACT, resolve_time, eval_utc, 0},
-    {"UTC_TIMESTAMP", FUNCTION_SCALAR, 0, 1, FACT, resolve_now, eval_utc, 0},
+    SCALAR_FUNCTION("CURDATE", 0, 0, "", FACT, resolve_date, eval_local),
+    SCALAR_FUNCTION("CURRENT_DATE", 0, 0, "", FACT, resolve_date, eval_local),
+    SCALAR_FUNCTION("CURRENT_TIME", 0, 1, "s", FACT, resolve_time, eval_local),
+    SCALAR_FUNCTION("CURRENT_TIMESTAMP", 0, 1, "s", FACT, resolve_now, eval_local,
+                    .id = BUILTIN_NOW),
+    SCALAR_FUNCTION("CURTIME", 0, 1, "s", FACT, resolve_time, eval_local),
+    SCALAR_FUNCTION("LOCALTIME", 0, 1, "s", FACT, resolve_now, eval_local, .id = BUILTIN_NOW),
+    SCALAR_FUNCTION("LOCALTIMESTAMP", 0, 1, "s", FACT, resolve_now, eval_local, .id = BUILTIN_NOW),
+    SCALAR_FUNCTION("NOW", 0, 1, "s", FACT, resolve_now, eval_local, .id = BUILTIN_NOW),
+    SCALAR_FUNCTION("SYSDATE", 0, 1, "s", FACT | FUNCTION_NOT_DETERMINISTIC, resolve_now,
+                    eval_sysdate),
+    SCALAR_FUNCTION("UTC_DATE", 0, 0, "", FACT, resolve_date, eval_utc),
+    SCALAR_FUNCTION("UTC_TIME", 0, 1, "s", FACT, resolve_time, eval_utc),
+    SCALAR_FUNCTION("UTC_TIMESTAMP", 0, 1, "s", FACT, resolve_now, eval_utc),
 };
 const struct function_list function_clocks = {functions, ARRAY_COUNT(functions)};

@@ -117,9 +117,9 @@ static enum status eval_uncompressed_length(const struct expr *expr, struct eval
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"COMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_compress, eval_compress, 0},
-    {"UNCOMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_compress, eval_uncompress, 0},
-    {"UNCOMPRESSED_LENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_length,
-     eval_uncompressed_length, 0},
+    PURE_FUNCTION("COMPRESS", 1, 1, "s", NULLABLE, resolve_compress, eval_compress),
+    PURE_FUNCTION("UNCOMPRESS", 1, 1, "s", NULLABLE, resolve_compress, eval_uncompress),
+    PURE_FUNCTION("UNCOMPRESSED_LENGTH", 1, 1, "s", NULLABLE, resolve_length,
+                  eval_uncompressed_length),
 };
 const struct function_list function_compress = {functions, ARRAY_COUNT(functions)};

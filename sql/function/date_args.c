@@ -235,12 +235,7 @@ static uint8_t fsp_of_type(const struct column_type *type) {
 
 /* Returns whether the node is one from which statements build dates, and needs no session. */
 static bool builds_dates(const struct expr *expr) {
-    static const char *const names[] = {
-        "ADDTIME",  "CONCAT",   "CONCAT_WS", "DATE",    "DATE_ADD", "DATE_FORMAT",
-        "DATE_SUB", "GREATEST", "LAST_DAY",  "LEAST",   "LEFT",     "LPAD",
-        "REPLACE",  "SUBSTR",   "SUBSTRING", "SUBTIME", "TRIM"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (expr_is_call_of(expr, names[i])) return true;
+    if (expr_is_call_with(expr, FUNCTION_BUILDS_DATES)) return true;
     return expr->kind == EXPR_CAST || expr->kind == EXPR_CASE || expr->kind == EXPR_COALESCE ||
            expr->kind == EXPR_COMPARE;
 }

@@ -319,15 +319,20 @@ static enum status eval_time_diff(const struct expr *expr, struct eval_context *
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"ADDDATE", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_shift, eval_date_add, 0},
-    {"ADDTIME", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_add_time, eval_add_time, 0},
-    {"DATEDIFF", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_date_diff, eval_date_diff, 0},
-    {"DATE_ADD", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_shift, eval_date_add, 0},
-    {"DATE_SUB", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_shift, eval_date_sub, 0},
-    {"SUBDATE", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_shift, eval_date_sub, 0},
-    {"SUBTIME", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_add_time, eval_sub_time, 0},
-    {"TIMEDIFF", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_time_diff, eval_time_diff, 0},
-    {"TIMESTAMPADD", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_timestamp_add, eval_date_add, 0},
-    {"TIMESTAMPDIFF", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_difference, eval_timestamp_diff, 0},
+    PURE_FUNCTION("ADDDATE", 2, 3, "dis", NULLABLE, resolve_shift, eval_date_add),
+    PURE_FUNCTION("ADDTIME", 2, 2, "tt", NULLABLE | FUNCTION_BUILDS_DATES, resolve_add_time,
+                  eval_add_time),
+    PURE_FUNCTION("DATEDIFF", 2, 2, "mm", NULLABLE, resolve_date_diff, eval_date_diff,
+                  .partitions = PARTITIONS_BY_DATE),
+    PURE_FUNCTION("DATE_ADD", 3, 3, "sss", NULLABLE | FUNCTION_BUILDS_DATES, resolve_shift,
+                  eval_date_add),
+    PURE_FUNCTION("DATE_SUB", 3, 3, "sss", NULLABLE | FUNCTION_BUILDS_DATES, resolve_shift,
+                  eval_date_sub),
+    PURE_FUNCTION("SUBDATE", 2, 3, "dis", NULLABLE, resolve_shift, eval_date_sub),
+    PURE_FUNCTION("SUBTIME", 2, 2, "tt", NULLABLE | FUNCTION_BUILDS_DATES, resolve_add_time,
+                  eval_sub_time),
+    PURE_FUNCTION("TIMEDIFF", 2, 2, "cc", NULLABLE, resolve_time_diff, eval_time_diff),
+    PURE_FUNCTION("TIMESTAMPADD", 3, 3, "sss", NULLABLE, resolve_timestamp_add, eval_date_add),
+    PURE_FUNCTION("TIMESTAMPDIFF", 3, 3, "sss", NULLABLE, resolve_difference, eval_timestamp_diff),
 };
 const struct function_list function_date_arithmetic = {functions, ARRAY_COUNT(functions)};

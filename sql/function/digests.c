@@ -439,24 +439,25 @@ static enum status eval_bin_to_uuid(const struct expr *expr, struct eval_context
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
-#define VOLATILE FUNCTION_NOT_DETERMINISTIC
+#define VOLATILE (FUNCTION_NOT_DETERMINISTIC | FUNCTION_IN_DEFAULT)
 
 static const struct function functions[] = {
-    {"AES_DECRYPT", FUNCTION_SCALAR, 2, 6, NULLABLE | FUNCTION_TAKES_NULL, resolve_aes_decrypt,
-     eval_aes_decrypt, 0},
-    {"AES_ENCRYPT", FUNCTION_SCALAR, 2, 6, FUNCTION_TAKES_NULL, resolve_aes_encrypt,
-     eval_aes_encrypt, 0},
-    {"BIN_TO_UUID", FUNCTION_SCALAR, 1, 2, 0, resolve_bin_to_uuid, eval_bin_to_uuid, 0},
-    {"CRC32", FUNCTION_SCALAR, 1, 1, 0, resolve_crc32, eval_crc32, 0},
-    {"IS_UUID", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is_uuid, eval_is_uuid, 0},
-    {"MD5", FUNCTION_SCALAR, 1, 1, 0, resolve_md5, eval_md5, 0},
-    {"RANDOM_BYTES", FUNCTION_SCALAR, 1, 1, VOLATILE, resolve_random_bytes, eval_random_bytes, 0},
-    {"SHA", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},
-    {"SHA1", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},
-    {"SHA2", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_sha2, eval_sha2, 0},
-    {"UUID", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid, eval_uuid, 0},
-    {"UUID_SHORT", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, function_resolve_unsigned,
-     eval_uuid_short, 0},
-    {"UUID_TO_BIN", FUNCTION_SCALAR, 1, 2, 0, resolve_uuid_to_bin, eval_uuid_to_bin, 0},
+    SCALAR_FUNCTION("AES_DECRYPT", 2, 6, "ssssss",
+                    NULLABLE | FUNCTION_TAKES_NULL | FUNCTION_READS_SETTINGS, resolve_aes_decrypt,
+                    eval_aes_decrypt),
+    SCALAR_FUNCTION("AES_ENCRYPT", 2, 6, "ssssss", FUNCTION_TAKES_NULL | FUNCTION_READS_SETTINGS,
+                    resolve_aes_encrypt, eval_aes_encrypt),
+    PURE_FUNCTION("BIN_TO_UUID", 1, 2, "si", 0, resolve_bin_to_uuid, eval_bin_to_uuid),
+    PURE_FUNCTION("CRC32", 1, 1, "s", 0, resolve_crc32, eval_crc32),
+    PURE_FUNCTION("IS_UUID", 1, 1, "s", FUNCTION_IS_BOOLEAN, resolve_is_uuid, eval_is_uuid),
+    PURE_FUNCTION("MD5", 1, 1, "s", 0, resolve_md5, eval_md5),
+    SCALAR_FUNCTION("RANDOM_BYTES", 1, 1, "i", VOLATILE, resolve_random_bytes, eval_random_bytes),
+    PURE_FUNCTION("SHA", 1, 1, "s", 0, resolve_sha1, eval_sha1),
+    PURE_FUNCTION("SHA1", 1, 1, "s", 0, resolve_sha1, eval_sha1),
+    PURE_FUNCTION("SHA2", 2, 2, "si", NULLABLE, resolve_sha2, eval_sha2),
+    SCALAR_FUNCTION("UUID", 0, 0, "", VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid, eval_uuid),
+    SCALAR_FUNCTION("UUID_SHORT", 0, 0, "", VOLATILE | FUNCTION_NEVER_NULL,
+                    function_resolve_unsigned, eval_uuid_short),
+    PURE_FUNCTION("UUID_TO_BIN", 1, 2, "si", 0, resolve_uuid_to_bin, eval_uuid_to_bin),
 };
 const struct function_list function_digests = {functions, ARRAY_COUNT(functions)};

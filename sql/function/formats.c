@@ -589,9 +589,13 @@ static enum status eval_get_format(const struct expr *expr, struct eval_context 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"DATE_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, function_resolve_format, eval_date_format, 0},
-    {"GET_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_get_format, eval_get_format, 0},
-    {"STR_TO_DATE", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_str_to_date, eval_str_to_date, 0},
-    {"TIME_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, function_resolve_format, eval_time_format, 0},
+    SCALAR_FUNCTION("DATE_FORMAT", 2, 2, "ms",
+                    NULLABLE | FUNCTION_READS_SETTINGS | FUNCTION_BUILDS_DATES |
+                        FUNCTION_FORMATS_DATE,
+                    function_resolve_format, eval_date_format),
+    PURE_FUNCTION("GET_FORMAT", 2, 2, "ss", NULLABLE, resolve_get_format, eval_get_format),
+    PURE_FUNCTION("STR_TO_DATE", 2, 2, "ss", NULLABLE, resolve_str_to_date, eval_str_to_date),
+    PURE_FUNCTION("TIME_FORMAT", 2, 2, "hs", NULLABLE | FUNCTION_FORMATS_DATE,
+                  function_resolve_format, eval_time_format),
 };
 const struct function_list function_formats = {functions, ARRAY_COUNT(functions)};

@@ -77,6 +77,16 @@ const struct function *function_find(struct slice name) {
     return NULL;
 }
 
+enum builtin function_id_of(struct slice name) {
+    const struct function *function = function_find(name);
+    return function == NULL ? BUILTIN_OTHER : (enum builtin)function->id;
+}
+
+uint8_t function_format_level(struct slice name) {
+    const struct function *function = function_find(name);
+    return function == NULL ? 0 : function->format_level;
+}
+
 const struct function_list *function_list_at(size_t index) {
     return index < ARRAY_COUNT(lists) ? lists[index] : NULL;
 }

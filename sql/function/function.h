@@ -39,6 +39,9 @@
  * own generator state.
  */
 const struct function *function_find(struct slice name);
+/* These return a field of the function with this name, or 0 if there is no such function. */
+enum builtin function_id_of(struct slice name);
+uint8_t function_format_level(struct slice name);
 
 /* Returns the registered list with this index, or NULL after the last. Tests use it to visit all
  * functions. A new list must be added to `lists` in function.c. */

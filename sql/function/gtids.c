@@ -51,8 +51,8 @@ static enum status eval_subtract(const struct expr *expr, struct eval_context *c
 }
 
 static const struct function functions[] = {
-    {"GTID_SUBSET", FUNCTION_SCALAR, 2, 2, FUNCTION_IS_BOOLEAN, function_resolve_bool, eval_subset,
-     0},
-    {"GTID_SUBTRACT", FUNCTION_SCALAR, 2, 2, 0, resolve_subtract, eval_subtract, 0},
+    PURE_FUNCTION("GTID_SUBSET", 2, 2, "ss", FUNCTION_IS_BOOLEAN, function_resolve_bool,
+                  eval_subset),
+    PURE_FUNCTION("GTID_SUBTRACT", 2, 2, "ss", 0, resolve_subtract, eval_subtract),
 };
 const struct function_list function_gtids = {functions, ARRAY_COUNT(functions)};

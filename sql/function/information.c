@@ -150,7 +150,7 @@ static enum status eval_waiting(const struct expr *expr, struct eval_context *co
         enum status status = expr_eval(expr->args[i], context, &args[i]);
         if (status != STATUS_OK) return status;
     }
-    if ((context->mode & EVAL_IGNORE) != 0 && expr_is_call_of(expr, "SLEEP") &&
+    if ((context->mode & EVAL_IGNORE) != 0 && expr_is_call_of(expr, BUILTIN_SLEEP) &&
         (value_is_null(&args[0]) || operand_to_double_quiet(&args[0]) < 0)) {
         *out = value_of_int(0);
         return expr_warn_or_fail(context, ER_WRONG_ARGUMENTS, "sleep");
@@ -189,46 +189,53 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     return status;
 }
 
-#define FACT  (FUNCTION_READS_SESSION | FUNCTION_NEVER_NULL)
+#define FACT  (FUNCTION_READS_SESSION | FUNCTION_NEVER_NULL | FUNCTION_IN_DEFAULT)
 #define WAITS (FUNCTION_WAITS | FUNCTION_TAKES_NULL | FUNCTION_NOT_DETERMINISTIC)
 
 static const struct function functions[] = {
-    {"BENCHMARK", FUNCTION_SCALAR, 2, 2, FUNCTION_TAKES_NULL | FUNCTION_NOT_DETERMINISTIC,
-     function_resolve_bool, eval_benchmark, 0},
-    {"CHARSET", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_charset, NULL, 0},
-    {"COERCIBILITY", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_coercibility, NULL, 0},
-    {"COLLATION", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_collation, NULL, 0},
-    {"CONNECTION_ID", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_unsigned, eval_connection_id,
-     0},
-    {"CURRENT_ROLE", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_role, 0},
-    {"CURRENT_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_current_user, 0},
-    {"DATABASE", FUNCTION_SCALAR, 0, 0, FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE,
-     resolve_name, eval_database, 0},
-    {"FOUND_ROWS", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_int, eval_found_rows, 0},
-    {"GET_LOCK", FUNCTION_SCALAR, 2, 2, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
-     eval_waiting, 0},
-    {"IS_FREE_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
-     eval_waiting, 0},
-    {"IS_USED_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE,
-     function_resolve_unsigned, eval_waiting, 0},
-    {"LAST_INSERT_ID", FUNCTION_SCALAR, 0, 1, FUNCTION_READS_SESSION | FUNCTION_TAKES_NULL,
-     resolve_last_insert_id, eval_last_insert_id, 0},
-    {"MASTER_POS_WAIT", FUNCTION_SCALAR, 2, 4, WAITS | FUNCTION_ALWAYS_NULLABLE,
-     function_resolve_int, eval_waiting, 0},
-    {"RELEASE_ALL_LOCKS", FUNCTION_SCALAR, 0, 0, WAITS, function_resolve_unsigned, eval_waiting, 0},
-    {"RELEASE_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
-     eval_waiting, 0},
-    {"ROW_COUNT", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_int, eval_row_count, 0},
-    {"SCHEMA", FUNCTION_SCALAR, 0, 0, FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE,
-     resolve_name, eval_database, 0},
-    {"SESSION_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
-    {"SLEEP", FUNCTION_SCALAR, 1, 1, WAITS, function_resolve_bool, eval_waiting, 0},
-    {"SOURCE_POS_WAIT", FUNCTION_SCALAR, 2, 4, WAITS | FUNCTION_ALWAYS_NULLABLE,
-     function_resolve_int, eval_waiting, 0},
-    {"SYSTEM_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
-    {"USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
-    {"VERSION", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_version, 0},
-    {"WAIT_FOR_EXECUTED_GTID_SET", FUNCTION_SCALAR, 1, 2, WAITS | FUNCTION_ALWAYS_NULLABLE,
-     function_resolve_bool, eval_waiting, 0},
+    SCALAR_FUNCTION("BENCHMARK", 2, 2, "is", FUNCTION_TAKES_NULL | FUNCTION_NOT_DETERMINISTIC,
+                    function_resolve_bool, eval_benchmark),
+    PURE_FUNCTION("CHARSET", 1, 1, "s", FUNCTION_TAKES_NULL, resolve_charset, NULL),
+    PURE_FUNCTION("COERCIBILITY", 1, 1, "s", FUNCTION_TAKES_NULL, resolve_coercibility, NULL),
+    PURE_FUNCTION("COLLATION", 1, 1, "s", FUNCTION_TAKES_NULL, resolve_collation, NULL),
+    SCALAR_FUNCTION("CONNECTION_ID", 0, 0, "", FACT, function_resolve_unsigned, eval_connection_id),
+    SCALAR_FUNCTION("CURRENT_ROLE", 0, 0, "", FACT, resolve_name, eval_role),
+    SCALAR_FUNCTION("CURRENT_USER", 0, 0, "", FACT, resolve_name, eval_current_user,
+                    .id = BUILTIN_CURRENT_USER),
+    SCALAR_FUNCTION("DATABASE", 0, 0, "",
+                    FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE | FUNCTION_IN_DEFAULT,
+                    resolve_name, eval_database),
+    SCALAR_FUNCTION("FOUND_ROWS", 0, 0, "", FACT, function_resolve_int, eval_found_rows),
+    SCALAR_FUNCTION("GET_LOCK", 2, 2, "si", WAITS | FUNCTION_ALWAYS_NULLABLE | FUNCTION_NAMED_LOCK,
+                    function_resolve_bool, eval_waiting, .id = BUILTIN_GET_LOCK),
+    SCALAR_FUNCTION("IS_FREE_LOCK", 1, 1, "s",
+                    WAITS | FUNCTION_ALWAYS_NULLABLE | FUNCTION_NAMED_LOCK, function_resolve_bool,
+                    eval_waiting, .id = BUILTIN_IS_FREE_LOCK),
+    SCALAR_FUNCTION("IS_USED_LOCK", 1, 1, "s",
+                    WAITS | FUNCTION_ALWAYS_NULLABLE | FUNCTION_NAMED_LOCK,
+                    function_resolve_unsigned, eval_waiting, .id = BUILTIN_IS_USED_LOCK),
+    SCALAR_FUNCTION("LAST_INSERT_ID", 0, 1, "i", FUNCTION_READS_SESSION | FUNCTION_TAKES_NULL,
+                    resolve_last_insert_id, eval_last_insert_id),
+    SCALAR_FUNCTION("MASTER_POS_WAIT", 2, 4, "siis", WAITS | FUNCTION_ALWAYS_NULLABLE,
+                    function_resolve_int, eval_waiting, .id = BUILTIN_SOURCE_POS_WAIT),
+    SCALAR_FUNCTION("RELEASE_ALL_LOCKS", 0, 0, "", WAITS | FUNCTION_NAMED_LOCK,
+                    function_resolve_unsigned, eval_waiting, .id = BUILTIN_RELEASE_ALL_LOCKS),
+    SCALAR_FUNCTION("RELEASE_LOCK", 1, 1, "s",
+                    WAITS | FUNCTION_ALWAYS_NULLABLE | FUNCTION_NAMED_LOCK, function_resolve_bool,
+                    eval_waiting, .id = BUILTIN_RELEASE_LOCK),
+    SCALAR_FUNCTION("ROW_COUNT", 0, 0, "", FACT, function_resolve_int, eval_row_count),
+    SCALAR_FUNCTION("SCHEMA", 0, 0, "",
+                    FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE | FUNCTION_IN_DEFAULT,
+                    resolve_name, eval_database),
+    SCALAR_FUNCTION("SESSION_USER", 0, 0, "", FACT, resolve_name, eval_user),
+    SCALAR_FUNCTION("SLEEP", 1, 1, "f", WAITS, function_resolve_bool, eval_waiting,
+                    .id = BUILTIN_SLEEP),
+    SCALAR_FUNCTION("SOURCE_POS_WAIT", 2, 4, "siis", WAITS | FUNCTION_ALWAYS_NULLABLE,
+                    function_resolve_int, eval_waiting, .id = BUILTIN_SOURCE_POS_WAIT),
+    SCALAR_FUNCTION("SYSTEM_USER", 0, 0, "", FACT, resolve_name, eval_user),
+    SCALAR_FUNCTION("USER", 0, 0, "", FACT, resolve_name, eval_user),
+    SCALAR_FUNCTION("VERSION", 0, 0, "", FACT, resolve_name, eval_version),
+    SCALAR_FUNCTION("WAIT_FOR_EXECUTED_GTID_SET", 1, 2, "sf", WAITS | FUNCTION_ALWAYS_NULLABLE,
+                    function_resolve_bool, eval_waiting, .id = BUILTIN_WAIT_FOR_EXECUTED_GTID_SET),
 };
 const struct function_list function_information = {functions, ARRAY_COUNT(functions)};

@@ -190,15 +190,17 @@ static enum status eval_object(const struct expr *expr, struct eval_context *con
 #define NEVER    (FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL)
 
 static const struct function functions[] = {
-    {"JSON_ARRAY", FUNCTION_SCALAR, 0, ANY, NEVER, json_resolve, eval_array, 0},
-    {"JSON_CONTAINS_PATH", FUNCTION_SCALAR, 3, ANY, TRUTH, function_resolve_bool,
-     eval_contains_path, 0},
-    {"JSON_DEPTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_depth, 0},
-    {"JSON_EXTRACT", FUNCTION_SCALAR, 2, ANY, NULLABLE, json_resolve, eval_extract, 0},
-    {"JSON_KEYS", FUNCTION_SCALAR, 1, 2, NULLABLE, json_resolve, eval_keys, 0},
-    {"JSON_LENGTH", FUNCTION_SCALAR, 1, 2, NULLABLE, function_resolve_int, eval_length, 0},
-    {"JSON_OBJECT", FUNCTION_SCALAR, 0, ANY, NEVER, resolve_object, eval_object, 0},
-    {"JSON_TYPE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_json_type, eval_type, 0},
-    {"JSON_VALID", FUNCTION_SCALAR, 1, 1, TRUTH, function_resolve_bool, eval_valid, 0},
+    PURE_FUNCTION("JSON_ARRAY", 0, ANY, "|b", NEVER, json_resolve, eval_array),
+    PURE_FUNCTION("JSON_CONTAINS_PATH", 3, ANY, "j|s", TRUTH, function_resolve_bool,
+                  eval_contains_path),
+    PURE_FUNCTION("JSON_DEPTH", 1, 1, "j", NULLABLE, function_resolve_int, eval_depth),
+    PURE_FUNCTION("JSON_EXTRACT", 2, ANY, "j|s", NULLABLE, json_resolve, eval_extract,
+                  .id = BUILTIN_JSON_EXTRACT),
+    PURE_FUNCTION("JSON_KEYS", 1, 2, "js", NULLABLE, json_resolve, eval_keys),
+    PURE_FUNCTION("JSON_LENGTH", 1, 2, "js", NULLABLE, function_resolve_int, eval_length),
+    PURE_FUNCTION("JSON_OBJECT", 0, ANY, "|sb", NEVER, resolve_object, eval_object),
+    PURE_FUNCTION("JSON_TYPE", 1, 1, "j", NULLABLE, resolve_json_type, eval_type,
+                  .id = BUILTIN_JSON_TYPE),
+    PURE_FUNCTION("JSON_VALID", 1, 1, "j", TRUTH, function_resolve_bool, eval_valid),
 };
 const struct function_list function_json = {functions, ARRAY_COUNT(functions)};

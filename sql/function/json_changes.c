@@ -205,12 +205,12 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
 #define VALUES (FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE)
 
 static const struct function functions[] = {
-    {"JSON_ARRAY_APPEND", FUNCTION_SCALAR, 3, ANY, VALUES, resolve_change, eval_array_append, 0},
-    {"JSON_ARRAY_INSERT", FUNCTION_SCALAR, 3, ANY, VALUES, resolve_change, eval_array_insert, 0},
-    {"JSON_INSERT", FUNCTION_SCALAR, 3, ANY, VALUES, resolve_change, eval_insert, 0},
-    {"JSON_REMOVE", FUNCTION_SCALAR, 2, ANY, FUNCTION_ALWAYS_NULLABLE, json_resolve, eval_remove,
-     0},
-    {"JSON_REPLACE", FUNCTION_SCALAR, 3, ANY, VALUES, resolve_change, eval_replace, 0},
-    {"JSON_SET", FUNCTION_SCALAR, 3, ANY, VALUES, resolve_change, eval_set, 0},
+    PURE_FUNCTION("JSON_ARRAY_APPEND", 3, ANY, "j|sj", VALUES, resolve_change, eval_array_append),
+    PURE_FUNCTION("JSON_ARRAY_INSERT", 3, ANY, "j|sj", VALUES, resolve_change, eval_array_insert),
+    PURE_FUNCTION("JSON_INSERT", 3, ANY, "j|sj", VALUES, resolve_change, eval_insert),
+    PURE_FUNCTION("JSON_REMOVE", 2, ANY, "j|s", FUNCTION_ALWAYS_NULLABLE, json_resolve,
+                  eval_remove),
+    PURE_FUNCTION("JSON_REPLACE", 3, ANY, "j|sj", VALUES, resolve_change, eval_replace),
+    PURE_FUNCTION("JSON_SET", 3, ANY, "j|sj", VALUES, resolve_change, eval_set),
 };
 const struct function_list function_json_changes = {functions, ARRAY_COUNT(functions)};

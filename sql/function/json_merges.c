@@ -114,8 +114,9 @@ static enum status eval_patch(const struct expr *expr, struct eval_context *cont
 #define FLAGS (FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE)
 
 static const struct function functions[] = {
-    {"JSON_MERGE", FUNCTION_SCALAR, 2, ANY, FLAGS, json_resolve, eval_preserve, 0},
-    {"JSON_MERGE_PATCH", FUNCTION_SCALAR, 2, ANY, FLAGS, json_resolve, eval_patch, 0},
-    {"JSON_MERGE_PRESERVE", FUNCTION_SCALAR, 2, ANY, FLAGS, json_resolve, eval_preserve, 0},
+    PURE_FUNCTION("JSON_MERGE", 2, ANY, "|j", FLAGS, json_resolve, eval_preserve,
+                  .id = BUILTIN_JSON_MERGE),
+    PURE_FUNCTION("JSON_MERGE_PATCH", 2, ANY, "|j", FLAGS, json_resolve, eval_patch),
+    PURE_FUNCTION("JSON_MERGE_PRESERVE", 2, ANY, "|j", FLAGS, json_resolve, eval_preserve),
 };
 const struct function_list function_json_merges = {functions, ARRAY_COUNT(functions)};

@@ -504,8 +504,7 @@ static enum status eval_report(const struct expr *expr, struct eval_context *con
 #define TRUTH    (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN)
 
 static const struct function functions[] = {
-    {"JSON_SCHEMA_VALID", FUNCTION_SCALAR, 2, 2, TRUTH, function_resolve_bool, eval_valid, 0},
-    {"JSON_SCHEMA_VALIDATION_REPORT", FUNCTION_SCALAR, 2, 2, NULLABLE, json_resolve, eval_report,
-     0},
+    PURE_FUNCTION("JSON_SCHEMA_VALID", 2, 2, "ss", TRUTH, function_resolve_bool, eval_valid),
+    PURE_FUNCTION("JSON_SCHEMA_VALIDATION_REPORT", 2, 2, "ss", NULLABLE, json_resolve, eval_report),
 };
 const struct function_list function_json_schema = {functions, ARRAY_COUNT(functions)};

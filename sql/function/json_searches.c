@@ -230,10 +230,13 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
 #define TRUTH (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN)
 
 static const struct function functions[] = {
-    {"JSON_CONTAINS", FUNCTION_SCALAR, 2, 3, TRUTH, function_resolve_bool, eval_contains, 0},
-    {"JSON_OVERLAPS", FUNCTION_SCALAR, 2, 2, TRUTH, function_resolve_bool, eval_overlaps, 0},
-    {"JSON_SEARCH", FUNCTION_SCALAR, 3, ANY, FUNCTION_ALWAYS_NULLABLE, json_resolve, eval_search,
-     0},
-    {"MEMBER OF", FUNCTION_SCALAR, 2, 2, TRUTH, function_resolve_bool, eval_member_of, 0},
+    PURE_FUNCTION("JSON_CONTAINS", 2, 3, "jbs", TRUTH, function_resolve_bool, eval_contains,
+                  .id = BUILTIN_JSON_CONTAINS),
+    PURE_FUNCTION("JSON_OVERLAPS", 2, 2, "ss", TRUTH, function_resolve_bool, eval_overlaps,
+                  .id = BUILTIN_JSON_OVERLAPS),
+    PURE_FUNCTION("JSON_SEARCH", 3, ANY, "j|s", FUNCTION_ALWAYS_NULLABLE, json_resolve,
+                  eval_search),
+    PURE_FUNCTION("MEMBER OF", 2, 2, "ss", TRUTH, function_resolve_bool, eval_member_of,
+                  .id = BUILTIN_MEMBER_OF),
 };
 const struct function_list function_json_searches = {functions, ARRAY_COUNT(functions)};

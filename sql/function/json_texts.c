@@ -168,12 +168,13 @@ static enum status eval_storage_free(const struct expr *expr, struct eval_contex
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"JSON_PRETTY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_text, eval_pretty, 0},
-    {"JSON_QUOTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_quote, eval_quote, 0},
-    {"JSON_STORAGE_FREE", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_storage_free,
-     0},
-    {"JSON_STORAGE_SIZE", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_storage_size,
-     0},
-    {"JSON_UNQUOTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_unquote, eval_unquote, 0},
+    PURE_FUNCTION("JSON_PRETTY", 1, 1, "j", NULLABLE, resolve_text, eval_pretty),
+    PURE_FUNCTION("JSON_QUOTE", 1, 1, "s", NULLABLE, resolve_quote, eval_quote),
+    PURE_FUNCTION("JSON_STORAGE_FREE", 1, 1, "j", NULLABLE, function_resolve_int,
+                  eval_storage_free),
+    PURE_FUNCTION("JSON_STORAGE_SIZE", 1, 1, "j", NULLABLE, function_resolve_int,
+                  eval_storage_size),
+    PURE_FUNCTION("JSON_UNQUOTE", 1, 1, "s", NULLABLE, resolve_unquote, eval_unquote,
+                  .id = BUILTIN_JSON_UNQUOTE),
 };
 const struct function_list function_json_texts = {functions, ARRAY_COUNT(functions)};

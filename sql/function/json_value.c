@@ -44,11 +44,11 @@ static enum status resolve_value(struct function_call *call) {
 }
 
 static const struct function functions[] = {
-    {"JSON_VALUE", FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE, resolve_value, eval_value, 0},
+    PURE_FUNCTION("JSON_VALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_value, eval_value),
 };
 const struct function_list function_json_value = {functions, ARRAY_COUNT(functions)};
 
 /* JSON_TABLE is not in any list of functions, because it may appear only in a FROM clause. */
-static const struct function table = {
-    "JSON_TABLE", FUNCTION_SCALAR, 1, 1, FUNCTION_ALWAYS_NULLABLE, resolve_value, NULL, 0};
+static const struct function table =
+    PURE_FUNCTION("JSON_TABLE", 1, 1, "s", FUNCTION_ALWAYS_NULLABLE, resolve_value, NULL);
 const struct function *json_table_function(void) { return &table; }

@@ -290,14 +290,13 @@ static enum status eval_is_compatible(const struct expr *expr, struct eval_conte
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"INET6_ATON", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_aton6, eval_aton6, 0},
-    {"INET6_NTOA", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_ntoa6, eval_ntoa6, 0},
-    {"INET_ATON", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_aton, eval_aton, 0},
-    {"INET_NTOA", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_ntoa, eval_ntoa, 0},
-    {"IS_IPV4", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv4, 0},
-    {"IS_IPV4_COMPAT", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_compatible,
-     0},
-    {"IS_IPV4_MAPPED", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_mapped, 0},
-    {"IS_IPV6", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv6, 0},
+    PURE_FUNCTION("INET6_ATON", 1, 1, "s", NULLABLE, resolve_aton6, eval_aton6),
+    PURE_FUNCTION("INET6_NTOA", 1, 1, "b", NULLABLE, resolve_ntoa6, eval_ntoa6),
+    PURE_FUNCTION("INET_ATON", 1, 1, "s", NULLABLE, resolve_aton, eval_aton),
+    PURE_FUNCTION("INET_NTOA", 1, 1, "i", NULLABLE, resolve_ntoa, eval_ntoa),
+    PURE_FUNCTION("IS_IPV4", 1, 1, "s", FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv4),
+    PURE_FUNCTION("IS_IPV4_COMPAT", 1, 1, "b", FUNCTION_IS_BOOLEAN, resolve_is, eval_is_compatible),
+    PURE_FUNCTION("IS_IPV4_MAPPED", 1, 1, "b", FUNCTION_IS_BOOLEAN, resolve_is, eval_is_mapped),
+    PURE_FUNCTION("IS_IPV6", 1, 1, "s", FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv6),
 };
 const struct function_list function_networks = {functions, ARRAY_COUNT(functions)};

@@ -647,7 +647,7 @@ static enum status check_place(struct search *search, const struct function_inpu
     bool is_inside = !has_place || to_units(search, in->args[shape->place].i, &search->place);
     if (!is_inside) return report_icu_error(search, U_INDEX_OUTOFBOUNDS_ERROR, NULL);
     /* REGEXP_REPLACE defaults to all occurrences. */
-    search->occurrence = expr->function->name[7] == 'R' ? 0 : 1;
+    search->occurrence = shape->replacement != 0 ? 0 : 1;
     if (shape->occurrence != 0 && shape->occurrence < expr->arg_count) {
         int64_t least = search->occurrence;
         search->occurrence = MAX(in->args[shape->occurrence].i, least);
@@ -744,11 +744,11 @@ static enum status resolve_replace(struct function_call *call) {
 }
 
 static const struct function functions[] = {
-    {"REGEXP_INSTR", FUNCTION_SCALAR, 2, 6, 0, resolve_instr, eval_instr, 0},
-    {"REGEXP_LIKE", FUNCTION_SCALAR, 2, 3, FUNCTION_IS_BOOLEAN, resolve_like, eval_like, 0},
-    {"REGEXP_REPLACE", FUNCTION_SCALAR, 3, 6, FUNCTION_ALWAYS_NULLABLE, resolve_replace,
-     eval_replace, 0},
-    {"REGEXP_SUBSTR", FUNCTION_SCALAR, 2, 5, FUNCTION_ALWAYS_NULLABLE, resolve_substr, eval_substr,
-     0},
+    PURE_FUNCTION("REGEXP_INSTR", 2, 6, "ssiiis", 0, resolve_instr, eval_instr),
+    PURE_FUNCTION("REGEXP_LIKE", 2, 3, "sss", FUNCTION_IS_BOOLEAN, resolve_like, eval_like),
+    PURE_FUNCTION("REGEXP_REPLACE", 3, 6, "sssiis", FUNCTION_ALWAYS_NULLABLE, resolve_replace,
+                  eval_replace),
+    PURE_FUNCTION("REGEXP_SUBSTR", 2, 5, "ssiis", FUNCTION_ALWAYS_NULLABLE, resolve_substr,
+                  eval_substr),
 };
 const struct function_list function_regexps = {functions, ARRAY_COUNT(functions)};

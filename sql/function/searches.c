@@ -48,8 +48,10 @@ static enum status find(const struct expr *expr, struct eval_context *context,
     return STATUS_OK;
 }
 
+enum { TEXT_IS_SECOND, TEXT_IS_FIRST };
+
 static enum status resolve_find(struct function_call *call) {
-    coerce_texts_like(call, expr_is_call_of(call->expr, "INSTR") ? 0 : 1, 2);
+    coerce_texts_like(call, call->expr->function->variant == TEXT_IS_FIRST ? 0 : 1, 2);
     function_type_int(call, 10);
     return STATUS_OK;
 }
@@ -233,13 +235,13 @@ static enum status eval_substring_index(const struct expr *expr, struct eval_con
 }
 
 static const struct function functions[] = {
-    {"FIELD", FUNCTION_SCALAR, 2, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
-     resolve_field, eval_field, 0},
-    {"FIND_IN_SET", FUNCTION_SCALAR, 2, 2, 0, resolve_find_in_set, eval_find_in_set, 0},
-    {"INSTR", FUNCTION_SCALAR, 2, 2, 0, resolve_find, eval_instr, 0},
-    {"LOCATE", FUNCTION_SCALAR, 2, 3, 0, resolve_find, eval_locate, 0},
-    {"POSITION", FUNCTION_SCALAR, 2, 2, 0, resolve_find, eval_locate, 0},
-    {"STRCMP", FUNCTION_SCALAR, 2, 2, 0, resolve_strcmp, eval_strcmp, 0},
-    {"SUBSTRING_INDEX", FUNCTION_SCALAR, 3, 3, 0, resolve_substring_index, eval_substring_index, 0},
+    PURE_FUNCTION("FIELD", 2, FUNCTION_ARGS_ANY, "|c", FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
+                  resolve_field, eval_field),
+    PURE_FUNCTION("FIND_IN_SET", 2, 2, "ss", 0, resolve_find_in_set, eval_find_in_set),
+    PURE_FUNCTION("INSTR", 2, 2, "ss", 0, resolve_find, eval_instr, .variant = TEXT_IS_FIRST),
+    PURE_FUNCTION("LOCATE", 2, 3, "ssi", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
+    PURE_FUNCTION("POSITION", 2, 2, "ss", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
+    PURE_FUNCTION("STRCMP", 2, 2, "cc", 0, resolve_strcmp, eval_strcmp),
+    PURE_FUNCTION("SUBSTRING_INDEX", 3, 3, "ssi", 0, resolve_substring_index, eval_substring_index),
 };
 const struct function_list function_searches = {functions, ARRAY_COUNT(functions)};

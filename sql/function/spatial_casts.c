@@ -84,7 +84,7 @@ static enum status eval_cast(const struct expr *expr, struct eval_context *conte
 }
 
 static const struct function functions[] = {
-    {"CAST AS GEOMETRY", FUNCTION_SCALAR, 1, 1, FUNCTION_ALWAYS_NULLABLE | FUNCTION_INTERNAL,
-     spatial_resolve, eval_cast, 0},
+    PURE_FUNCTION("CAST AS GEOMETRY", 1, 1, "s", FUNCTION_ALWAYS_NULLABLE | FUNCTION_INTERNAL,
+                  spatial_resolve, eval_cast),
 };
 const struct function_list function_spatial_casts = {functions, ARRAY_COUNT(functions)};

@@ -73,38 +73,14 @@ static enum status read_axis_order(struct spatial_call *call, uint32_t arg, bool
 
 /* ---- from WKT and WKB ---- */
 
-/* Resolves a function such as ST_PolyFromText, whose name says which geometry type it accepts. The
- * type is stored in the node's `operation`. */
-static enum status resolve_from(struct function_call *call) {
-    static const struct {
-        const char *prefix;
-        enum geometry_type type;
-    } types[] = {
-        {"ST_POINT", GEOMETRY_POINT},
-        {"ST_LINE", GEOMETRY_LINESTRING},
-        {"ST_POLY", GEOMETRY_POLYGON},
-        {"ST_MPOINT", GEOMETRY_MULTIPOINT},
-        {"ST_MULTIPOINT", GEOMETRY_MULTIPOINT},
-        {"ST_MLINE", GEOMETRY_MULTILINESTRING},
-        {"ST_MULTILINE", GEOMETRY_MULTILINESTRING},
-        {"ST_MPOLY", GEOMETRY_MULTIPOLYGON},
-        {"ST_MULTIPOLY", GEOMETRY_MULTIPOLYGON},
-        {"ST_GEOMCOLL", GEOMETRY_COLLECTION},
-        {"ST_GEOMETRYCOLL", GEOMETRY_COLLECTION},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(types); i++)
-        if (strncmp(call->expr->function->name, types[i].prefix, strlen(types[i].prefix)) == 0)
-            call->expr->operation = (uint16_t)types[i].type;
-    return spatial_resolve(call);
-}
-
 static enum status resolve_from_wkb(struct function_call *call) {
     function_bytes(call, 0, 1);
-    return resolve_from(call);
+    return spatial_resolve(call);
 }
 
 enum format { FORMAT_WKT, FORMAT_WKB };
 
+/* Evaluates a function such as ST_PolyFromText, whose variant is the type that it accepts. */
 static enum status eval_from(struct spatial_call *call, enum format format, struct value *out) {
     struct spatial_value *made = &call->values[0];
     bool swaps = false;
@@ -118,7 +94,7 @@ static enum status eval_from(struct spatial_call *call, enum format format, stru
                                         : geometry_read_wkb(&call->work, input, &made->geometry);
     status = is_read ? spatial_finish(call, made) : spatial_invalid(call);
     if (status != STATUS_OK) return status;
-    if (!geometry_type_accepts((uint8_t)call->expr->operation, made->geometry.type))
+    if (!geometry_type_accepts(call->expr->function->variant, made->geometry.type))
         return spatial_wrong_type(call, format == FORMAT_WKT ? "WKT" : "WKB", made->geometry.type);
     if (swaps) geometry_swap_axes(&call->work, &made->paths);
     status = spatial_check_range(call, made, SPATIAL_BUILT);
@@ -236,42 +212,69 @@ static enum status eval_from_geojson(const struct expr *expr, struct eval_contex
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("ST_ASBINARY", 1, 2, resolve_as_wkb, eval_as_wkb),
-    SPATIAL_FUNCTION("ST_ASGEOJSON", 1, 3, json_resolve, eval_as_geojson),
-    SPATIAL_FUNCTION("ST_ASTEXT", 1, 2, resolve_as_wkt, eval_as_wkt),
-    SPATIAL_FUNCTION("ST_ASWKB", 1, 2, resolve_as_wkb, eval_as_wkb),
-    SPATIAL_FUNCTION("ST_ASWKT", 1, 2, resolve_as_wkt, eval_as_wkt),
-    SPATIAL_FUNCTION("ST_GEOMCOLLFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_GEOMCOLLFROMTXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_GEOMCOLLFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_GEOMETRYCOLLECTIONFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_GEOMETRYCOLLECTIONFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_GEOMETRYFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_GEOMETRYFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_GEOMFROMGEOJSON", 1, 3, spatial_resolve, eval_from_geojson),
-    SPATIAL_FUNCTION("ST_GEOMFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_GEOMFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_LINEFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_LINEFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_LINESTRINGFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_LINESTRINGFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MLINEFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MLINEFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MPOINTFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MPOINTFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MPOLYFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MPOLYFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MULTILINESTRINGFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MULTILINESTRINGFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MULTIPOINTFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MULTIPOINTFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_MULTIPOLYGONFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_MULTIPOLYGONFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_POINTFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_POINTFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_POLYFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_POLYFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
-    SPATIAL_FUNCTION("ST_POLYGONFROMTEXT", 1, 3, resolve_from, eval_from_wkt),
-    SPATIAL_FUNCTION("ST_POLYGONFROMWKB", 1, 3, resolve_from_wkb, eval_from_wkb),
+    SPATIAL_FUNCTION("ST_ASBINARY", 1, 2, "gs", resolve_as_wkb, eval_as_wkb),
+    SPATIAL_FUNCTION("ST_ASGEOJSON", 1, 3, "gii", json_resolve, eval_as_geojson),
+    SPATIAL_FUNCTION("ST_ASTEXT", 1, 2, "gs", resolve_as_wkt, eval_as_wkt),
+    SPATIAL_FUNCTION("ST_ASWKB", 1, 2, "gs", resolve_as_wkb, eval_as_wkb),
+    SPATIAL_FUNCTION("ST_ASWKT", 1, 2, "gs", resolve_as_wkt, eval_as_wkt),
+    SPATIAL_FUNCTION("ST_GEOMCOLLFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("ST_GEOMCOLLFROMTXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("ST_GEOMCOLLFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("ST_GEOMETRYCOLLECTIONFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("ST_GEOMETRYCOLLECTIONFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("ST_GEOMETRYFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt),
+    SPATIAL_FUNCTION("ST_GEOMETRYFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb),
+    SPATIAL_FUNCTION("ST_GEOMFROMGEOJSON", 1, 3, "jii", spatial_resolve, eval_from_geojson),
+    SPATIAL_FUNCTION("ST_GEOMFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt),
+    SPATIAL_FUNCTION("ST_GEOMFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb),
+    SPATIAL_FUNCTION("ST_LINEFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_LINESTRING),
+    SPATIAL_FUNCTION("ST_LINEFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_LINESTRING),
+    SPATIAL_FUNCTION("ST_LINESTRINGFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_LINESTRING),
+    SPATIAL_FUNCTION("ST_LINESTRINGFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_LINESTRING),
+    SPATIAL_FUNCTION("ST_MLINEFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTILINESTRING),
+    SPATIAL_FUNCTION("ST_MLINEFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTILINESTRING),
+    SPATIAL_FUNCTION("ST_MPOINTFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTIPOINT),
+    SPATIAL_FUNCTION("ST_MPOINTFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTIPOINT),
+    SPATIAL_FUNCTION("ST_MPOLYFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTIPOLYGON),
+    SPATIAL_FUNCTION("ST_MPOLYFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTIPOLYGON),
+    SPATIAL_FUNCTION("ST_MULTILINESTRINGFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTILINESTRING),
+    SPATIAL_FUNCTION("ST_MULTILINESTRINGFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTILINESTRING),
+    SPATIAL_FUNCTION("ST_MULTIPOINTFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTIPOINT),
+    SPATIAL_FUNCTION("ST_MULTIPOINTFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTIPOINT),
+    SPATIAL_FUNCTION("ST_MULTIPOLYGONFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_MULTIPOLYGON),
+    SPATIAL_FUNCTION("ST_MULTIPOLYGONFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_MULTIPOLYGON),
+    SPATIAL_FUNCTION("ST_POINTFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_POINT),
+    SPATIAL_FUNCTION("ST_POINTFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_POINT),
+    SPATIAL_FUNCTION("ST_POLYFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_POLYGON),
+    SPATIAL_FUNCTION("ST_POLYFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_POLYGON),
+    SPATIAL_FUNCTION("ST_POLYGONFROMTEXT", 1, 3, "sis", spatial_resolve, eval_from_wkt,
+                     .variant = GEOMETRY_POLYGON),
+    SPATIAL_FUNCTION("ST_POLYGONFROMWKB", 1, 3, "sis", resolve_from_wkb, eval_from_wkb,
+                     .variant = GEOMETRY_POLYGON),
 };
 const struct function_list function_spatial_formats = {functions, ARRAY_COUNT(functions)};

@@ -115,6 +115,8 @@ static bool decode(struct slice hash, struct coordinate *out) {
     return hash.size > 0;
 }
 
+enum { DECODES_LONGITUDE, DECODES_LATITUDE };
+
 static enum status resolve_decode(struct function_call *call) {
     const enum status status = check_type(call, 0, "geohash", column_kind_is_text);
     if (status != STATUS_OK) return status;
@@ -137,14 +139,18 @@ static enum status eval_decode(const struct expr *expr, struct eval_context *con
                                  spatial_name(&call));
     const struct geometry made = {.type = GEOMETRY_POINT, .count = 1, .points = &point};
     if (expr->arg_count == 2) return spatial_set_result(&call, &made, call.values[0].srid, out);
-    *out = value_of_double(expr_is_call_of(expr, "ST_LATFROMGEOHASH") ? point.y : point.x);
+    *out = value_of_double(expr->function->variant == DECODES_LATITUDE ? point.y : point.x);
     return STATUS_OK;
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("ST_GEOHASH", 2, 3, resolve_encode, eval_encode),
-    SPATIAL_FUNCTION("ST_LATFROMGEOHASH", 1, 1, resolve_decode, eval_decode),
-    SPATIAL_FUNCTION("ST_LONGFROMGEOHASH", 1, 1, resolve_decode, eval_decode),
-    SPATIAL_FUNCTION("ST_POINTFROMGEOHASH", 2, 2, resolve_decode, eval_decode),
+    SPATIAL_FUNCTION("ST_GEOHASH", 2, 3, "sss", resolve_encode, eval_encode,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_LATFROMGEOHASH", 1, 1, "s", resolve_decode, eval_decode,
+                     .variant = DECODES_LATITUDE, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_LONGFROMGEOHASH", 1, 1, "s", resolve_decode, eval_decode,
+                     .variant = DECODES_LONGITUDE, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_POINTFROMGEOHASH", 2, 2, "si", resolve_decode, eval_decode,
+                     .format_level = FORMAT_LEVEL_0_10),
 };
 const struct function_list function_spatial_geohashes = {functions, ARRAY_COUNT(functions)};

@@ -179,17 +179,6 @@ enum predicate {
     PREDICATE_WITHIN,
 };
 
-static enum status resolve_predicate(struct function_call *call) {
-    static const char *const names[] = {
-        [PREDICATE_CONTAINS] = "CONTAINS",     [PREDICATE_COVERED_BY] = "COVEREDBY",
-        [PREDICATE_COVERS] = "COVERS",         [PREDICATE_CROSSES] = "CROSSES",
-        [PREDICATE_DISJOINT] = "DISJOINT",     [PREDICATE_EQUALS] = "EQUALS",
-        [PREDICATE_INTERSECTS] = "INTERSECTS", [PREDICATE_OVERLAPS] = "OVERLAPS",
-        [PREDICATE_TOUCHES] = "TOUCHES",       [PREDICATE_WITHIN] = "WITHIN"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
-    return function_resolve_bool(call);
-}
-
 /* Decides a spatial predicate from the relation between two geometries and from their dimensions (0
  * for points, 1 for lines, 2 for areas). */
 static bool predicate_holds(enum predicate predicate, const struct spatial_relation *relation,
@@ -218,7 +207,7 @@ static bool predicate_holds(enum predicate predicate, const struct spatial_relat
 /* Returns the result of a predicate when a geometry is empty. Only equality is defined then, and
  * all other predicates give NULL. */
 static struct value predicate_of_empty(const struct spatial_call *call) {
-    if (call->expr->operation != PREDICATE_EQUALS) return value_null();
+    if (call->expr->function->variant != PREDICATE_EQUALS) return value_null();
     return value_of_int(call->values[0].paths.count == call->values[1].paths.count);
 }
 
@@ -232,7 +221,7 @@ static bool predicate_is_defined(enum predicate predicate, int first_dimension,
 static enum status eval_relation(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
-    const enum predicate predicate = (enum predicate)expr->operation;
+    const enum predicate predicate = (enum predicate)expr->function->variant;
     struct shape shapes[2];
     enum status status = spatial_read_args(&call, "mm", out);
     if (status != STATUS_OK || call.in.is_null) return status;
@@ -272,36 +261,38 @@ static enum status eval_box_relation(const struct expr *expr, struct eval_contex
     struct box second = measure_box(&call.work, srs, &call.values[1].paths);
     if (srs_is_geographic(srs)) box_move_near(&second, &first);
     const struct spatial_relation relation = relate_boxes(&first, &second);
-    *out = value_of_int(predicate_holds((enum predicate)expr->operation, &relation, 2, 2));
+    *out = value_of_int(predicate_holds((enum predicate)expr->function->variant, &relation, 2, 2));
     return spatial_status(&call);
 }
 
-#define PREDICATE(name, eval) SPATIAL_PREDICATE(name, 2, resolve_predicate, eval)
+#define PREDICATE(name, eval, predicate)                                                           \
+    SPATIAL_PREDICATE(name, 2, "gg", function_resolve_bool, eval, .variant = (predicate))
 
 static const struct function functions[] = {
-    PREDICATE("MBRCONTAINS", eval_box_relation),
-    PREDICATE("MBRCOVEREDBY", eval_box_relation),
-    PREDICATE("MBRCOVERS", eval_box_relation),
-    PREDICATE("MBRDISJOINT", eval_box_relation),
-    PREDICATE("MBREQUALS", eval_box_relation),
-    PREDICATE("MBRINTERSECTS", eval_box_relation),
-    PREDICATE("MBROVERLAPS", eval_box_relation),
-    PREDICATE("MBRTOUCHES", eval_box_relation),
-    PREDICATE("MBRWITHIN", eval_box_relation),
-    SPATIAL_FUNCTION("ST_AREA", 1, 1, function_resolve_double, eval_area),
-    SPATIAL_FUNCTION("ST_CENTROID", 1, 1, resolve_centroid, eval_centroid),
-    PREDICATE("ST_CONTAINS", eval_relation),
-    PREDICATE("ST_CROSSES", eval_relation),
-    PREDICATE("ST_DISJOINT", eval_relation),
-    SPATIAL_FUNCTION("ST_DISTANCE", 2, 3, function_resolve_double, eval_distance),
-    SPATIAL_FUNCTION("ST_DISTANCE_SPHERE", 2, 3, function_resolve_double, eval_distance_sphere),
-    SPATIAL_FUNCTION("ST_ENVELOPE", 1, 1, spatial_resolve, eval_envelope),
-    PREDICATE("ST_EQUALS", eval_relation),
-    PREDICATE("ST_INTERSECTS", eval_relation),
-    SPATIAL_FUNCTION("ST_LENGTH", 1, 2, function_resolve_double, eval_length),
-    SPATIAL_FUNCTION("ST_MAKEENVELOPE", 2, 2, spatial_resolve, eval_make_envelope),
-    PREDICATE("ST_OVERLAPS", eval_relation),
-    PREDICATE("ST_TOUCHES", eval_relation),
-    PREDICATE("ST_WITHIN", eval_relation),
+    PREDICATE("MBRCONTAINS", eval_box_relation, PREDICATE_CONTAINS),
+    PREDICATE("MBRCOVEREDBY", eval_box_relation, PREDICATE_COVERED_BY),
+    PREDICATE("MBRCOVERS", eval_box_relation, PREDICATE_COVERS),
+    PREDICATE("MBRDISJOINT", eval_box_relation, PREDICATE_DISJOINT),
+    PREDICATE("MBREQUALS", eval_box_relation, PREDICATE_EQUALS),
+    PREDICATE("MBRINTERSECTS", eval_box_relation, PREDICATE_INTERSECTS),
+    PREDICATE("MBROVERLAPS", eval_box_relation, PREDICATE_OVERLAPS),
+    PREDICATE("MBRTOUCHES", eval_box_relation, PREDICATE_TOUCHES),
+    PREDICATE("MBRWITHIN", eval_box_relation, PREDICATE_WITHIN),
+    SPATIAL_FUNCTION("ST_AREA", 1, 1, "g", function_resolve_double, eval_area),
+    SPATIAL_FUNCTION("ST_CENTROID", 1, 1, "g", resolve_centroid, eval_centroid),
+    PREDICATE("ST_CONTAINS", eval_relation, PREDICATE_CONTAINS),
+    PREDICATE("ST_CROSSES", eval_relation, PREDICATE_CROSSES),
+    PREDICATE("ST_DISJOINT", eval_relation, PREDICATE_DISJOINT),
+    SPATIAL_FUNCTION("ST_DISTANCE", 2, 3, "ggg", function_resolve_double, eval_distance),
+    SPATIAL_FUNCTION("ST_DISTANCE_SPHERE", 2, 3, "ggf", function_resolve_double,
+                     eval_distance_sphere),
+    SPATIAL_FUNCTION("ST_ENVELOPE", 1, 1, "g", spatial_resolve, eval_envelope),
+    PREDICATE("ST_EQUALS", eval_relation, PREDICATE_EQUALS),
+    PREDICATE("ST_INTERSECTS", eval_relation, PREDICATE_INTERSECTS),
+    SPATIAL_FUNCTION("ST_LENGTH", 1, 2, "gg", function_resolve_double, eval_length),
+    SPATIAL_FUNCTION("ST_MAKEENVELOPE", 2, 2, "gg", spatial_resolve, eval_make_envelope),
+    PREDICATE("ST_OVERLAPS", eval_relation, PREDICATE_OVERLAPS),
+    PREDICATE("ST_TOUCHES", eval_relation, PREDICATE_TOUCHES),
+    PREDICATE("ST_WITHIN", eval_relation, PREDICATE_WITHIN),
 };
 const struct function_list function_spatial_measures = {functions, ARRAY_COUNT(functions)};

@@ -21,15 +21,6 @@ static enum status give_oriented(struct spatial_call *call, struct value *out) {
 
 /* ---- set operations and validity ---- */
 
-static enum status resolve_overlay(struct function_call *call) {
-    static const char *const names[] = {[SPATIAL_DIFFERENCE] = "ST_DIFFERENCE",
-                                        [SPATIAL_INTERSECTION] = "ST_INTERSECTION",
-                                        [SPATIAL_SYMMETRIC_DIFFERENCE] = "ST_SYMDIFFERENCE",
-                                        [SPATIAL_UNION] = "ST_UNION"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
-    return spatial_resolve(call);
-}
-
 /* Makes the arguments the job's inputs. Geographic ones are projected with *map. */
 static enum status set_planar_inputs(struct spatial_call *call, struct spatial_job *job,
                                      struct gnomonic *map) {
@@ -52,7 +43,7 @@ static enum status eval_overlay(const struct expr *expr, struct eval_context *co
     struct gnomonic map;
     enum status status = spatial_read_args(&call, "mm", out);
     if (status != STATUS_OK || call.in.is_null) return status;
-    struct spatial_job job = engine_job(&call, (enum spatial_operation)expr->operation, 0);
+    struct spatial_job job = engine_job(&call, (enum spatial_operation)expr->function->variant, 0);
     status = set_planar_inputs(&call, &job, &map);
     if (status == STATUS_OK) status = engine_build(&call, &job, &call.values[0]);
     if (status != STATUS_OK) return status;
@@ -353,14 +344,6 @@ static enum status eval_transform(const struct expr *expr, struct eval_context *
 
 enum interpolation { AT_EACH_FRACTION, AT_FRACTION, AT_DISTANCE };
 
-static enum status resolve_interpolate(struct function_call *call) {
-    static const char *const names[] = {[AT_EACH_FRACTION] = "INTERPOLATEPOINTS",
-                                        [AT_FRACTION] = "INTERPOLATEPOINT",
-                                        [AT_DISTANCE] = "ATDISTANCE"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
-    return spatial_resolve(call);
-}
-
 static enum status point_on_edge(struct spatial_call *call, struct edge edge, double fraction,
                                  struct coordinate *out) {
     struct coordinate ends[] = {edge.from, edge.to};
@@ -408,11 +391,11 @@ static enum status eval_interpolate(const struct expr *expr, struct eval_context
         return spatial_wrong_type(&call, "LINESTRING", given->geometry.type);
     const double length = measure_length(&call.work, given->srs, &given->paths);
     const double number = call.in.args[1].d;
-    const double interval = expr->operation == AT_DISTANCE ? number : number * length;
+    const double interval = expr->function->variant == AT_DISTANCE ? number : number * length;
     if (call.work.status != STATUS_OK) return spatial_status(&call);
     if (!isfinite(length)) return spatial_out_of_range(&call, "Length");
     if (interval < 0 || interval > length) return spatial_out_of_range(&call, "Distance");
-    const bool repeats = expr->operation == AT_EACH_FRACTION;
+    const bool repeats = expr->function->variant == AT_EACH_FRACTION;
     struct geometry made = {.type = GEOMETRY_MULTIPOINT, .count = 1};
     if (repeats && interval > 0) made.count = (uint32_t)fmin(fmax(1, 1 / number), UINT32_MAX);
     if (!function_fits_packet(expr, context, made.count * sizeof(struct coordinate)))
@@ -423,20 +406,35 @@ static enum status eval_interpolate(const struct expr *expr, struct eval_context
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("ST_BUFFER", 2, 5, spatial_resolve, eval_buffer),
-    SPATIAL_FUNCTION("ST_BUFFER_STRATEGY", 1, 2, resolve_strategy, eval_strategy),
-    SPATIAL_FUNCTION("ST_CONVEXHULL", 1, 1, spatial_resolve, eval_convex_hull),
-    SPATIAL_FUNCTION("ST_DIFFERENCE", 2, 2, resolve_overlay, eval_overlay),
-    SPATIAL_FUNCTION("ST_INTERSECTION", 2, 2, resolve_overlay, eval_overlay),
-    SPATIAL_PREDICATE("ST_ISSIMPLE", 1, function_resolve_bool, eval_is_simple),
-    SPATIAL_PREDICATE("ST_ISVALID", 1, function_resolve_bool, eval_is_valid),
-    SPATIAL_FUNCTION("ST_LINEINTERPOLATEPOINT", 2, 2, resolve_interpolate, eval_interpolate),
-    SPATIAL_FUNCTION("ST_LINEINTERPOLATEPOINTS", 2, 2, resolve_interpolate, eval_interpolate),
-    SPATIAL_FUNCTION("ST_POINTATDISTANCE", 2, 2, resolve_interpolate, eval_interpolate),
-    SPATIAL_FUNCTION("ST_SIMPLIFY", 2, 2, spatial_resolve, eval_simplify),
-    SPATIAL_FUNCTION("ST_SYMDIFFERENCE", 2, 2, resolve_overlay, eval_overlay),
-    SPATIAL_FUNCTION("ST_TRANSFORM", 2, 2, spatial_resolve, eval_transform),
-    SPATIAL_FUNCTION("ST_UNION", 2, 2, resolve_overlay, eval_overlay),
-    SPATIAL_FUNCTION("ST_VALIDATE", 1, 1, spatial_resolve, eval_validate),
+    SPATIAL_FUNCTION("ST_BUFFER", 2, 5, "gfsss", spatial_resolve, eval_buffer,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_BUFFER_STRATEGY", 1, 2, "sf", resolve_strategy, eval_strategy,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_CONVEXHULL", 1, 1, "g", spatial_resolve, eval_convex_hull,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_DIFFERENCE", 2, 2, "gg", spatial_resolve, eval_overlay,
+                     .variant = SPATIAL_DIFFERENCE, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_INTERSECTION", 2, 2, "gg", spatial_resolve, eval_overlay,
+                     .variant = SPATIAL_INTERSECTION, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_PREDICATE("ST_ISSIMPLE", 1, "g", function_resolve_bool, eval_is_simple,
+                      .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_PREDICATE("ST_ISVALID", 1, "g", function_resolve_bool, eval_is_valid,
+                      .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_LINEINTERPOLATEPOINT", 2, 2, "gf", spatial_resolve, eval_interpolate,
+                     .variant = AT_FRACTION, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_LINEINTERPOLATEPOINTS", 2, 2, "gf", spatial_resolve, eval_interpolate,
+                     .variant = AT_EACH_FRACTION, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_POINTATDISTANCE", 2, 2, "gf", spatial_resolve, eval_interpolate,
+                     .variant = AT_DISTANCE, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_SIMPLIFY", 2, 2, "gf", spatial_resolve, eval_simplify,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_SYMDIFFERENCE", 2, 2, "gg", spatial_resolve, eval_overlay,
+                     .variant = SPATIAL_SYMMETRIC_DIFFERENCE, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_TRANSFORM", 2, 2, "gi", spatial_resolve, eval_transform,
+                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_UNION", 2, 2, "gg", spatial_resolve, eval_overlay,
+                     .variant = SPATIAL_UNION, .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_VALIDATE", 1, 1, "g", spatial_resolve, eval_validate,
+                     .format_level = FORMAT_LEVEL_0_10),
 };
 const struct function_list function_spatial_operators = {functions, ARRAY_COUNT(functions)};

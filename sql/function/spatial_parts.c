@@ -23,15 +23,9 @@ static enum status eval_point(const struct expr *expr, struct eval_context *cont
         &call, &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point}, 0, out);
 }
 
-/* Resolves a constructor such as MultiPoint. The function's name gives the geometry type, which is
- * stored in the node's `operation`. */
+/* Resolves a constructor such as MultiPoint, whose variant is the geometry type. */
 static enum status resolve_from_parts(struct function_call *call) {
     struct expr *expr = call->expr;
-    uint8_t type = GEOMETRY_LINESTRING;
-    while (type < GEOMETRY_COLLECTION &&
-           strcmp(expr->function->name, geometry_type_name(type)) != 0)
-        type++;
-    expr->operation = type;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         /* A variable or a parameter has no spatial type, so any binary string passes here. */
         if (coerce_is_bytes(expr->args[i])) continue;
@@ -67,7 +61,7 @@ static enum status eval_from_parts(const struct expr *expr, struct eval_context 
     struct spatial_call call = spatial_call_of(expr, context);
     struct geometry *whole = &call.values[0].geometry;
     *out = value_null();
-    whole->type = (uint8_t)expr->operation;
+    whole->type = expr->function->variant;
     if (whole->type == GEOMETRY_LINESTRING)
         whole->points = arena_array(context->arena, struct coordinate, expr->arg_count);
     else
@@ -111,11 +105,6 @@ static enum status eval_srid(const struct expr *expr, struct eval_context *conte
 enum axis { AXIS_FIRST, AXIS_SECOND, AXIS_LATITUDE, AXIS_LONGITUDE };
 
 static enum status resolve_coordinate(struct function_call *call) {
-    static const char *const names[] = {[AXIS_FIRST] = "ST_X",
-                                        [AXIS_SECOND] = "ST_Y",
-                                        [AXIS_LATITUDE] = "ST_LATITUDE",
-                                        [AXIS_LONGITUDE] = "ST_LONGITUDE"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
     return call->expr->arg_count == 1 ? function_resolve_double(call) : spatial_resolve(call);
 }
 
@@ -127,7 +116,7 @@ static enum status eval_coordinate(const struct expr *expr, struct eval_context 
     if (status != STATUS_OK || call.in.is_null) return status;
     if (given->geometry.type != GEOMETRY_POINT)
         return spatial_wrong_type(&call, "POINT", given->geometry.type);
-    enum axis axis = (enum axis)expr->operation;
+    enum axis axis = (enum axis)expr->function->variant;
     bool is_geographic = srs_is_geographic(given->srs);
     if (!is_geographic && axis >= AXIS_LATITUDE)
         return diagnostics_error(context->diagnostics, ER_SRS_NOT_GEOGRAPHIC, spatial_name(&call),
@@ -167,13 +156,7 @@ enum property {
 };
 
 static enum status resolve_property(struct function_call *call) {
-    static const char *const names[] = {
-        [PROPERTY_TYPE] = "ST_GEOMETRYTYPE",       [PROPERTY_DIMENSION] = "ST_DIMENSION",
-        [PROPERTY_IS_EMPTY] = "ST_ISEMPTY",        [PROPERTY_IS_CLOSED] = "ST_ISCLOSED",
-        [PROPERTY_POINT_COUNT] = "ST_NUMPOINTS",   [PROPERTY_HOLE_COUNT] = "ST_NUMINTERIORRING",
-        [PROPERTY_PART_COUNT] = "ST_NUMGEOMETRIES"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
-    if (call->expr->operation != PROPERTY_TYPE) return function_resolve_int(call);
+    if (call->expr->function->variant != PROPERTY_TYPE) return function_resolve_int(call);
     function_type_ascii(call, strlen(geometry_type_name(GEOMETRY_MULTILINESTRING)));
     return STATUS_OK;
 }
@@ -189,7 +172,7 @@ static bool are_closed(const struct geometry_paths *paths) {
 static struct value property_of(const struct expr *expr, const struct spatial_value *given) {
     const uint8_t type = given->geometry.type;
     const int64_t count = given->geometry.count;
-    switch ((enum property)expr->operation) {
+    switch ((enum property)expr->function->variant) {
     case PROPERTY_TYPE: return function_text_result(expr, slice_of_text(geometry_type_name(type)));
     case PROPERTY_DIMENSION:
         return given->paths.count > 0 ? value_of_int(given->paths.dimension) : value_null();
@@ -211,7 +194,7 @@ static enum status eval_property(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     enum status status =
-        spatial_read_args(&call, expr->operation == PROPERTY_TYPE ? "a" : "k", out);
+        spatial_read_args(&call, expr->function->variant == PROPERTY_TYPE ? "a" : "k", out);
     if (status == STATUS_OK && !call.in.is_null) *out = property_of(expr, &call.values[0]);
     return status;
 }
@@ -219,15 +202,6 @@ static enum status eval_property(const struct expr *expr, struct eval_context *c
 /* ---- parts ---- */
 
 enum part { PART_START, PART_END, PART_POINT, PART_SHELL, PART_HOLE, PART_MEMBER };
-
-static enum status resolve_part(struct function_call *call) {
-    static const char *const names[] = {
-        [PART_START] = "ST_STARTPOINT",   [PART_END] = "ST_ENDPOINT",
-        [PART_POINT] = "ST_POINTN",       [PART_SHELL] = "ST_EXTERIORRING",
-        [PART_HOLE] = "ST_INTERIORRINGN", [PART_MEMBER] = "ST_GEOMETRYN"};
-    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
-    return spatial_resolve(call);
-}
 
 /* Returns the array index of the requested point, ring or member of `whole`, or -1 if there is
  * none. `number` counts from 1. */
@@ -250,8 +224,8 @@ static enum status eval_part(const struct expr *expr, struct eval_context *conte
     const struct geometry *whole = &call.values[0].geometry;
     enum status status = spatial_read_args(&call, "ki", out);
     if (status != STATUS_OK || call.in.is_null) return status;
-    int64_t index =
-        index_of((enum part)expr->operation, whole, expr->arg_count > 1 ? call.in.args[1].i : 1);
+    int64_t index = index_of((enum part)expr->function->variant, whole,
+                             expr->arg_count > 1 ? call.in.args[1].i : 1);
     if (index < 0) return STATUS_OK;
     const struct geometry part =
         whole->type == GEOMETRY_LINESTRING
@@ -261,34 +235,55 @@ static enum status eval_part(const struct expr *expr, struct eval_context *conte
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("GEOMCOLLECTION", 0, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("GEOMETRYCOLLECTION", 0, FUNCTION_ARGS_ANY, resolve_from_parts,
-                     eval_from_parts),
-    SPATIAL_FUNCTION("LINESTRING", 1, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("MULTILINESTRING", 1, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("MULTIPOINT", 1, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("MULTIPOLYGON", 1, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("POINT", 2, 2, resolve_point, eval_point),
-    SPATIAL_FUNCTION("POLYGON", 1, FUNCTION_ARGS_ANY, resolve_from_parts, eval_from_parts),
-    SPATIAL_FUNCTION("ST_DIMENSION", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_ENDPOINT", 1, 1, resolve_part, eval_part),
-    SPATIAL_FUNCTION("ST_EXTERIORRING", 1, 1, resolve_part, eval_part),
-    SPATIAL_FUNCTION("ST_GEOMETRYN", 2, 2, resolve_part, eval_part),
-    SPATIAL_FUNCTION("ST_GEOMETRYTYPE", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_INTERIORRINGN", 2, 2, resolve_part, eval_part),
-    SPATIAL_PREDICATE("ST_ISCLOSED", 1, resolve_property, eval_property),
-    SPATIAL_PREDICATE("ST_ISEMPTY", 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_LATITUDE", 1, 2, resolve_coordinate, eval_coordinate),
-    SPATIAL_FUNCTION("ST_LONGITUDE", 1, 2, resolve_coordinate, eval_coordinate),
-    SPATIAL_FUNCTION("ST_NUMGEOMETRIES", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_NUMINTERIORRING", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_NUMINTERIORRINGS", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_NUMPOINTS", 1, 1, resolve_property, eval_property),
-    SPATIAL_FUNCTION("ST_POINTN", 2, 2, resolve_part, eval_part),
-    SPATIAL_FUNCTION("ST_SRID", 1, 2, resolve_srid, eval_srid),
-    SPATIAL_FUNCTION("ST_STARTPOINT", 1, 1, resolve_part, eval_part),
-    SPATIAL_FUNCTION("ST_SWAPXY", 1, 1, spatial_resolve, eval_swap),
-    SPATIAL_FUNCTION("ST_X", 1, 2, resolve_coordinate, eval_coordinate),
-    SPATIAL_FUNCTION("ST_Y", 1, 2, resolve_coordinate, eval_coordinate),
+    SPATIAL_FUNCTION("GEOMCOLLECTION", 0, FUNCTION_ARGS_ANY, "|g", resolve_from_parts,
+                     eval_from_parts, .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("GEOMETRYCOLLECTION", 0, FUNCTION_ARGS_ANY, "|g", resolve_from_parts,
+                     eval_from_parts, .variant = GEOMETRY_COLLECTION),
+    SPATIAL_FUNCTION("LINESTRING", 1, FUNCTION_ARGS_ANY, "|g", resolve_from_parts, eval_from_parts,
+                     .variant = GEOMETRY_LINESTRING),
+    SPATIAL_FUNCTION("MULTILINESTRING", 1, FUNCTION_ARGS_ANY, "|g", resolve_from_parts,
+                     eval_from_parts, .variant = GEOMETRY_MULTILINESTRING),
+    SPATIAL_FUNCTION("MULTIPOINT", 1, FUNCTION_ARGS_ANY, "|g", resolve_from_parts, eval_from_parts,
+                     .variant = GEOMETRY_MULTIPOINT),
+    SPATIAL_FUNCTION("MULTIPOLYGON", 1, FUNCTION_ARGS_ANY, "|g", resolve_from_parts,
+                     eval_from_parts, .variant = GEOMETRY_MULTIPOLYGON),
+    SPATIAL_FUNCTION("POINT", 2, 2, "ff", resolve_point, eval_point),
+    SPATIAL_FUNCTION("POLYGON", 1, FUNCTION_ARGS_ANY, "|g", resolve_from_parts, eval_from_parts,
+                     .variant = GEOMETRY_POLYGON),
+    SPATIAL_FUNCTION("ST_DIMENSION", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_DIMENSION),
+    SPATIAL_FUNCTION("ST_ENDPOINT", 1, 1, "g", spatial_resolve, eval_part, .variant = PART_END),
+    SPATIAL_FUNCTION("ST_EXTERIORRING", 1, 1, "g", spatial_resolve, eval_part,
+                     .variant = PART_SHELL),
+    SPATIAL_FUNCTION("ST_GEOMETRYN", 2, 2, "gi", spatial_resolve, eval_part,
+                     .variant = PART_MEMBER),
+    SPATIAL_FUNCTION("ST_GEOMETRYTYPE", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_TYPE),
+    SPATIAL_FUNCTION("ST_INTERIORRINGN", 2, 2, "gi", spatial_resolve, eval_part,
+                     .variant = PART_HOLE),
+    SPATIAL_PREDICATE("ST_ISCLOSED", 1, "g", resolve_property, eval_property,
+                      .variant = PROPERTY_IS_CLOSED),
+    SPATIAL_PREDICATE("ST_ISEMPTY", 1, "g", resolve_property, eval_property,
+                      .variant = PROPERTY_IS_EMPTY),
+    SPATIAL_FUNCTION("ST_LATITUDE", 1, 2, "gf", resolve_coordinate, eval_coordinate,
+                     .variant = AXIS_LATITUDE),
+    SPATIAL_FUNCTION("ST_LONGITUDE", 1, 2, "gf", resolve_coordinate, eval_coordinate,
+                     .variant = AXIS_LONGITUDE),
+    SPATIAL_FUNCTION("ST_NUMGEOMETRIES", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_PART_COUNT),
+    SPATIAL_FUNCTION("ST_NUMINTERIORRING", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_HOLE_COUNT),
+    SPATIAL_FUNCTION("ST_NUMINTERIORRINGS", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_HOLE_COUNT),
+    SPATIAL_FUNCTION("ST_NUMPOINTS", 1, 1, "g", resolve_property, eval_property,
+                     .variant = PROPERTY_POINT_COUNT),
+    SPATIAL_FUNCTION("ST_POINTN", 2, 2, "gi", spatial_resolve, eval_part, .variant = PART_POINT),
+    SPATIAL_FUNCTION("ST_SRID", 1, 2, "gi", resolve_srid, eval_srid),
+    SPATIAL_FUNCTION("ST_STARTPOINT", 1, 1, "g", spatial_resolve, eval_part, .variant = PART_START),
+    SPATIAL_FUNCTION("ST_SWAPXY", 1, 1, "g", spatial_resolve, eval_swap),
+    SPATIAL_FUNCTION("ST_X", 1, 2, "gf", resolve_coordinate, eval_coordinate,
+                     .variant = AXIS_FIRST),
+    SPATIAL_FUNCTION("ST_Y", 1, 2, "gf", resolve_coordinate, eval_coordinate,
+                     .variant = AXIS_SECOND),
 };
 const struct function_list function_spatial_parts = {functions, ARRAY_COUNT(functions)};

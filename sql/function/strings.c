@@ -57,7 +57,7 @@ static enum status resolve_trim(struct function_call *call) {
 static enum status resolve_part(struct function_call *call) {
     struct expr *expr = call->expr;
     uint64_t length = lengths(call, 0, 1);
-    bool is_substring = expr->function->name[0] == 'S' || expr->function->name[0] == 'M';
+    bool is_substring = expr->function->kind == PROGRAM_SUBSTRING;
     int64_t constant;
     bool is_known = (!is_substring || expr->arg_count == 3) &&
                     function_constant_int(expr->args[expr->arg_count - 1], &constant);
@@ -125,13 +125,15 @@ static enum status resolve_quote(struct function_call *call) {
     return status;
 }
 
+enum { CHOOSES_ONE, CHOOSES_MANY };
+
 /* Resolves ELT and MAKE_SET. The result of ELT is as long as the longest string, and that of
  * MAKE_SET as long as all strings joined with commas. */
 static enum status resolve_chosen(struct function_call *call) {
     uint32_t count = call->expr->arg_count - 1;
     uint64_t length = 0;
     for (uint32_t i = 1; i <= count; i++) length = MAX(length, lengths(call, i, 1));
-    if (call->expr->function->name[0] == 'M') length = lengths(call, 1, count) + count - 1;
+    if (call->expr->function->variant == CHOOSES_MANY) length = lengths(call, 1, count) + count - 1;
     enum status status = coerce_texts(call, 1, count);
     function_type_derived(call, length);
     return status;
@@ -592,33 +594,41 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
 #define ANY FUNCTION_ARGS_ANY
 
 static const struct function functions[] = {
-    {"CONCAT", FUNCTION_SCALAR, 1, ANY, FUNCTION_TAKES_NULL, resolve_concat, eval_concat, 0},
-    {"CONCAT_WS", FUNCTION_SCALAR, 2, ANY, FUNCTION_TAKES_NULL, resolve_concat_ws, eval_concat_ws,
-     0},
-    {"ELT", FUNCTION_SCALAR, 2, ANY, FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE, resolve_chosen,
-     eval_elt, 0},
-    {"EXPORT_SET", FUNCTION_SCALAR, 3, 5, 0, resolve_export_set, eval_export_set, 0},
-    {"INSERT", FUNCTION_SCALAR, 4, 4, 0, resolve_insert, eval_insert, 0},
-    {"LCASE", FUNCTION_SCALAR, 1, 1, 0, resolve_like_first, eval_lower, PROGRAM_LOWER},
-    {"LEFT", FUNCTION_SCALAR, 2, 2, 0, resolve_part, eval_left, PROGRAM_LEFT},
-    {"LOWER", FUNCTION_SCALAR, 1, 1, 0, resolve_like_first, eval_lower, PROGRAM_LOWER},
-    {"LPAD", FUNCTION_SCALAR, 3, 3, FUNCTION_ALWAYS_NULLABLE, resolve_pad, eval_lpad, 0},
-    {"LTRIM", FUNCTION_SCALAR, 1, 2, 0, resolve_trim, eval_ltrim, 0},
-    {"MAKE_SET", FUNCTION_SCALAR, 2, ANY, FUNCTION_TAKES_NULL, resolve_chosen, eval_make_set, 0},
-    {"MID", FUNCTION_SCALAR, 2, 3, 0, resolve_part, eval_substr, PROGRAM_SUBSTRING},
-    {"QUOTE", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL, resolve_quote,
-     eval_quote, 0},
-    {"REPEAT", FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE, resolve_repeat, eval_repeat, 0},
-    {"REPLACE", FUNCTION_SCALAR, 3, 3, 0, resolve_replace, eval_replace, 0},
-    {"REVERSE", FUNCTION_SCALAR, 1, 1, 0, resolve_like_first, eval_reverse, 0},
-    {"RIGHT", FUNCTION_SCALAR, 2, 2, 0, resolve_part, eval_right, PROGRAM_RIGHT},
-    {"RPAD", FUNCTION_SCALAR, 3, 3, FUNCTION_ALWAYS_NULLABLE, resolve_pad, eval_rpad, 0},
-    {"RTRIM", FUNCTION_SCALAR, 1, 2, 0, resolve_trim, eval_rtrim, 0},
-    {"SPACE", FUNCTION_SCALAR, 1, 1, FUNCTION_ALWAYS_NULLABLE, resolve_space, eval_space, 0},
-    {"SUBSTR", FUNCTION_SCALAR, 2, 3, 0, resolve_part, eval_substr, PROGRAM_SUBSTRING},
-    {"SUBSTRING", FUNCTION_SCALAR, 2, 3, 0, resolve_part, eval_substr, PROGRAM_SUBSTRING},
-    {"TRIM", FUNCTION_SCALAR, 1, 2, 0, resolve_trim, eval_trim, 0},
-    {"UCASE", FUNCTION_SCALAR, 1, 1, 0, resolve_like_first, eval_upper, PROGRAM_UPPER},
-    {"UPPER", FUNCTION_SCALAR, 1, 1, 0, resolve_like_first, eval_upper, PROGRAM_UPPER},
+    PURE_FUNCTION("CONCAT", 1, ANY, "|s", FUNCTION_TAKES_NULL | FUNCTION_BUILDS_DATES,
+                  resolve_concat, eval_concat),
+    PURE_FUNCTION("CONCAT_WS", 2, ANY, "|s", FUNCTION_TAKES_NULL | FUNCTION_BUILDS_DATES,
+                  resolve_concat_ws, eval_concat_ws),
+    PURE_FUNCTION("ELT", 2, ANY, "i|s", FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE,
+                  resolve_chosen, eval_elt, .variant = CHOOSES_ONE),
+    PURE_FUNCTION("EXPORT_SET", 3, 5, "isssi", 0, resolve_export_set, eval_export_set),
+    PURE_FUNCTION("INSERT", 4, 4, "biib", 0, resolve_insert, eval_insert),
+    PURE_FUNCTION("LCASE", 1, 1, "s", 0, resolve_like_first, eval_lower, .kind = PROGRAM_LOWER),
+    PURE_FUNCTION("LEFT", 2, 2, "bi", FUNCTION_BUILDS_DATES, resolve_part, eval_left,
+                  .kind = PROGRAM_LEFT),
+    PURE_FUNCTION("LOWER", 1, 1, "s", 0, resolve_like_first, eval_lower, .kind = PROGRAM_LOWER,
+                  .leakproof = LEAKPROOF_ON_STRING),
+    PURE_FUNCTION("LPAD", 3, 3, "bib", FUNCTION_ALWAYS_NULLABLE | FUNCTION_BUILDS_DATES,
+                  resolve_pad, eval_lpad),
+    PURE_FUNCTION("LTRIM", 1, 2, "ss", 0, resolve_trim, eval_ltrim),
+    PURE_FUNCTION("MAKE_SET", 2, ANY, "i|s", FUNCTION_TAKES_NULL, resolve_chosen, eval_make_set,
+                  .variant = CHOOSES_MANY),
+    PURE_FUNCTION("MID", 2, 3, "bii", 0, resolve_part, eval_substr, .kind = PROGRAM_SUBSTRING),
+    PURE_FUNCTION("QUOTE", 1, 1, "s", FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL, resolve_quote,
+                  eval_quote),
+    PURE_FUNCTION("REPEAT", 2, 2, "si", FUNCTION_ALWAYS_NULLABLE, resolve_repeat, eval_repeat),
+    PURE_FUNCTION("REPLACE", 3, 3, "sss", FUNCTION_BUILDS_DATES, resolve_replace, eval_replace),
+    PURE_FUNCTION("REVERSE", 1, 1, "b", 0, resolve_like_first, eval_reverse),
+    PURE_FUNCTION("RIGHT", 2, 2, "bi", 0, resolve_part, eval_right, .kind = PROGRAM_RIGHT),
+    PURE_FUNCTION("RPAD", 3, 3, "bib", FUNCTION_ALWAYS_NULLABLE, resolve_pad, eval_rpad),
+    PURE_FUNCTION("RTRIM", 1, 2, "ss", 0, resolve_trim, eval_rtrim),
+    PURE_FUNCTION("SPACE", 1, 1, "i", FUNCTION_ALWAYS_NULLABLE, resolve_space, eval_space),
+    PURE_FUNCTION("SUBSTR", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_substr,
+                  .kind = PROGRAM_SUBSTRING),
+    PURE_FUNCTION("SUBSTRING", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_substr,
+                  .kind = PROGRAM_SUBSTRING),
+    PURE_FUNCTION("TRIM", 1, 2, "ss", FUNCTION_BUILDS_DATES, resolve_trim, eval_trim),
+    PURE_FUNCTION("UCASE", 1, 1, "s", 0, resolve_like_first, eval_upper, .kind = PROGRAM_UPPER),
+    PURE_FUNCTION("UPPER", 1, 1, "s", 0, resolve_like_first, eval_upper, .kind = PROGRAM_UPPER,
+                  .leakproof = LEAKPROOF_ON_STRING),
 };
 const struct function_list function_strings = {functions, ARRAY_COUNT(functions)};

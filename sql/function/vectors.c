@@ -138,15 +138,15 @@ static enum status resolve_distance(struct function_call *call) {
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"DISTANCE", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_distance, eval_distance,
-     PROGRAM_DISTANCE},
-    {"FROM_VECTOR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_from_vector, eval_from_vector, 0},
-    {"STRING_TO_VECTOR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_to_vector, eval_to_vector, 0},
-    {"TO_VECTOR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_to_vector, eval_to_vector, 0},
-    {"VECTOR_DIM", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_dimension, eval_dimension, 0},
-    {"VECTOR_DISTANCE", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_distance, eval_distance,
-     PROGRAM_DISTANCE},
-    {"VECTOR_TO_STRING", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_from_vector, eval_from_vector, 0},
+    PURE_FUNCTION("DISTANCE", 3, 3, "bbb", NULLABLE, resolve_distance, eval_distance,
+                  .kind = PROGRAM_DISTANCE),
+    PURE_FUNCTION("FROM_VECTOR", 1, 1, "b", NULLABLE, resolve_from_vector, eval_from_vector),
+    PURE_FUNCTION("STRING_TO_VECTOR", 1, 1, "s", NULLABLE, resolve_to_vector, eval_to_vector),
+    PURE_FUNCTION("TO_VECTOR", 1, 1, "s", NULLABLE, resolve_to_vector, eval_to_vector),
+    PURE_FUNCTION("VECTOR_DIM", 1, 1, "b", NULLABLE, resolve_dimension, eval_dimension),
+    PURE_FUNCTION("VECTOR_DISTANCE", 3, 3, "bbb", NULLABLE, resolve_distance, eval_distance,
+                  .kind = PROGRAM_DISTANCE),
+    PURE_FUNCTION("VECTOR_TO_STRING", 1, 1, "b", NULLABLE, resolve_from_vector, eval_from_vector),
 };
 const struct function_list function_vectors = {functions, ARRAY_COUNT(functions)};
 

@@ -410,7 +410,9 @@ static enum status resolve_xml(struct function_call *call) {
 }
 
 static const struct function functions[] = {
-    {"EXTRACTVALUE", FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml, 0},
-    {"UPDATEXML", FUNCTION_SCALAR, 3, 3, FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml, 0},
+    PURE_FUNCTION("EXTRACTVALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml,
+                  .format_level = FORMAT_LEVEL_0_10),
+    PURE_FUNCTION("UPDATEXML", 3, 3, "sss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml,
+                  .format_level = FORMAT_LEVEL_0_10),
 };
 const struct function_list function_xml = {functions, ARRAY_COUNT(functions)};

@@ -151,8 +151,11 @@ static enum status eval_convert(const struct expr *expr, struct eval_context *co
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"CONVERT_TZ", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_convert, eval_convert, 0},
-    {"FROM_UNIXTIME", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_from_unix, eval_from_unix, 0},
-    {"UNIX_TIMESTAMP", FUNCTION_SCALAR, 0, 1, 0, resolve_unix, eval_unix, 0},
+    PURE_FUNCTION("CONVERT_TZ", 3, 3, "mss", NULLABLE, resolve_convert, eval_convert),
+    SCALAR_FUNCTION("FROM_UNIXTIME", 1, 2, "ns",
+                    NULLABLE | FUNCTION_READS_SETTINGS | FUNCTION_FORMATS_DATE, resolve_from_unix,
+                    eval_from_unix),
+    SCALAR_FUNCTION("UNIX_TIMESTAMP", 0, 1, "h", FUNCTION_READS_SETTINGS, resolve_unix, eval_unix,
+                    .partitions = PARTITIONS_BY_TIMESTAMP, .id = BUILTIN_UNIX_TIMESTAMP),
 };
 const struct function_list function_zones = {functions, ARRAY_COUNT(functions)};

@@ -43,7 +43,8 @@ struct parser {
     /* All user variable nodes share this list. It is NULL until the first variable is parsed. */
     struct ast_assigned_variables *assigned_variables;
     bool is_done, is_failed;
-    uint8_t format_level; /* For these two, see struct parse_input. */
+    uint8_t format_level; /* For these three, see struct parse_input. */
+    uint8_t (*function_level)(struct slice name);
     bool was_accepted;
     /* A synthetic first token that makes the grammar parse an expression, a type or a SET item. 0
      * for a statement. */

@@ -440,24 +440,12 @@ struct ast_expr *build_temporal(struct parser *p, int kind, const struct token *
 
 /* ---- Calls ---- */
 
-static bool is_new_in_0_10(struct slice function) {
-    const char *names =
-        "EXTRACTVALUE MYSQL_QUERY_ATTRIBUTE_STRING ST_BUFFER ST_BUFFER_STRATEGY ST_COLLECT "
-        "ST_CONVEXHULL ST_DIFFERENCE ST_FRECHETDISTANCE ST_GEOHASH ST_HAUSDORFFDISTANCE "
-        "ST_INTERSECTION ST_ISSIMPLE ST_ISVALID ST_LATFROMGEOHASH ST_LINEINTERPOLATEPOINT "
-        "ST_LINEINTERPOLATEPOINTS ST_LONGFROMGEOHASH ST_POINTATDISTANCE ST_POINTFROMGEOHASH "
-        "ST_SIMPLIFY ST_SYMDIFFERENCE ST_TRANSFORM ST_UNION ST_VALIDATE UPDATEXML ";
-    for (const char *end; (end = strchr(names, ' ')) != NULL; names = end + 1)
-        if (slice_equal_nocase(function, slice_of(names, (size_t)(end - names)))) return true;
-    return false;
-}
-
 struct ast_expr *build_call(struct parser *p, const struct token *schema, const struct token *name,
                             const struct ast_exprs *args) {
     struct ast_expr *expr = build_list_node(p, AST_EXPR_CALL, schema == NULL ? name : schema, args);
     if (schema != NULL) expr->call.schema = build_identifier(p, schema);
     expr->call.name = token_text(p->arena, name, &p->lexer);
-    if (is_before_0_10(p) && schema == NULL && is_new_in_0_10(expr->call.name))
+    if (is_before_0_10(p) && schema == NULL && p->function_level(expr->call.name) > p->format_level)
         build_mysql_error(p, ER_NOT_SUPPORTED_YET, "this function before the upgrade is finished");
     if (schema == NULL && (name->flags & TOKEN_FLAG_FUNCTION_NAME)) {
         build_error(

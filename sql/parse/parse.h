@@ -51,6 +51,8 @@ struct parse_input {
     /* The cluster's format level for a client's text, and otherwise 0. The name of a collation that
      * older daemons lack is refused here, because stored programs keep such names unresolved. */
     uint8_t format_level;
+    /* Returns the format level that a built-in function needs. Required with `format_level`. */
+    uint8_t (*function_level)(struct slice name);
     bool was_accepted; /* The text is from a dump or a binlog, and may name a refused collation. */
     /* The waiter of the caller's fiber, which then yields during a long parse. With NULL, the
      * parser never yields. */

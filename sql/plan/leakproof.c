@@ -3,7 +3,7 @@
  * An expression is leakproof if its result is its only effect: it raises no error or warning, calls
  * no stored function and assigns no variable (PostgreSQL manual, "Rules and Privileges"). Only the
  * forms that are listed here count, so a new function or cast is safe by default. They are the
- * forms that give index keys and join keys, and a few functions that filters often use.
+ * forms that give index keys and join keys, and the functions whose entries set `leakproof`.
  *
  * A constant such as the date in `day > '2020-01-01'` reads no row. But if it warns, the warning
  * shows that some row has reached it. So it is leakproof only for values that raise nothing.
@@ -67,18 +67,11 @@ static bool cast_is_silent(const struct expr *cast) {
     return to == FAMILY_NUMBER ? from == to || has_members : to == FAMILY_DATE && from == to;
 }
 
-/* These functions accept every value of one family, even a zero date (DATE-ARGS-2). */
+/* A leakproof function accepts every value of one family, even a zero date (DATE-ARGS-2). */
 static bool call_is_silent(const struct expr *call) {
-    static const struct {
-        const char *name;
-        enum family family;
-    } silent[] = {{"DATE", FAMILY_DATE},    {"DAY", FAMILY_DATE},  {"MONTH", FAMILY_DATE},
-                  {"QUARTER", FAMILY_DATE}, {"YEAR", FAMILY_DATE}, {"LOWER", FAMILY_STRING},
-                  {"UPPER", FAMILY_STRING}};
-    for (size_t i = 0; i < ARRAY_COUNT(silent); i++)
-        if (expr_is_call_of(call, silent[i].name))
-            return family_of(call->args[0]) == silent[i].family;
-    return false;
+    if (call->kind != EXPR_CALL || call->function->leakproof == LEAKPROOF_NEVER) return false;
+    const bool takes_date = call->function->leakproof == LEAKPROOF_ON_DATE;
+    return family_of(call->args[0]) == (takes_date ? FAMILY_DATE : FAMILY_STRING);
 }
 
 static bool subquery_is_leakproof(struct planner *planner, const struct bound_subquery *subquery) {

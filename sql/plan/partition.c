@@ -12,6 +12,7 @@
  * partitions.
  */
 #include "row/table/partition.h"
+#include "sql/function/function.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/shard_key.h"
 
@@ -20,18 +21,18 @@ static struct access_path *path_of(const struct access_input *input) {
     return path->kind == ACCESS_FULL ? NULL : path;
 }
 
-static bool is_call_of(const struct ast_expr *expr, const char *name) {
+static bool is_call_of(const struct ast_expr *expr, enum builtin id) {
     return expr->kind == AST_EXPR_CALL && expr->arg_count == 1 &&
-           slice_is_word(expr->call.name, name);
+           function_id_of(expr->call.name) == id;
 }
 
 /* Returns which monotonic function the call is for a column of this kind, or MONOTONE_NOT. */
 static enum plan_monotone monotone_of(const struct ast_expr *call, uint8_t kind) {
-    if (kind == COLUMN_TIMESTAMP && is_call_of(call, "UNIX_TIMESTAMP")) return MONOTONE_EPOCH;
+    if (kind == COLUMN_TIMESTAMP && is_call_of(call, BUILTIN_UNIX_TIMESTAMP)) return MONOTONE_EPOCH;
     if (kind != COLUMN_DATE && kind != COLUMN_DATETIME) return MONOTONE_NOT;
-    if (is_call_of(call, "YEAR")) return MONOTONE_YEAR;
-    if (is_call_of(call, "TO_DAYS")) return MONOTONE_DAYS;
-    return is_call_of(call, "TO_SECONDS") ? MONOTONE_SECONDS : MONOTONE_NOT;
+    if (is_call_of(call, BUILTIN_YEAR)) return MONOTONE_YEAR;
+    if (is_call_of(call, BUILTIN_TO_DAYS)) return MONOTONE_DAYS;
+    return is_call_of(call, BUILTIN_TO_SECONDS) ? MONOTONE_SECONDS : MONOTONE_NOT;
 }
 
 /* Returns which monotonic function the partitioning expression is, and sets *column_out to its
@@ -47,7 +48,7 @@ static enum plan_monotone rising_function(const struct table_definition *definit
     const struct ast_expr *call = result.expr;
     /* A TIMESTAMP with fractional seconds is partitioned by FLOOR(UNIX_TIMESTAMP(c)), which is
      * monotonic too. */
-    if (is_call_of(call, "FLOOR")) call = call->args[0];
+    if (is_call_of(call, BUILTIN_FLOOR)) call = call->args[0];
     if (call->arg_count != 1 || call->args[0]->kind != AST_EXPR_COLUMN) return MONOTONE_NOT;
     int32_t column = table_find_column(definition, call->args[0]->column.column);
     if (column < 0) return MONOTONE_NOT;

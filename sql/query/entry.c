@@ -33,6 +33,7 @@
 #include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
 #include "sql/expr/coerce.h"
+#include "sql/function/function.h"
 #include "sql/parse/normalise.h"
 #include "sql/plan/verify.h"
 #include "sql/query/read_group.h"
@@ -177,6 +178,7 @@ static enum status entry_parse(struct session *session, const struct query *quer
         .text = arena_copy(&entry->arena, query->text),
         .mode = query->parse_mode | lift,
         .format_level = session->run != NULL ? 0 : cluster_format_level(session_cluster(session)),
+        .function_level = function_format_level,
         .was_accepted = query->purpose == QUERY_TO_DEFINE_VIEW, /* as a part of CREATE VIEW */
         .waiter = session->waiter};
     struct parse_result result;
@@ -593,9 +595,7 @@ enum status query_accesses(struct session *session, const struct query *query,
 static void limit_concat(const struct expr *expr, uint64_t length, struct column_type *type) {
     const uint32_t varchar_chars_max = 512;
     const struct expr *call = expr != NULL && expr->kind == EXPR_SLOT ? expr->origin : NULL;
-    if (call == NULL || call->kind != EXPR_CALL ||
-        strcmp(call->function->name, "GROUP_CONCAT") != 0)
-        return;
+    if (call == NULL || !expr_is_call_of(call, BUILTIN_GROUP_CONCAT)) return;
     const bool is_binary = type->collation == COLLATION_BINARY;
     *type = coerce_text_type(MIN(length, (uint64_t)UINT32_MAX), type->collation);
     if (length <= varchar_chars_max || column_kind_is_blob(type->kind)) return;

@@ -63,13 +63,13 @@ static enum status find_zone(void *session, struct slice name, struct arena *are
 }
 
 static enum status call_waiting(void *session, const struct waiting_call *call, struct value *out) {
-    if (strcmp(call->function->name, "WAIT_FOR_EXECUTED_GTID_SET") == 0)
+    if (call->function->id == BUILTIN_WAIT_FOR_EXECUTED_GTID_SET)
         return binlog_wait_for_gtids(session, call, out);
-    if (strstr(call->function->name, "_POS_WAIT") != NULL)
+    if (call->function->id == BUILTIN_SOURCE_POS_WAIT)
         return ((struct session *)session)->server->wait_for_position(session, call, out);
-    if (strstr(call->function->name, "PS_THREAD_ID") != NULL)
+    if (call->function->id == BUILTIN_PS_THREAD_ID)
         return threads_find(session, call->args[0].u, out);
-    const bool takes_lock = strcmp(call->function->name, "GET_LOCK") == 0;
+    const bool takes_lock = call->function->id == BUILTIN_GET_LOCK;
     const enum status status =
         takes_lock ? tool_lock_authorize(session, &call->args[0]) : STATUS_OK;
     return status == STATUS_OK ? named_lock_call(session, call, out) : status;

@@ -170,21 +170,17 @@ static enum status call_release_all(struct session *session, struct value *out) 
 
 enum status named_lock_call(void *context, const struct waiting_call *call, struct value *out) {
     struct session *session = context;
-    struct slice function = slice_of_text(call->function->name), name;
+    const uint8_t id = call->function->id;
+    struct slice name;
     session_note_side_effect(session);
-    if (slice_equal(function, SLICE_LITERAL("SLEEP"))) return call_sleep(session, call, out);
-    if (slice_equal(function, SLICE_LITERAL("RELEASE_ALL_LOCKS")))
-        return call_release_all(session, out);
+    if (id == BUILTIN_SLEEP) return call_sleep(session, call, out);
+    if (id == BUILTIN_RELEASE_ALL_LOCKS) return call_release_all(session, out);
     enum status status = named_lock_name(session, &call->args[0], &name);
     if (status != STATUS_OK) return status;
-    if (slice_equal(function, SLICE_LITERAL("GET_LOCK")))
-        return call_get_lock(session, call, name, out);
-    if (slice_equal(function, SLICE_LITERAL("RELEASE_LOCK")))
-        return call_release(session, name, out);
-    if (slice_equal(function, SLICE_LITERAL("IS_FREE_LOCK")))
-        return call_question(session, name, IS_FREE, out);
-    if (slice_equal(function, SLICE_LITERAL("IS_USED_LOCK")))
-        return call_question(session, name, IS_USED, out);
+    if (id == BUILTIN_GET_LOCK) return call_get_lock(session, call, name, out);
+    if (id == BUILTIN_RELEASE_LOCK) return call_release(session, name, out);
+    if (id == BUILTIN_IS_FREE_LOCK) return call_question(session, name, IS_FREE, out);
+    if (id == BUILTIN_IS_USED_LOCK) return call_question(session, name, IS_USED, out);
     return diagnostics_unsupported(session->frame->diagnostics, call->function->name);
 }
 

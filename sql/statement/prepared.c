@@ -22,6 +22,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/replica.h"
+#include "sql/function/function.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/cursor.h"
 #include "sql/query/read_group.h"
@@ -120,6 +121,7 @@ static enum status prepared_parse(struct session *session, struct prepared_state
     struct parse_input input = {.text = prepared->text,
                                 .mode = session->settings->parse_mode,
                                 .format_level = cluster_format_level(session_cluster(session)),
+                                .function_level = function_format_level,
                                 .was_accepted = ddl_is_repeated(session),
                                 .waiter = session->waiter};
     struct parse_result result;

@@ -20,6 +20,7 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
 #include "sql/ddl/replica.h"
+#include "sql/function/function.h"
 #include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_group.h"
@@ -258,6 +259,7 @@ static enum status run_parsed(struct session *session, struct slice text, size_t
     struct parse_input input = {.text = text,
                                 .offset = *offset,
                                 .format_level = cluster_format_level(session_cluster(session)),
+                                .function_level = function_format_level,
                                 .was_accepted = ddl_is_repeated(session),
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};

@@ -243,12 +243,6 @@ enum status spatial_refuse_args(const struct function_call *call) {
     return STATUS_OK;
 }
 
-uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        if (strstr(call->expr->function->name, names[i]) != NULL) return (uint16_t)i;
-    UNREACHABLE();
-}
-
 enum status spatial_resolve(struct function_call *call) {
     spatial_set_type(call, GEOMETRY_ANY);
     return STATUS_OK;

@@ -97,20 +97,14 @@ void spatial_set_type(struct function_call *call, enum geometry_type type);
 /* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument,
  * or a VECTOR. */
 MUST_USE enum status spatial_refuse_args(const struct function_call *call);
-/* Tells apart functions that share their code: returns the index of the first of `names` that
- * occurs in the name of the called function. The function's resolve callback stores that index in
- * the node's `operation`. */
-uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count);
 /* The resolve callback of a function that returns a GEOMETRY. */
 MUST_USE enum status spatial_resolve(struct function_call *call);
 
 /* The entry of a spatial function in a function list. As in MySQL, all of them are nullable. */
-#define SPATIAL_FUNCTION(name, args_min, args_max, resolve, eval)                                  \
-    { name, FUNCTION_SCALAR, args_min, args_max, FUNCTION_ALWAYS_NULLABLE, resolve, eval, 0 }
-#define SPATIAL_PREDICATE(name, args, resolve, eval)                                               \
-    {                                                                                              \
-        name, FUNCTION_SCALAR, args, args, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,         \
-            resolve, eval, 0                                                                       \
-    }
+#define SPATIAL_FUNCTION(name, min, max, signature, ...)                                           \
+    PURE_FUNCTION(name, min, max, signature, FUNCTION_ALWAYS_NULLABLE, __VA_ARGS__)
+#define SPATIAL_PREDICATE(name, args, signature, ...)                                              \
+    PURE_FUNCTION(name, args, args, signature, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,     \
+                  __VA_ARGS__)
 
 #endif

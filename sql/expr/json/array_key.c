@@ -162,29 +162,25 @@ static enum status eval_cast(const struct expr *expr, struct eval_context *conte
     return status;
 }
 
-const struct function json_array_cast = {.name = "CAST_AS_ARRAY",
-                                         .args_min = 1,
-                                         .args_max = 1,
-                                         .flags = FUNCTION_INTERNAL,
-                                         .eval = eval_cast};
+const struct function json_array_cast =
+    PURE_FUNCTION("CAST_AS_ARRAY", 1, 1, "s", FUNCTION_INTERNAL, NULL, eval_cast);
 
 /* ---- searches ---- */
 
-static bool is_call_of_two(const struct expr *expr, const char *name) {
-    return expr->kind == EXPR_CALL && expr->arg_count == 2 &&
-           strcmp(expr->function->name, name) == 0;
+static bool is_call_of_two(const struct expr *expr, enum builtin id) {
+    return expr_is_call_of(expr, id) && expr->arg_count == 2;
 }
 
 enum array_search json_array_search(const struct expr *condition, uint32_t document) {
-    if (document == 1 && is_call_of_two(condition, "MEMBER OF")) return ARRAY_MEMBER_OF;
-    if (document == 0 && is_call_of_two(condition, "JSON_CONTAINS")) return ARRAY_CONTAINS;
-    return is_call_of_two(condition, "JSON_OVERLAPS") ? ARRAY_OVERLAPS : ARRAY_SEARCH_NONE;
+    if (document == 1 && is_call_of_two(condition, BUILTIN_MEMBER_OF)) return ARRAY_MEMBER_OF;
+    if (document == 0 && is_call_of_two(condition, BUILTIN_JSON_CONTAINS)) return ARRAY_CONTAINS;
+    return is_call_of_two(condition, BUILTIN_JSON_OVERLAPS) ? ARRAY_OVERLAPS : ARRAY_SEARCH_NONE;
 }
 
 /* Returns the path of `document -> 'path'` if it is an ASCII constant, and otherwise an empty
  * slice. */
 static struct slice plain_path(const struct expr *expr) {
-    if (!is_call_of_two(expr, "JSON_EXTRACT")) return SLICE_EMPTY;
+    if (!is_call_of_two(expr, BUILTIN_JSON_EXTRACT)) return SLICE_EMPTY;
     const struct expr *path = expr->args[1];
     if (path->kind != EXPR_CONSTANT || path->value.kind != VALUE_STRING) return SLICE_EMPTY;
     struct slice text = value_slice(&path->value);

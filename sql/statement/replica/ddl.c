@@ -19,6 +19,7 @@
 #include "cluster/dictionary/ddl.h"
 #include "sql/common/stack.h"
 #include "sql/expr/locale.h"
+#include "sql/function/function.h"
 #include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
 #include "sql/statement/replica/change.h"
@@ -117,6 +118,7 @@ static enum status parse(struct session *session, struct slice text,
                                       .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                       .format_level =
                                           cluster_format_level(session_cluster(session)),
+                                      .function_level = function_format_level,
                                       .was_accepted = true,
                                       .waiter = session->waiter};
     struct parse_result result;

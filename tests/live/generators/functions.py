@@ -13,7 +13,7 @@ from generators.case_runner import PATIENCE_SECONDS, Fault, Step
 from live import ROOT
 from generators.places import parameters_of
 
-NAME = re.compile(r'(?:\.name = |[{(])"([A-Z][A-Z0-9_]*)"')
+NAME = re.compile(r'(?:\.name = |FUNCTION_AGGREGATE, |[{(])"([A-Z][A-Z0-9_]*)"')
 NAMES_MIN = 230  # Finding fewer names means that NAME no longer matches the sources.
 ARGS_MAX = 6
 WRONG_COUNT, NO_FUNCTION, SYNTAX = 1582, 1305, 1064
@@ -235,7 +235,7 @@ VALUES = (
 def names():
     """Returns the function names that the sources in sql/ appear to define. A name that is no
     function gets ER_SP_DOES_NOT_EXIST (1305)."""
-    found = set()
+    found = {"MOD"}  # The grammar turns this call into an operator, so it has no entry.
     for path in glob.glob(os.path.join(ROOT, "sql", "*", "*.c")):
         with open(path, encoding="utf-8") as file:
             found.update(NAME.findall(file.read()))
