@@ -319,7 +319,8 @@ static enum status eval_time_diff(const struct expr *expr, struct eval_context *
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    PURE_FUNCTION("ADDDATE", 2, 3, "dis", NULLABLE, resolve_shift, eval_date_add),
+    PURE_FUNCTION("ADDDATE", 2, 3, "dis", NULLABLE | FUNCTION_BUILDS_DATES, resolve_shift,
+                  eval_date_add),
     PURE_FUNCTION("ADDTIME", 2, 2, "tt", NULLABLE | FUNCTION_BUILDS_DATES, resolve_add_time,
                   eval_add_time),
     PURE_FUNCTION("DATEDIFF", 2, 2, "mm", NULLABLE, resolve_date_diff, eval_date_diff,
@@ -328,7 +329,8 @@ static const struct function functions[] = {
                   eval_date_add),
     PURE_FUNCTION("DATE_SUB", 3, 3, "sss", NULLABLE | FUNCTION_BUILDS_DATES, resolve_shift,
                   eval_date_sub),
-    PURE_FUNCTION("SUBDATE", 2, 3, "dis", NULLABLE, resolve_shift, eval_date_sub),
+    PURE_FUNCTION("SUBDATE", 2, 3, "dis", NULLABLE | FUNCTION_BUILDS_DATES, resolve_shift,
+                  eval_date_sub),
     PURE_FUNCTION("SUBTIME", 2, 2, "tt", NULLABLE | FUNCTION_BUILDS_DATES, resolve_add_time,
                   eval_sub_time),
     PURE_FUNCTION("TIMEDIFF", 2, 2, "cc", NULLABLE, resolve_time_diff, eval_time_diff),

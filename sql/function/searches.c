@@ -242,6 +242,7 @@ static const struct function functions[] = {
     PURE_FUNCTION("LOCATE", 2, 3, "ssi", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
     PURE_FUNCTION("POSITION", 2, 2, "ss", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
     PURE_FUNCTION("STRCMP", 2, 2, "cc", 0, resolve_strcmp, eval_strcmp),
-    PURE_FUNCTION("SUBSTRING_INDEX", 3, 3, "ssi", 0, resolve_substring_index, eval_substring_index),
+    PURE_FUNCTION("SUBSTRING_INDEX", 3, 3, "ssi", FUNCTION_BUILDS_DATES, resolve_substring_index,
+                  eval_substring_index),
 };
 const struct function_list function_searches = {functions, ARRAY_COUNT(functions)};

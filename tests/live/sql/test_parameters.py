@@ -39,6 +39,7 @@ def test_a_pipelined_read_converts_its_values(server):
 @pytest.mark.parametrize("call, types", [
     ("LPAD(?, ?, ?)", "string integer string"), ("JSON_SET(?, ?, ?, ?, ?)", "json string json string json"),
     ("MAKETIME(?, ?, ?)", "integer integer decimal"), ("ST_GeomFromText(?, ?)", "string integer"), ("ST_Within(?, ?)", "geometry geometry"),
-    ("POINT(?, ?)", "double double"), ("REGEXP_REPLACE(?, ?, ?, ?)", "string string string integer"), ("YEARWEEK(?, ?)", "datetime integer")])
+    ("POINT(?, ?)", "double double"), ("REGEXP_REPLACE(?, ?, ?, ?)", "string string string integer"), ("YEARWEEK(?, ?)", "datetime integer"),
+    ("ST_FrechetDistance(?, ?, ?)", "geometry geometry geometry"), ("ST_HausdorffDistance(?, ?, ?)", "geometry geometry geometry")])
 def test_a_function_gives_its_arguments_the_types_of_mysql(server, call, types):
     assert server.plain.types(f"SELECT {call}") == types

@@ -57,6 +57,20 @@ Test(function, properties_do_not_contradict_each_other) {
     }
 }
 
+Test(function, aliases_have_the_same_properties) {
+    const struct function *a, *b;
+    for (size_t i = 0; (a = function_at(i)) != NULL; i++) {
+        for (size_t k = i + 1; (b = function_at(k)) != NULL; k++) {
+            if (a->resolve != b->resolve || a->eval != b->eval || a->kind != b->kind ||
+                a->variant != b->variant || a->id != b->id)
+                continue;
+            cr_expect(a->flags == b->flags && a->leakproof == b->leakproof &&
+                          a->partitions == b->partitions,
+                      "%s and %s differ", a->name, b->name);
+        }
+    }
+}
+
 /* The count must never rise, because a daemon of release 0.9 cannot run a view that calls a later
  * function. The binder checks the level for the vector functions. */
 Test(function, a_new_function_has_a_format_level) {
