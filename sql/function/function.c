@@ -48,6 +48,7 @@ static const struct function_list *const lists[] = {
 
 static int name_compare(struct slice name, const char *upper) {
     for (size_t i = 0; i < name.size; i++) {
+        if (upper[i] == '\0') return 1; /* A quoted name may have a NUL here too. */
         int letter = name.data[i];
         if (letter >= 'a' && letter <= 'z') letter -= 'a' - 'A';
         if (letter != (unsigned char)upper[i]) return letter - (unsigned char)upper[i];

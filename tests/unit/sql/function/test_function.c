@@ -88,4 +88,7 @@ Test(function, names_are_found_without_regard_to_case) {
     cr_expect_null(function_find(SLICE_LITERAL("coalesc")));
     cr_expect_null(function_find(SLICE_LITERAL("coalescee")));
     cr_expect_null(function_find(SLICE_LITERAL("")));
+    const struct function *function;
+    for (size_t i = 0; (function = function_at(i)) != NULL; i++)
+        cr_expect_null(function_find(slice_of(function->name, strlen(function->name) + 1)));
 }
