@@ -7,8 +7,9 @@ programs = {
     'tessera-bench': [files('../bench/workloads/command.c'), [workloads_dep]],
     'tessera-metad': [files('../server/metad.c'), [server_dep, meta_dep]],
     'tessera-spatial': [
-        files('../server/spatial/main.c', '../server/spatial/geodetic.c', '../server/spatial/planar.c'),
-        [server_dep, dependency('geos', version: '>= 3.11'), dependency('proj')]],
+        files('../server/spatial/main.c', '../server/spatial/geodetic.c', '../server/spatial/planar.c',
+              '../server/spatial/sandbox.c'),
+        [server_dep, dependency('geos', version: '>= 3.11'), dependency('proj'), dependency('libseccomp')]],
     'tessera-sqld': [files('../server/sqld.c'), [server_dep, server_below]],
     'tessera-stored': [files('../server/stored.c'), [server_dep, storage_dep]],
     'tessera-streamd': [files('../server/streamd.c'), [server_dep, binlog_dep]],

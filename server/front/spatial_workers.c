@@ -83,16 +83,32 @@ static void on_ready(struct loop_watch *watch, enum loop_interest what) {
         worker_reap(worker, WNOHANG);
 }
 
+/* A worker inherits only these variables, because others may hold passwords and keys. */
+static const char *const inherited[] = {
+    "LD_LIBRARY_PATH=", "ASAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS="};
+
+static void environment_select(char **selected) {
+    for (size_t i = 0; i < ARRAY_COUNT(inherited); i++) {
+        char **variable = environ;
+        while (*variable != NULL && strncmp(*variable, inherited[i], strlen(inherited[i])) != 0)
+            variable++;
+        if (*variable != NULL) *selected++ = *variable;
+    }
+    *selected = NULL;
+}
+
 static int spawn(int fd, pid_t *pid_out) {
     char path[PATH_MAX], protocol[] = SPATIAL_PROTOCOL;
     program_path("tessera-spatial", path);
     char *const arguments[] = {path, protocol, NULL};
+    char *environment[ARRAY_COUNT(inherited) + 1];
+    environment_select(environment);
     posix_spawn_file_actions_t actions;
     int error = posix_spawn_file_actions_init(&actions);
     if (error != 0) return error;
     error = posix_spawn_file_actions_adddup2(&actions, fd, STDIN_FILENO);
     if (error == 0) error = posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    if (error == 0) error = posix_spawn(pid_out, path, &actions, NULL, arguments, environ);
+    if (error == 0) error = posix_spawn(pid_out, path, &actions, NULL, arguments, environment);
     posix_spawn_file_actions_destroy(&actions);
     return error;
 }
@@ -146,6 +162,10 @@ static enum status exchange(struct spatial_worker *worker, struct arena *arena,
     if (status == STATUS_OK) status = transfer(worker, LOOP_READ, slice_of(reply, sizeof *reply));
     if (status != STATUS_OK) return status;
     if (reply->status == STATUS_FULL || !arena_has_room(arena, reply->size)) return STATUS_FULL;
+    /* An exploited worker could send any number. */
+    if (reply->status != STATUS_OK && reply->status != STATUS_INVALID &&
+        reply->status != STATUS_UNSUPPORTED)
+        return STATUS_UNAVAILABLE;
     job->result = slice_of(arena_alloc(arena, reply->size), reply->size);
     return transfer(worker, LOOP_READ, job->result);
 }

@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "server/process/setting.h"
 #include "server/spatial/operations.h"
+#include "server/spatial/sandbox.h"
 
 #define NICENESS       5
 #define OWN_HEAP_BYTES (8 * MIB) /* for the libraries' data, and for small jobs */
@@ -23,7 +24,7 @@
 static struct rlimit inherited_heap;
 
 /* Makes the daemons go first when processors or memory are short. A core file would hold data. */
-static bool confine(void) {
+static bool prepare_process(void) {
     (void)!nice(NICENESS);
     FILE *score = fopen("/proc/self/oom_score_adj", "w");
     if (score != NULL) {
@@ -31,7 +32,8 @@ static bool confine(void) {
         fclose(score);
     }
     return getrlimit(RLIMIT_DATA, &inherited_heap) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0 &&
-           prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
+           prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && fcntl(STDIN_FILENO, F_SETFL, 0) == 0 &&
+           dup2(STDIN_FILENO, STDOUT_FILENO) >= 0;
 }
 
 static bool read_inputs(struct spatial_job *job) {
@@ -68,7 +70,12 @@ static bool answer(struct spatial_job *job) {
 }
 
 static int serve(void) {
-    if (fcntl(STDIN_FILENO, F_SETFL, 0) != 0 || dup2(STDIN_FILENO, STDOUT_FILENO) < 0) return 1;
+    if (!prepare_process() || !sandbox_enter()) {
+        fputs("tessera-spatial: cannot confine itself. It runs only where the kernel and the "
+              "container allow seccomp filters.\n",
+              stderr);
+        return 1;
+    }
     for (bool goes_on = true; goes_on;) {
         struct spatial_job job = {0};
         goes_on = fread(&job.request, sizeof job.request, 1, stdin) == 1 && read_inputs(&job) &&
@@ -81,7 +88,8 @@ static int serve(void) {
 }
 
 int main(int argc, char **argv) {
-    if (argc == 2 && strcmp(argv[1], SPATIAL_PROTOCOL) == 0) return confine() ? serve() : 1;
+    /* The exit handlers of LeakSanitizer and of a profiling build would fail in the sandbox. */
+    if (argc == 2 && strcmp(argv[1], SPATIAL_PROTOCOL) == 0) _exit(serve());
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
         setting_print_version("tessera-spatial");
         return 0;

@@ -4,6 +4,7 @@
 # After the unit tests, the live tests start clusters on the data directories and backups that x86-64 has written.
 # qemu keeps the page size and the strong memory order of its host. Only a real processor can therefore show a
 # missing barrier, or a fault with pages of 64 KiB. tests/unit/io/meson.build names the tests that qemu cannot run.
+# qemu-user has no seccomp filters either, so tessera-spatial refuses to run, and no test here may need it.
 set -euo pipefail
 self=$(readlink -f "$0")
 cd "$(dirname "$self")/../../.."
