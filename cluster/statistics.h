@@ -56,6 +56,9 @@ cluster_statistics_first(struct cluster *cluster, struct waiter *waiter, const s
 /* Fetches the table's statistics from its shards now, and waits up to 2 s for the replies. */
 MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
                                                 const struct table *table);
+/* Does the same for a caller that needs only counts, and thus does not wait for samples. */
+MUST_USE enum status cluster_statistics_recount(struct cluster *cluster, struct waiter *waiter,
+                                                const struct table *table);
 /* Returns the exact number of the table's committed rows, from counters in the shards. The caller
  * must keep writers away with a table lock. Returns OK, CANCELLED, or BUSY if a shard did not
  * answer or has not yet finished an earlier writer. */

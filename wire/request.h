@@ -484,7 +484,8 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
  *                  are the bounds of an equi-depth histogram. Long keys are truncated.
  *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
  *     cold_rows    About how many of the rows are not in memory.
- *     is_sampling  The shard is reading a sample of those, so a later reply will be better.
+ *     is_sampling  The shard is reading a sample of those, or is committing spilled writes (L11),
+ *                  so a later reply will have better samples.
  * `backfilled_rows` is the progress of the table's latest index builds, summed over the indexes.
  *
  * With wants_exact_rows, the reply has only `rows`, which is the number of committed rows. The

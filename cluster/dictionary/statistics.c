@@ -511,14 +511,16 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
     return known;
 }
 
-enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
-                                       const struct table *table) {
+enum awaited { AWAIT_COUNTS, AWAIT_SAMPLES };
+
+static enum status refresh_and_wait(struct cluster *cluster, struct waiter *waiter,
+                                    const struct table *table, enum awaited awaited) {
     if (table_is_temporary(table)) return STATUS_OK;
     struct statistics_entry *entry = entry_of(cluster, table);
     const uint64_t until_us = cluster->now_us + REFRESH_US;
     bool is_asked = false;
-    while (cluster->now_us < until_us &&
-           (!is_asked || entry->round != NULL || entry->known.is_sampling)) {
+    while (cluster->now_us < until_us && (!is_asked || entry->round != NULL ||
+                                          (awaited == AWAIT_SAMPLES && entry->known.is_sampling))) {
         const bool is_due =
             !is_asked || cluster->now_us >= entry->refreshed_us + entry->interval_us;
         const bool may_refresh = is_due && entry_may_refresh(cluster, entry);
@@ -529,6 +531,16 @@ enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *w
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
+}
+
+enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
+                                       const struct table *table) {
+    return refresh_and_wait(cluster, waiter, table, AWAIT_SAMPLES);
+}
+
+enum status cluster_statistics_recount(struct cluster *cluster, struct waiter *waiter,
+                                       const struct table *table) {
+    return refresh_and_wait(cluster, waiter, table, AWAIT_COUNTS);
 }
 
 void statistics_close(struct cluster *cluster) {

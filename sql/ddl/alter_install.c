@@ -211,7 +211,7 @@ static bool is_copied_for_order(const struct ddl_alter *alter, const struct tabl
     struct session *session = alter->table.session;
     struct cluster *cluster = session_cluster(session);
     if (alter_rebuild_keeps_order(alter, definition) ||
-        cluster_statistics_refresh(cluster, session->waiter, old) != STATUS_OK)
+        cluster_statistics_recount(cluster, session->waiter, old) != STATUS_OK)
         return false;
     const struct table_statistics *statistics = cluster_statistics(cluster, old);
     return statistics != NULL && statistics->rows <= SMALL_ROWS_MAX;

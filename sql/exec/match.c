@@ -122,7 +122,7 @@ static enum status count_terms(struct searching *searching, uint32_t from) {
 static enum status weigh(struct searching *searching) {
     struct exec_context *context = searching->execution->context;
     enum status status =
-        cluster_statistics_refresh(context->cluster, context->waiter, searching->table);
+        cluster_statistics_recount(context->cluster, context->waiter, searching->table);
     if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     const struct table_statistics *statistics =
         cluster_statistics(context->cluster, searching->table);

@@ -34,6 +34,7 @@
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/floor.h"
@@ -864,9 +865,9 @@ static void describe_rows(const struct shard *shard, struct json_builder *json) 
     while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
         if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
         if (is_index_table(schema_definition_of(&shard->schema, table))) continue;
-        count += fragment_row_count(table->fragment);
-        resident_count +=
-            MIN(fragment_row_count(table->fragment), fragment_resident_count(table->fragment));
+        const uint64_t row_count = fragment_expected_row_count(table->fragment);
+        count += row_count;
+        resident_count += MIN(row_count, fragment_resident_count(table->fragment));
     }
     json_add_number(json, "rows", count);
     json_add_number(json, "resident_rows", resident_count);

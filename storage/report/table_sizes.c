@@ -5,6 +5,7 @@
 #include "storage/report/row_count.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_reindex.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/state/message.h"
 
 /* Smaller tables are not listed, and neither are more than LISTED_MAX. */
@@ -56,7 +57,7 @@ void table_sizes_describe(const struct shard *shard, struct json_builder *json) 
     for (const struct shard_table *table;
          (table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL;)
         if (!table->is_dropped)
-            ranking_offer(&ranking, fragment_row_count(table->fragment),
+            ranking_offer(&ranking, fragment_expected_row_count(table->fragment),
                           schema_definition_of(&shard->schema, table));
     struct json_builder tables = json_build_object(json->arena);
     struct json_builder largest = json_build_array(json->arena);
@@ -78,9 +79,10 @@ static bool sizes_append(struct shard *shard, uint32_t table_id, struct buffer *
     const struct shard_table *table = schema_peek(&shard->schema, table_id);
     struct fragment_index_size indexes[TABLE_INDEX_COUNT_MAX];
     const uint32_t count = table == NULL ? 0 : fragment_index_sizes(table->fragment, indexes);
-    writer_u64(&writer, table == NULL ? 0
-                                      : row_count_estimate(shard, table_id,
-                                                           fragment_row_count(table->fragment)));
+    writer_u64(&writer, table == NULL
+                            ? 0
+                            : row_count_estimate(shard, table_id,
+                                                 fragment_expected_row_count(table->fragment)));
     writer_u8(&writer, (uint8_t)count);
     for (uint32_t i = 0; i < count; i++) {
         writer_u32(&writer, indexes[i].id);

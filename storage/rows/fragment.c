@@ -18,6 +18,8 @@
 #include "row/format/stub.h"
 #include "storage/lsm/estimate.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_spill.h"
+#include "storage/rows/intent.h"
 
 /* ---- the fragments of a shard ---- */
 
@@ -701,25 +703,29 @@ uint64_t fragment_used_bytes(const struct fragment *fragment) {
 
 uint64_t fragment_cold_count(const struct fragment *fragment) { return fragment->cold_count; }
 
+static uint64_t loaded_bytes(struct lsm_space_size size, uint32_t index) {
+    enum { ROW_OVERHEAD_BYTES = 48, ENTRY_OVERHEAD_BYTES = 16 }; /* beyond their size in a file */
+    return size.plain_bytes +
+           size.value_count * (index == 0 ? ROW_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES);
+}
+
 /* Estimates the memory that the cold entries of an index would take. */
 static uint64_t index_cold_bytes(const struct fragment *fragment, uint32_t index) {
-    enum { ROW_OVERHEAD_BYTES = 48, ENTRY_OVERHEAD_BYTES = 16 }; /* beyond their size in a file */
+    const uint64_t added_bytes = loaded_bytes(intents_added_size(fragment, index), index);
     /* The parts of long values may be cold although their rows are resident. */
     const uint64_t stored_bytes =
         index == 0 && fragment_has_cold_rows(fragment) ? fragment->indexes[0].stored_bytes : 0;
     const uint64_t absent_bytes = stored_bytes - MIN(stored_bytes, fragment->row_bytes);
-    if (fragment->cold_count == 0 && absent_bytes == 0) return 0;
+    if (fragment->cold_count == 0 && absent_bytes == 0) return added_bytes;
     const struct lsm_space_size size =
         lsm_space_size(fragment->owner->tree, fragment->indexes[index].space);
     /* The files lack the newest rows, and may have several entries for each of the others. */
     const uint64_t stored_count =
         MAX(MIN(size.value_count, fragment->row_count), fragment->cold_count);
-    const uint64_t bytes =
-        size.plain_bytes +
-        size.value_count * (index == 0 ? ROW_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES);
+    const uint64_t bytes = loaded_bytes(size, index);
     const double cold_bytes =
         (double)bytes * (double)fragment->cold_count / (double)MAX(stored_count, (uint64_t)1);
-    return MAX((uint64_t)cold_bytes, MIN(absent_bytes, size.plain_bytes));
+    return added_bytes + MAX((uint64_t)cold_bytes, MIN(absent_bytes, size.plain_bytes));
 }
 
 uint32_t fragment_index_sizes(const struct fragment *fragment,
@@ -739,17 +745,17 @@ void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     *statistics_out = (struct fragment_statistics){
-        .row_count = fragment->row_count,
+        .row_count = fragment_expected_row_count(fragment),
         .used_bytes = fragment_used_bytes(fragment),
         .index_count = fragment->index_count,
     };
     CHECK(fragment->index_count <= TABLE_INDEX_COUNT_MAX);
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         const struct fragment_index *index = &fragment->indexes[i];
-        uint64_t distinct = i == 0 ? fragment->row_count : 0;
+        uint64_t distinct = i == 0 ? statistics_out->row_count : 0;
         if (index->distinct != MEMORY_NONE)
             distinct = distinct_estimate(memory_at(fragment_memory(fragment), index->distinct));
         statistics_out->used_bytes += index_cold_bytes(fragment, i);
-        statistics_out->distinct[i] = MIN(distinct, fragment->row_count);
+        statistics_out->distinct[i] = MIN(distinct, statistics_out->row_count);
     }
 }

@@ -513,7 +513,7 @@ bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
 /* ---- statistics ---- */
 
 struct fragment_statistics {
-    uint64_t row_count;  /* live rows; a pending version counts while its row is resident */
+    uint64_t row_count;  /* as fragment_expected_row_count */
     uint64_t used_bytes; /* the sum of the index sizes */
     uint32_t index_count;
     /* estimated distinct keys of each index, over all key parts */
@@ -531,7 +531,7 @@ uint32_t fragment_index_sizes(const struct fragment *fragment,
                               struct fragment_index_size sizes_out[TABLE_INDEX_COUNT_MAX]);
 /* Estimates how many rows are not resident. */
 uint64_t fragment_cold_count(const struct fragment *fragment);
-/* Returns the row_count of the statistics, without the cost of the estimates. */
+/* Returns the number of live rows. A pending version counts while its row is resident. */
 uint64_t fragment_row_count(const struct fragment *fragment);
 /* A scan that counts the rows of each bucket. Start with a zeroed struct and an empty last_key. */
 struct fragment_count_scan {

@@ -19,6 +19,7 @@
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/intent.h"
 #include "wire/pack.h"
 
 #define GENERATION_MARKS 3 /* The mark 0 is for rows that are known to be flushed. */
@@ -210,7 +211,7 @@ bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_evic
     }
     const size_t bytes = version_bytes(version_at(fragment_memory(fragment), anchor->newest));
     const int32_t live = row_committed_live(fragment, row); /* FRAGMENT-EVICT-4 */
-    fragment_count_row(fragment, row, live - row_live(fragment, row));
+    intent_count_cold_row(fragment, row, row_live(fragment, row) - live);
     fragment->cold_count += (uint64_t)live;
     const uint32_t work = row_unload(fragment, row) + (uint32_t)(bytes / BYTES_PER_WORK_ROW);
     eviction->budget -= MIN(eviction->budget, work);

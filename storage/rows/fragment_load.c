@@ -175,7 +175,7 @@ static enum status row_install(struct loader *loader, const struct fragment_key 
     fragment->owner->cache.miss_count += loader->is_for_request;
     const int32_t live = row_committed_live(fragment, row); /* FRAGMENT-EVICT-4 */
     fragment->cold_count -= (uint64_t)live;
-    fragment_count_row(fragment, row, row_live(fragment, row) - live);
+    intent_count_cold_row(fragment, row, live - row_live(fragment, row));
     loader->loaded_count++;
     if (loader->need == MEMORY_APPLY)
         fragment->owner->forced_bytes +=

@@ -276,6 +276,10 @@ void writer_spill_begin_undo(struct writer_spill *spill, uint32_t statement) {
     if (first <= spill->last_statement) undone_add(spill, first);
     if (first > slot->spilled_statement) return;
     slot->spilled_statement = first - 1;
+    for (uint32_t i = 0; i < spill->table_count; i++) { /* INTENT-5 */
+        spill->tables[i]->cold_change = 0;
+        spill->tables[i]->is_recounted = true;
+    }
     spill->state = SPILL_UNDOING;
     position_enter(&spill->undoing, 0);
     copies_free(spill);

@@ -125,6 +125,55 @@ void intent_append(struct table_intents *table, uint32_t row, const struct versi
             intent_append_entries(table, i, row_key(anchor), intent.value); /* INTENT-3 */
 }
 
+/* ---- counting (INTENT-5) ---- */
+
+static bool key_is_logged(const struct table_intents *table, struct slice key) {
+    const struct intent_position *logged = &table->spill->logged;
+    if (table->number != logged->table) return table->number < logged->table;
+    return slice_compare(key, buffer_slice(&logged->key)) <= 0;
+}
+
+void intent_count_cold_row(struct fragment *fragment, uint32_t row, int32_t change) {
+    if (change == 0) return;
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, row);
+    struct table_intents *table =
+        table_intents_find(fragment, version_writer(version_at(memory, anchor->newest)));
+    fragment_count_row(fragment, row, -change);
+    if (!table->is_recounted || key_is_logged(table, row_key(anchor))) table->cold_change += change;
+}
+
+/* A commit over several shards is acknowledged while it is only prepared in them. */
+static bool table_is_committing(const struct table_intents *table) {
+    return slot_of(table)->state == WRITER_PREPARED || slot_of(table)->state == WRITER_COMMITTED;
+}
+
+bool fragment_awaits_stamps(const struct fragment *fragment, uint32_t writer) {
+    const struct table_intents *table = table_intents_find(fragment, writer);
+    return table != NULL && table_is_committing(table) && table_intents_concern(table, NULL);
+}
+
+uint64_t fragment_expected_row_count(const struct fragment *fragment) {
+    int64_t count = (int64_t)fragment->row_count;
+    for (const struct table_intents *table = fragment->intents; table != NULL; table = table->next)
+        if (table_is_committing(table)) count += table->cold_change;
+    return count > 0 ? (uint64_t)count : 0;
+}
+
+struct lsm_space_size intents_added_size(const struct fragment *fragment, uint32_t index) {
+    struct lsm_space_size added = {0};
+    for (const struct table_intents *table = fragment->intents; table != NULL;
+         table = table->next) {
+        const uint64_t space = table_intents_space(table, index);
+        if (!table_is_committing(table) || table->cold_change <= 0 || space == 0) continue;
+        const struct lsm_space_size size = lsm_space_size(fragment->owner->tree, space);
+        const uint64_t count = (uint64_t)table->cold_change;
+        added.value_count += count;
+        added.plain_bytes += size.plain_bytes / MAX(size.entry_count, count) * count;
+    }
+    return added;
+}
+
 /* ---- reading ---- */
 
 bool table_intents_concern(const struct table_intents *table, const struct version_view *view) {

@@ -14,6 +14,10 @@
  *       version needs no entry for a key that the version beneath it has too.
  *   (INTENT-4) An intent is numbered by the statement of the pending version beneath it. It thus
  *       shadows the undone intents that have had its place (LSM-ENTRY-2).
+ *   (INTENT-5) A commit may be acknowledged long before its intents are stamped, and until then a
+ *       fragment counts a cold row as its old version (FRAGMENT-EVICT-4). cold_change is the
+ *       difference, which statistics add. A partial rollback reads no intent and thus loses that
+ *       number, so the pass that logs the intents counts it again.
  *
  * NOT_CACHED and DAMAGED have the meanings of fragment_cache.h.
  */
@@ -22,6 +26,7 @@
 
 #include "base/list.h"
 #include "storage/lsm/cursor.h"
+#include "storage/lsm/estimate.h"
 #include "storage/rows/fragment.h"
 
 /* ---- the intents of a transaction ---- */
@@ -41,6 +46,9 @@ struct table_intents {
     struct buffer first_key, last_key;
     struct intent_space *spaces;
     uint32_t space_count, space_capacity;
+    /* The cold rows that these intents insert, minus those that they delete (INTENT-5). */
+    int64_t cold_change;
+    bool is_recounted; /* whether cold_change covers only the rows up to spill->logged */
 };
 
 /* The progress of a pass over a transaction's rows. It has finished the earlier tables, and this
@@ -97,6 +105,14 @@ void intent_append(struct table_intents *table, uint32_t row, const struct versi
 /* Appends the entries that a pending row has in one secondary index. */
 void intent_append_entries(struct table_intents *table, uint32_t index, struct slice key,
                            struct slice row);
+
+/* ---- counting (INTENT-5) ---- */
+
+/* Moves `change` from the fragment's row count to the intents of the row's newest version. Call it
+ * before the row is evicted, and with the opposite sign after it is loaded. */
+void intent_count_cold_row(struct fragment *fragment, uint32_t row, int32_t change);
+/* Estimates the entries in one index of the cold rows that committing transactions add. */
+struct lsm_space_size intents_added_size(const struct fragment *fragment, uint32_t index);
 
 /* ---- reading ---- */
 

@@ -112,9 +112,13 @@ static enum status row_log(struct intent_pass *pass, struct slice key,
         if (status != STATUS_OK) return status;
     }
     written.is_delete = written.row.size == 0;
-    if (written.is_delete && !intent_has(&intents->versions[intents->count - 1], INTENT_REPLACES))
-        return STATUS_OK;
-    return pass->visitor->take(pass->visitor->context, &written);
+    const struct lsm_version *first = &intents->versions[intents->count - 1];
+    if (written.is_delete && !intent_has(first, INTENT_REPLACES)) return STATUS_OK;
+    const enum status status = pass->visitor->take(pass->visitor->context, &written);
+    const bool is_cold_row = written.anchor == MEMORY_NONE && !intent_has(first, INTENT_IS_PART);
+    if (status == STATUS_OK && is_cold_row && intents->table->is_recounted) /* INTENT-5 */
+        intents->table->cold_change += !written.is_delete - intent_has(first, INTENT_REPLACES);
+    return status;
 }
 
 enum status writer_log_spilled(struct fragments *fragments, uint32_t writer,

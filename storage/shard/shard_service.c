@@ -29,6 +29,7 @@
 #include "storage/report/row_count.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
+#include "storage/txn/participant_spill.h"
 #include "storage/txn/run.h"
 
 #define SCHEMA_WAITS_MAX   1024
@@ -406,7 +407,9 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                                          .samples = buffer_slice(&samples),
                                                          .sample_rows = buffer_slice(&rows)};
     answer->statistics_reply.cold_rows = fragment_cold_count(table->fragment);
-    answer->statistics_reply.is_sampling = is_sampling;
+    /* No sample covers write intents. */
+    answer->statistics_reply.is_sampling =
+        is_sampling || participant_spill_is_committing(shard, table->fragment);
     answer->statistics_reply.backfilled_rows =
         table->backfilled_rows + MIN(table->backfill.row_count, statistics.row_count);
 }

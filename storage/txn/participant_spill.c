@@ -1,6 +1,7 @@
 /* participant_spill.c: finds the transactions that may spill their writes now (L11). */
 #include "storage/txn/participant_spill.h"
 
+#include "storage/txn/branch.h"
 #include "storage/txn/run.h"
 
 /* A commit keeps cursors over its writes and locks while it logs them. A hand-over restores the
@@ -40,4 +41,15 @@ void participant_spill(struct shard *shard, uint64_t kept_bytes, struct spill_ro
         round->writer = slot;
         round->statement = statement;
     }
+}
+
+bool participant_spill_is_committing(const struct shard *shard, const struct fragment *fragment) {
+    for (uint32_t slot = WRITER_NONE;
+         (slot = large_writer_next(shard->fragments, slot)) != WRITER_NONE;) {
+        const struct shard_txn *txn = shard->participants->by_slot[slot];
+        if (txn != NULL && transaction_is_branch(txn) && txn->machine.state == TXN_PREPARED)
+            continue;
+        if (fragment_awaits_stamps(fragment, slot)) return true;
+    }
+    return false;
 }

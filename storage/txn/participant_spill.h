@@ -18,5 +18,8 @@ struct spill_round {
 /* Continues the shard's batches, and adds its candidates to the round. Transactions below
  * kept_bytes are left alone. */
 void participant_spill(struct shard *shard, uint64_t kept_bytes, struct spill_round *round);
+/* Returns whether a commit is about to stamp intents in the fragment. An undecided XA branch does
+ * not count, because it may stay prepared for days. */
+bool participant_spill_is_committing(const struct shard *shard, const struct fragment *fragment);
 
 #endif

@@ -66,7 +66,7 @@ enum status stage_estimate(struct session *self, const struct session_stage *sta
     if (stage->kind == STAGE_NONE || stage->pass_count == 0) return STATUS_OK;
     const struct table *table = schema_table_by_id(self->schema, stage->table_id);
     if (table == NULL) return STATUS_OK;
-    enum status status = cluster_statistics_refresh(cluster, self->waiter, table);
+    enum status status = cluster_statistics_recount(cluster, self->waiter, table);
     const struct table_statistics *statistics = cluster_statistics(cluster, table);
     if (status != STATUS_OK || statistics == NULL) return status;
     uint64_t done = stage->rows_done;

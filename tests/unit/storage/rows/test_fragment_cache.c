@@ -278,6 +278,14 @@ static void written_check(struct model *model) {
 
 static void all_rows_check(struct model *model);
 
+static void statistics_check(struct model *model) {
+    struct fragment_statistics statistics;
+    fragment_statistics_of(model->table.fragment, &statistics);
+    uint64_t count = 0;
+    for (uint32_t id = 0; id < model->id_count; id++) count += committed_row(model, id).size > 0;
+    EXPECT(model, statistics.row_count == count); /* INTENT-5 */
+}
+
 /* Readers must see the outcome at once, however far the cleanup has got. */
 static void writer_clean_up(struct model *model, uint32_t writer) {
     struct fragments *fragments = model->table.fragments;
@@ -285,6 +293,7 @@ static void writer_clean_up(struct model *model, uint32_t writer) {
     do {
         act_disturb(model);
         if (writer_has_spilled(fragments, writer)) all_rows_check(model);
+        if (commits) statistics_check(model);
         while (commits && writer_has_spilled(fragments, writer) &&
                has_waited(model, writer_stamp_spilled(fragments, writer, 1))) {}
         act_read(model);

@@ -353,3 +353,35 @@ Test(cold_passes, statistics_include_spilled_rows_once_they_are_committed) {
     }
     world_close(test.world);
 }
+
+Test(cold_passes, statistics_and_sizes_count_spilled_rows_that_are_only_prepared) {
+    static const uint8_t participants[] = {SOURCE, 0, TARGET, 0};
+    struct move_world test;
+    cold_world_open(&test);
+    const uint64_t txn = write_200_rows(&test);
+    move_run_for(&test, SECOND_US);
+    (void)statistics_of(&test, SOURCE, (struct statistics){0});
+    move_run_for(&test, TICK_US);
+    const struct statistics_reply before = statistics_of(&test, SOURCE, (struct statistics){0});
+    cr_assert(!before.is_sampling && before.rows < COLD_ROWS + 100);
+
+    struct message *request = world_request(test.world, MESSAGE_PREPARE, SOURCE);
+    request->prepare =
+        (struct prepare){.incarnation = WORLD_INCARNATION,
+                         .txn_number = txn,
+                         .request_count = 200,
+                         .first_shard = SOURCE,
+                         .participants = slice_of(participants, sizeof participants)};
+    cr_assert_not_null(world_ask(test.world, request));
+    const struct statistics_reply after = statistics_of(&test, SOURCE, (struct statistics){0});
+    cr_assert_eq(after.rows, COLD_ROWS + 200);
+    cr_assert_gt(after.bytes_used, before.bytes_used);
+    cr_assert(after.is_sampling);
+
+    uint8_t id[sizeof(uint32_t)];
+    store_le32(id, WORLD_TABLE);
+    request = world_request(test.world, MESSAGE_SIZES, SOURCE);
+    request->sizes.table_ids = slice_of(id, sizeof id);
+    cr_assert_eq(load_le64(world_ask(test.world, request)->sizes_reply.sizes.data), after.rows);
+    world_close(test.world);
+}
