@@ -8,6 +8,12 @@
  */
 #include "protocol/mysql/connection.h"
 
+/* MySQL uses the names in commands as C strings, and some clients send the terminating NUL. */
+static struct slice read_name(struct reader *reader, size_t size) {
+    struct reader name = reader_of(reader_take(reader, size));
+    return reader_text(&name);
+}
+
 static void read_query(const struct protocol *protocol, struct reader *reader,
                        struct command_query *query) {
     query->attributes = SLICE_EMPTY;
@@ -32,7 +38,7 @@ static void read_execute(struct reader *reader, struct client_command *command) 
 
 static void read_field_list(struct reader *reader, struct client_command *command) {
     command->field_list.table = reader_text_nul(reader);
-    command->field_list.wildcard = reader_take(reader, reader_left(reader));
+    command->field_list.wildcard = read_name(reader, reader_left(reader));
 }
 
 static void read_long_data(struct reader *reader, struct client_command *command) {
@@ -48,7 +54,7 @@ static void read_fetch(struct reader *reader, struct client_command *command) {
 
 static void read_replica(struct reader *reader, struct client_command *command) {
     command->replica.server_id = reader_u32(reader);
-    command->replica.host = reader_take(reader, reader_u8(reader));
+    command->replica.host = read_name(reader, reader_u8(reader));
     (void)reader_take(reader, reader_u8(reader)); /* Skip report_user and report_password. */
     (void)reader_take(reader, reader_u8(reader));
     command->replica.port = reader_u16(reader);
@@ -58,14 +64,14 @@ static void read_dump(struct reader *reader, struct client_command *command) {
     command->dump.position = reader_u32(reader);
     command->dump.flags = reader_u16(reader);
     command->dump.server_id = reader_u32(reader);
-    command->dump.file = reader_take(reader, reader_left(reader));
+    command->dump.file = read_name(reader, reader_left(reader));
     command->dump.gtid_set = SLICE_EMPTY;
 }
 
 static void read_dump_gtid(struct reader *reader, struct client_command *command) {
     command->dump.flags = reader_u16(reader);
     command->dump.server_id = reader_u32(reader);
-    command->dump.file = reader_slice32(reader);
+    command->dump.file = read_name(reader, reader_u32(reader));
     command->dump.position = reader_u64(reader);
     command->dump.gtid_set = reader_slice32(reader);
 }
@@ -75,7 +81,7 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
                          struct client_command *command) {
     switch (command->kind) {
     case COMMAND_QUERY: read_query(protocol, reader, &command->query); return true;
-    case COMMAND_INIT_DB:
+    case COMMAND_INIT_DB: command->text = read_name(reader, reader_left(reader)); return true;
     case COMMAND_STMT_PREPARE:
         command->text = reader_take(reader, reader_left(reader));
         return true;

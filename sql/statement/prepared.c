@@ -307,6 +307,7 @@ enum status session_prepare(struct session *session, struct slice text, struct r
     /* The caller sends *describe_out after this function returns, so the statement's arena is not
      * reset at the end. The memory of the previous call is freed here instead. */
     arena_reset(session->frame->arena);
+    while (text.size > 0 && text.data[text.size - 1] == 0) text.size--; /* as in session_query */
     statement_begin(session, sink, text, COMMAND_PREPARE);
     *describe_out = (struct prepared_describe){0};
     text = statement_in_utf8(session, text);

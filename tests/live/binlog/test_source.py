@@ -111,6 +111,23 @@ def test_a_dump_by_position_crosses_files(client, ports):
     assert run(client, "SHOW BINARY LOGS")[-1] == (last_file, last_position, "No")
 
 
+@pytest.mark.parametrize("end", ["\0", "\0rest"], ids=["last", "inside"])
+def test_the_names_in_commands_end_at_a_nul(client, ports, end):
+    file, position, _, count = insert(client, 1)
+    insert(client, 1)
+    consumer = Consumer(ports[0]).register("there" + end, 3307)
+    assert [row[1] for row in run(client, "SHOW REPLICAS")] == ["there"]
+    assert consumer.from_position(file + end, position).numbers() == [count + 1]
+    assert wait_until(lambda: not run(client, "SHOW REPLICAS"))
+    assert Consumer(ports[0]).from_position(end, 4).numbers()[-1] == count + 1
+    client.select_db("mysql" + end)
+    client._execute_command(pymysql.constants.COMMAND.COM_FIELD_LIST, "user\0Hos_" + end)
+    assert b"Host" in client._read_packet().get_all_data()
+    assert client._read_packet().is_eof_packet()
+    client._execute_command(pymysql.constants.COMMAND.COM_STMT_PREPARE, "DO 1\0")
+    assert client._read_packet().is_ok_packet()
+
+
 def test_flush_begins_a_file_without_a_transaction(client):
     file, _, _, count = insert(client, 1)
     run(client, "FLUSH TABLES WITH READ LOCK")
