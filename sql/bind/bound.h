@@ -447,6 +447,7 @@ struct bound_insert {
     struct bound_table *table; /* the base table that receives the rows */
     struct bound_table *named; /* the table or view that the statement names */
     uint8_t is_replace, is_ignore;
+    uint8_t is_load;   /* The query reads the file of LOAD DATA. */
     uint32_t *columns; /* the target column of each value */
     uint32_t column_count;
     /* The rows of VALUES or SET, in order, except for the rows of literals that are in `packed`. */

@@ -597,6 +597,7 @@ enum status bind_insert(struct binder *binder, const struct ast_insert *ast) {
     binder->statement->insert = insert;
     insert->is_replace = ast->is_replace;
     insert->is_ignore = ast->is_ignore;
+    insert->is_load = ast->is_load;
     insert->new_row_slot = UINT32_MAX;
     enum status status = bind_named(binder, ast, insert);
     if (status == STATUS_OK) status = check_named(binder, ast, insert);

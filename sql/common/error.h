@@ -39,9 +39,6 @@ struct diagnostics {
     enum status cause;
     /* The number of the row that is being written, from 1, for messages such as "at row 3". */
     uint32_t row_number;
-    /* One client statement, such as LOAD DATA, may run as several internal statements. This is the
-     * number of rows that the earlier ones have written. */
-    uint32_t row_base;
 };
 
 /* Initializes empty diagnostics that store at most `count_max` conditions. */

@@ -23,7 +23,7 @@
 #include "sql/dml/copy.h"
 #include "sql/dml/insert.h"
 
-#define SELECT_DRAW_MAX 65536
+#define SELECT_DRAW_MAX 65535 /* As in MySQL, so that the next statement gets the same value. */
 #define REDRAWS_MAX     4
 
 /* ---- drawing values from the sequence ---- */
@@ -43,16 +43,28 @@ enum status insertion_raise_counter(struct insertion *insertion) {
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
+/* In MySQL, a bulk statement leaves no gap after its rows if the table is partitioned or MyISAM's.
+ * A sequence takes no value back, but an upsert such as LOAD DATA numbers its rows when their batch
+ * is complete (ON-DUPLICATE-6), so it can reserve values for just those rows. */
+static bool draws_by_batch(const struct insertion *insertion) {
+    const struct table *table = insertion->table;
+    return insertion->is_upsert &&
+           (table->partitions != NULL || engine_is_replaced(table->definition));
+}
+
 /* Returns for how many rows to reserve AUTO_INCREMENT values. As in InnoDB, the first reservation
  * covers all rows of the VALUES list, including those before the current row. A later one leaves
  * out the rows since the first. INSERT .. SELECT doubles the number each time. */
 static uint64_t rows_to_draw(const struct insertion *insertion) {
     const struct counter_state *counter = &insertion->counter;
+    const struct dml_batch *batch = &insertion->batch;
     /* MyISAM leaves no gap for the earlier rows, which have given their own values. */
     if (insertion->plan->query == NULL && counter->has_explicit &&
         engine_is_replaced(insertion->table->definition))
         return MAX(insertion->plan->row_count - insertion->row_at, (uint64_t)1);
-    if (insertion->plan->query != NULL) return counter->draw_size;
+    if (insertion->plan->query != NULL)
+        return draws_by_batch(insertion) ? batch->first_row - 1 + batch->count - insertion->row_at
+                                         : counter->draw_size;
     uint64_t done = insertion->row_at - MIN(counter->first_draw_row, insertion->row_at);
     return MAX(insertion->plan->row_count - done, (uint64_t)1);
 }
@@ -333,7 +345,8 @@ void insertion_give_back_counter(struct insertion *insertion) {
     counter->explicit_max = before->explicit_max;
     /* The row was not inserted, so its explicit value does not raise the table's sequence. INSERT
      * .. SELECT is the exception, because InnoDB raises its counter there anyway. */
-    if (insertion->plan->query == NULL) counter->raise_to = before->raise_to;
+    if (insertion->plan->query == NULL || insertion->plan->is_load)
+        counter->raise_to = before->raise_to;
 }
 
 void insertion_note_updated_counter(struct insertion *insertion, const struct value *values) {

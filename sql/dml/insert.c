@@ -502,8 +502,7 @@ static enum status insert_listed(struct insertion *insertion) {
 static enum status insert_selected_row(struct insertion *insertion,
                                        const struct plan_query *query) {
     struct execution *execution = insertion->execution;
-    struct diagnostics *diagnostics = execution->eval->diagnostics;
-    diagnostics->row_number = diagnostics->row_base + (uint32_t)insertion->row_at + 1;
+    execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
     begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         const struct bound_item *item = &query->items[i];

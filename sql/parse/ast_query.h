@@ -289,6 +289,7 @@ struct ast_assignments {
 /* An INSERT or REPLACE statement. */
 struct ast_insert {
     bool is_replace, is_ignore;
+    bool is_load; /* The query reads the file of LOAD DATA. No SQL text sets this. */
     /* The query supplies the values of the generated columns in the list. No SQL text sets this. */
     bool copies_generated;
     enum ast_priority priority;

@@ -179,6 +179,7 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
 /* As in MySQL, SELECT, INSERT .. SELECT and UPDATE set FOUND_ROWS(). */
 static bool sets_found_rows(const struct query *query, const struct plan *plan) {
     if (query->is_expression || query->is_explained) return false;
+    if (plan->kind == BOUND_INSERT && plan->bound->insert->is_load) return false;
     return plan->kind == BOUND_MODIFY ? !plan->bound->modify->is_delete : plan->query != NULL;
 }
 

@@ -12,9 +12,9 @@
  *       bad row raises a warning instead of an error.
  *   (LOAD-2) The file is requested when the first row is needed, so errors in names come before the
  *       transfer. After the request, the server reads all that the client sends before it replies.
- *   (LOAD-3) The file can be read only once, so the statement is never retried. The INSERT runs
- *       once for each chunk of rows, which bounds its memory. All chunks are in one transaction, so
- *       a failed LOAD DATA is undone as a whole.
+ *   (LOAD-3) The file can be read only once, so the statement is never retried. It is one INSERT
+ *       however long the file is, because the reserved AUTO_INCREMENT values, SET insert_id and the
+ *       state of RAND(n) last for one statement. That INSERT needs bounded memory (DML-INSERT-6).
  */
 #include "cluster/table.h"
 #include "row/text/collation.h"
@@ -27,7 +27,6 @@
 #include "sql/statement/load_reader.h"
 #include "sql/statement/statement.h"
 
-#define CHUNK_ROWS 4096
 /* A field may be as long as max_allowed_packet, or this long if that variable is lower. */
 #define FIELD_BYTES_ALWAYS_ALLOWED (64 * MIB)
 
@@ -47,9 +46,8 @@ struct load {
     struct load_reader reader;
     struct arena row_arena;
     uint8_t charset; /* The character set of the file. */
-    bool is_requested, is_over;
-    uint32_t chunk_left;
-    uint64_t row_count, affected_rows, first_id;
+    bool is_requested;
+    uint64_t row_count;
 };
 
 static struct load *load_of(const struct virtual_table *table) {
@@ -255,12 +253,9 @@ static enum status load_next(const struct virtual_table *table, void *session,
     /* The file is requested only when the first row is needed (LOAD-2). */
     enum status status = load->is_requested ? STATUS_OK : request_file(load);
     if (load->row_arena.used_bytes > 0) arena_reset(&load->row_arena);
-    if (status == STATUS_OK && load->chunk_left == 0) return STATUS_END;
     if (status == STATUS_OK) status = load_reader_line(&load->reader);
-    load->is_over = status == STATUS_END;
     if (status != STATUS_OK) return status;
     load->row_count++;
-    load->chunk_left--;
     for (uint32_t i = 0; i < load->target_count && status == STATUS_OK; i++)
         status = next_value(load, i, &values[i]);
     return status == STATUS_OK ? end_line(load) : status;
@@ -326,6 +321,7 @@ static const struct ast_statement *insert_of(const struct load *load) {
         ast_make_insert(arena, &to, &columns, ast_make_select(arena, &values, &from, NULL));
     insert->insert->is_replace = load->ast->duplicate == AST_LOAD_REPLACE;
     insert->insert->is_ignore = !insert->insert->is_replace;
+    insert->insert->is_load = true;
     return insert;
 }
 
@@ -346,36 +342,18 @@ static void finish_reading(struct load *load) {
 
 static void report_counts(struct load *load) {
     struct answer *answer = load->session->frame->answer;
-    uint64_t rows = load->row_count, changed = load->affected_rows;
+    uint64_t rows = load->row_count, changed = answer->affected_rows;
     bool replaces = load->ast->duplicate == AST_LOAD_REPLACE;
     uint64_t deleted = replaces && changed > rows ? changed - rows : 0;
     uint64_t skipped = !replaces && rows > changed ? rows - changed : 0;
-    answer->affected_rows = changed;
+    answer->last_insert_id = 0; /* As in MySQL, only LAST_INSERT_ID() has the first id. */
     answer->info = slice_of_text(arena_printf(
         load->session->frame->arena, "Records: %llu  Deleted: %llu  Skipped: %llu  Warnings: %u",
         (unsigned long long)rows, (unsigned long long)deleted, (unsigned long long)skipped,
         (unsigned)load->session->frame->diagnostics->warning_count));
-    if (load->first_id != 0) load->session->frame->recall->last_insert_id = load->first_id;
 }
 
-/* Inserts the next CHUNK_ROWS rows, and then frees the memory of that statement (LOAD-3). */
-static enum status run_chunk(struct load *load, const struct query *query) {
-    struct session *session = load->session;
-    struct frame *frame = session->frame;
-    struct recall *recall = frame->recall;
-    uint64_t id_before = recall->last_insert_id;
-    load->chunk_left = CHUNK_ROWS;
-    frame->diagnostics->row_base = (uint32_t)load->row_count;
-    enum status status = query_run(session, query);
-    load->affected_rows += frame->answer->affected_rows;
-    if (load->first_id == 0 && recall->last_insert_id != id_before)
-        load->first_id = recall->last_insert_id;
-    frame->answer->info = SLICE_EMPTY;
-    arena_reset(frame->arena);
-    return status;
-}
-
-static enum status run_chunks(struct load *load) {
+static enum status run_insert(struct load *load) {
     struct session *session = load->session;
     const struct query query = {.ast = insert_of(load),
                                 .parse_mode = session->settings->parse_mode,
@@ -385,9 +363,7 @@ static enum status run_chunks(struct load *load) {
                                 .is_own = 1,
                                 .is_translated = 1};
     frame_push(session)->table = &load->base;
-    frame_take_arena(session);
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK && !load->is_over) status = run_chunk(load, &query);
+    const enum status status = query_run(session, &query);
     frame_pop(session);
     finish_reading(load);
     return status;
@@ -397,7 +373,7 @@ static enum status run(struct load *load) {
     struct session *session = load->session;
     struct transaction_span span;
     enum status status = transaction_span_begin(session, &span);
-    if (status == STATUS_OK) status = run_chunks(load);
+    if (status == STATUS_OK) status = run_insert(load);
     status = transaction_span_end(session, &span, status);
     if (status == STATUS_OK) report_counts(load);
     return status;

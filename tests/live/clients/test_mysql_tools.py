@@ -209,6 +209,33 @@ def test_load_without_a_column_list_fills_the_visible_columns(port, load):
     assert sql(port, "SELECT a, hidden, b FROM tools.seen") == "1\t5\t2"
 
 
+@pytest.mark.parametrize("setup, clauses, expected", [
+    ("DO 0", "INTO TABLE lined (line)", "1 10000 333383335000 NULL 16384"),
+    ("DO 0", "REPLACE INTO TABLE lined (line)", "1 10000 333383335000 NULL 16384"),
+    ("SET auto_increment_increment = 7, auto_increment_offset = 3", "INTO TABLE lined (line)", "3 69996 2333483325000 NULL 114684"),
+    ("SET insert_id = 500", "INTO TABLE lined (line)", "500 10499 358335830000 NULL 10500"),
+    ("DO LAST_INSERT_ID(77)", "INTO TABLE lined (line) SET n = LAST_INSERT_ID()", "1 10000 333383335000 770000 16384"),
+    ("DO 0", "INTO TABLE lined (line) SET n = FLOOR(RAND(3) * 1000)", "1 10000 333383335000 4974194 16384"),
+    ("ALTER TABLE lined ENGINE = MyISAM", "INTO TABLE lined (line)", "1 10000 333383335000 NULL 10001"),
+    ("ALTER TABLE lined PARTITION BY HASH (id) PARTITIONS 3", "INTO TABLE lined (line)", "1 10000 333383335000 NULL 10001"),
+    ("ALTER TABLE lined ADD UNIQUE (n)", "INTO TABLE lined (id) SET n = 1", "0 1 NULL 1 2")])
+def test_a_long_load_is_one_statement(mysql, tmp_path, setup, clauses, expected):
+    """The answers are those of MySQL 8.4."""
+    (tmp_path / "rows").write_text("".join(f"{i}\n" for i in range(1, 10001)))
+    said = succeeds(*mysql, "--local-infile=1", "-N", "tools", "-e", f"""
+        CREATE TABLE lined (id INT AUTO_INCREMENT PRIMARY KEY, line INT, n INT); {setup}; SELECT 1 INTO @one;
+        LOAD DATA LOCAL INFILE '{tmp_path}/rows' {clauses};
+        SELECT FOUND_ROWS(), LAST_INSERT_ID(), MAX(id), SUM(id * line), SUM(n) FROM lined;
+        INSERT INTO lined VALUES (); SELECT LAST_INSERT_ID(); DROP TABLE lined""")
+    assert said.split() == ["1", *expected.split()]
+
+
+def test_load_reserves_at_most_65535_ids_at_once(port, load):
+    sql(port, "CREATE TABLE tools.many (id INT AUTO_INCREMENT PRIMARY KEY)")
+    load(b"0\n" * 140000, "INTO TABLE many")
+    assert sql(port, "INSERT INTO many VALUES (); SELECT LAST_INSERT_ID()", "tools") == "196606"
+
+
 def test_load_converts_the_character_set(port, latin):
     assert sql(port, "SELECT a FROM tools.latin") == "été"
 
