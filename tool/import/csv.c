@@ -2,6 +2,9 @@
  *
  * The rows go to the server in INSERT statements. LOAD DATA LOCAL would imply IGNORE, and so skip
  * duplicates and adjust invalid values.
+ *
+ *   (IMPORT-CSV-1) From the first row that needs a generated AUTO_INCREMENT value on, the steps run
+ *       one at a time, so that the values follow the order of the lines.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +20,7 @@ struct csv_column {
     const char *name;
     enum { FIELD_TEXT, FIELD_BYTES, FIELD_BITS, FIELD_ROUNDED, FIELD_GENERATED } kind;
     long fraction_digits; /* The server rounds a FIELD_ROUNDED to these without a warning. */
-    bool is_visible;
+    bool is_visible, is_counter;
 };
 
 struct csv {
@@ -30,6 +33,7 @@ struct csv {
     uint32_t known_count, column_count;
     struct buffer field, head, row;
     bool is_null, is_last; /* These describe the field. */
+    bool has_counter;      /* The table has an AUTO_INCREMENT column. */
 };
 
 /* ---- fields ---- */
@@ -174,6 +178,7 @@ static void field_note_header(const struct csv *csv) {
 static bool record_add(struct csv *csv) {
     struct file_load *load = csv->load;
     uint64_t count = 0;
+    bool needs_id = csv->has_counter;
     csv->row.size = 0;
     for (csv->is_last = false; !csv->is_last; count++) {
         if (!field_read(csv)) return false;
@@ -181,6 +186,7 @@ static bool record_add(struct csv *csv) {
         if (count == 0) field_note_header(csv);
         buffer_append_byte(&csv->row, count == 0 ? '(' : ',');
         if (!field_put(csv, &csv->columns[count])) return false;
+        if (csv->columns[count].is_counter) needs_id = csv->is_null;
     }
     if (count != csv->column_count)
         return infile_fail(&load->input,
@@ -189,6 +195,7 @@ static bool record_add(struct csv *csv) {
                                         " fields instead of %u. See --separator and --columns.",
                                         count, csv->column_count));
     buffer_append_byte(&csv->row, ')');
+    load->is_serial |= needs_id; /* IMPORT-CSV-1 */
     return load_add_row(load, buffer_slice(&csv->head), buffer_slice(&csv->row));
 }
 
@@ -210,6 +217,8 @@ static bool table_read(struct csv *csv, const char *title) {
                                              "linestring", "polygon", "vector"};
         column->name = query_cell(&rows, i, NAME);
         column->is_visible = strstr(extra, "INVISIBLE") == NULL;
+        column->is_counter = strstr(extra, "auto_increment") != NULL;
+        csv->has_counter |= column->is_counter;
         if (text_mentions(word, "int") || text_mentions(word, "time") ||
             slice_is_word(word, "year"))
             column->kind = FIELD_ROUNDED;

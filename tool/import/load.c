@@ -422,6 +422,7 @@ bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
         queue->is_filling = true;
     }
     item_count(load, head, row);
+    step->is_serial |= load->is_serial; /* This row may have set it (IMPORT-CSV-1). */
     buffer_append(&step->text, row);
     step->rows[step->row_count].end = step->text.size;
     step->rows[step->row_count++].line = load->line;

@@ -66,6 +66,13 @@ def test_a_dump_brings_back_rows_and_stored_programs(cluster, sql):
     assert sql("SHOW DATABASES LIKE 'tessera_import%'") == []
 
 
+@pytest.mark.parametrize("columns, prefix", [("line", ""), ("id,line", "\\N,")])
+def test_generated_ids_follow_the_lines(cluster, sql, columns, prefix):
+    sql("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, line INT)")
+    load(cluster, "".join(f"{prefix}{i}\n" for i in range(1, 14002)), "--table", "t", "--columns", columns, "--threads", "8")
+    assert sql("SELECT SUM(id = line) FROM t") == ["14001"]
+
+
 def test_the_steps_for_a_ring_do_not_overtake_each_other():
     """Such a step would block the earlier one until it is rolled back, which leaves a gap in the ids."""
     with Cluster(*EMBEDDED) as server:
