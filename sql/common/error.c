@@ -227,3 +227,7 @@ void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics 
     }
     diagnostics->cause = from->cause;
 }
+
+void diagnostics_no_effect(struct diagnostics *diagnostics, const char *what) {
+    diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET, "%s has no effect in Tessera", what);
+}

@@ -53,6 +53,8 @@ MUST_USE enum status diagnostics_error(struct diagnostics *diagnostics, enum mys
 MUST_USE enum status diagnostics_error_text(struct diagnostics *diagnostics,
                                             enum mysql_error number, const char *format, ...)
     PRINTF_LIKE(3, 4);
+/* Warns that a statement, clause or setting which is only advice was accepted without effect. */
+void diagnostics_no_effect(struct diagnostics *diagnostics, const char *what);
 /* Adds a note or a warning. The arguments fill in the message format from mysql_error.def. */
 void diagnostics_warn(struct diagnostics *diagnostics, enum condition_level level,
                       enum mysql_error number, ...);

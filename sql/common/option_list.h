@@ -58,7 +58,7 @@ enum option_trait {
     O(INSERT_METHOD, OPTION_ABOUT_FILES, check_insert_method)                                      \
     O(PASSWORD, OPTION_ABOUT_FILES, check_empty)                                                   \
     O(ENGINE_ATTRIBUTE, OPTION_ABOUT_FILES, check_engine_attribute)                                \
-    O(SECONDARY_ENGINE, OPTION_ABOUT_FILES, check_secondary_engine)                                \
+    O(SECONDARY_ENGINE, OPTION_LOCAL | OPTION_ABOUT_FILES, check_secondary_engine)                 \
     O(SECONDARY_ENGINE_ATTRIBUTE, OPTION_ABOUT_FILES, check_empty)
 
 /* The options whose grammar rules name their kinds. Those from READ_ONLY on belong to databases or

@@ -236,9 +236,12 @@ static enum status check_insert_method(struct ddl_table *table, const struct ast
     return slice_is_word(option->value, "NO") ? STATUS_OK : refuse_unsupported(table, option);
 }
 
+/* A secondary engine would only speed up queries. MySQL also accepts one that it lacks. */
 static enum status check_secondary_engine(struct ddl_table *table,
                                           const struct ast_option *option) {
-    return slice_is_word(option->value, "NULL") ? STATUS_OK : refuse_unsupported(table, option);
+    if (!slice_is_word(option->value, "NULL"))
+        diagnostics_no_effect(table->diagnostics, "SECONDARY_ENGINE");
+    return STATUS_OK;
 }
 
 static enum status check_engine_attribute(struct ddl_table *table,

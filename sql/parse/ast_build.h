@@ -526,6 +526,10 @@ void build_handler_read(struct parser *p, const struct ast_name *table,
                         struct ast_table_handler *read, struct ast_expr *where,
                         const struct ast_limit *limit);
 void build_reset_persist(struct parser *p, int if_exists, struct slice name);
+/* Adds a table to CACHE INDEX or LOAD INDEX. `maintain` is NULL for the first one. */
+struct ast_maintain *build_cached_table(struct parser *p, struct ast_maintain *maintain,
+                                        const struct ast_name *table,
+                                        const struct ast_identifiers *indexes);
 struct ast_maintain *build_maintain(struct parser *p, int kind, const struct ast_names *tables,
                                     int binlog);
 struct ast_lock_tables *build_table_locks(struct parser *p, struct ast_lock_tables *list,

@@ -510,6 +510,15 @@ struct ast_maintain *build_maintain(struct parser *p, int kind, const struct ast
     return maintain;
 }
 
+struct ast_maintain *build_cached_table(struct parser *p, struct ast_maintain *maintain,
+                                        const struct ast_name *table,
+                                        const struct ast_identifiers *indexes) {
+    if (maintain == NULL) maintain = build_new(p, struct ast_maintain);
+    build_names(p, &maintain->tables, table);
+    *(struct ast_identifiers *)build_push(p, &maintain->indexes, sizeof *indexes) = *indexes;
+    return maintain;
+}
+
 struct ast_lock_tables *build_table_locks(struct parser *p, struct ast_lock_tables *list,
                                           const struct ast_table_lock *lock) {
     if (list == NULL) list = build_new(p, struct ast_lock_tables);

@@ -75,6 +75,8 @@
     S(CHECK_TABLE, maintain, "CHECK TABLE")                                                        \
     S(OPTIMIZE_TABLE, maintain, "OPTIMIZE TABLE")                                                  \
     S(REPAIR_TABLE, maintain, "REPAIR TABLE")                                                      \
+    S(CACHE_INDEX, maintain, "CACHE INDEX")                                                        \
+    S(LOAD_INDEX, maintain, "LOAD INDEX INTO CACHE")                                               \
     S(CHECKSUM_TABLE, maintain, "CHECKSUM TABLE")                                                  \
     S(LOCK_TABLES, lock_tables, "LOCK TABLES")                                                     \
     S(UNLOCK_TABLES, none, "UNLOCK TABLES")                                                        \
@@ -270,14 +272,25 @@ struct ast_flush {
     bool if_exists;
 };
 
-/* An ANALYZE, CHECK, CHECKSUM, OPTIMIZE or REPAIR TABLE statement. */
+struct ast_index_lists {
+    struct ast_identifiers *items;
+    uint32_t count, capacity;
+};
+
+/* An ANALYZE, CHECK, CHECKSUM, OPTIMIZE or REPAIR TABLE statement, CACHE INDEX or LOAD INDEX. */
 struct ast_maintain {
     bool no_write_to_binlog;
     struct ast_names tables;
     struct ast_identifiers options; /* Options such as QUICK and EXTENDED, in upper case. */
     bool update_histogram, drop_histogram;
     struct ast_identifiers columns; /* The columns of UPDATE HISTOGRAM or DROP HISTOGRAM. */
-    uint64_t buckets; /* The number of histogram buckets, or 0 if it was not specified. */
+    bool has_buckets, has_data;
+    uint64_t buckets;  /* The number in WITH n BUCKETS. */
+    struct slice data; /* The text after USING DATA. */
+    /* These fields serve CACHE INDEX and LOAD INDEX. */
+    struct ast_index_lists indexes;           /* The named indexes of each table. */
+    const struct ast_identifiers *partitions; /* Empty for ALL, and NULL without the clause. */
+    struct slice key_cache;
 };
 
 struct ast_table_lock {

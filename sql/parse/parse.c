@@ -180,8 +180,6 @@ static const struct unsupported_form forms[] = {
     {{"ALTER", "UNDO"}, "ALTER UNDO TABLESPACE", false},
     {{"ALTER", "RESOURCE"}, "ALTER RESOURCE GROUP", false},
     {{"ALTER", "INSTANCE", "ROTATE"}, "ALTER INSTANCE ROTATE", false},
-    {{"ALTER", "INSTANCE", "ENABLE"}, "ALTER INSTANCE ENABLE", false},
-    {{"ALTER", "INSTANCE", "DISABLE"}, "ALTER INSTANCE DISABLE", false},
     {{"DROP", "SERVER"}, "DROP SERVER", false},
     {{"DROP", "UNDO"}, "DROP UNDO TABLESPACE", false},
     {{"DROP", "RESOURCE"}, "DROP RESOURCE GROUP", false},
@@ -193,8 +191,6 @@ static const struct unsupported_form forms[] = {
     {{"UNINSTALL"}, "UNINSTALL PLUGIN", false},
     {{"CLONE"}, "CLONE", false},
     {{"IMPORT"}, "IMPORT TABLE", false},
-    {{"CACHE"}, "CACHE INDEX", false},
-    {{"LOAD", "INDEX"}, "LOAD INDEX INTO CACHE", false},
 };
 
 /* Returns whether a statement begins with the form's words. `first` is its first token, and `lexer`

@@ -290,6 +290,8 @@ static enum status pass_statement(struct session *session, const struct ast_stat
     case AST_ANALYZE_TABLE:
     case AST_OPTIMIZE_TABLE:
     case AST_REPAIR_TABLE:
+    case AST_CACHE_INDEX:
+    case AST_LOAD_INDEX:
     /* These statements do not wait for FLUSH TABLES WITH READ LOCK, because they change nothing
      * that a dump contains. */
     case AST_CHECK_TABLE: return STATUS_OK;

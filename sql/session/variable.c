@@ -343,8 +343,7 @@ enum status variable_accept(enum variable variable, const struct value *value, s
     if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !warns)) return status;
     if (slice_is_word(variable_text(variable, out, arena), info->text)) return STATUS_OK;
     if (warns) {
-        diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET, "%s has no effect in Tessera",
-                              info->name);
+        diagnostics_no_effect(diagnostics, info->name);
         return STATUS_OK;
     }
     return diagnostics_unsupported(diagnostics,

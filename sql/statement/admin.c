@@ -3,6 +3,8 @@
  *   (ADMIN-1) FLUSH succeeds without doing anything if Tessera has no such cache or log, because
  *       its promise already holds. Privileges and table definitions, for example, are always read
  *       from the current dictionary.
+ *   (ADMIN-2) A statement that only tunes MySQL changes no result, so refusing it would stop a dump
+ *       or a script for nothing. It checks its names, and succeeds with a warning.
  */
 #include "base/format_level.h"
 #include "cluster/binlog/client.h"
@@ -17,7 +19,9 @@
 #include "sql/catalog/monitor/log_tables.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/replica_state.h"
+#include "sql/common/engine.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/ddl.h"
 #include "sql/ddl/replica.h"
 #include "sql/dml/recompute.h"
 #include "sql/function/function.h"
@@ -54,9 +58,11 @@ static enum status flush_word(struct session *session, struct slice word) {
         return log_tables_flush(session, BIT(QUERY_LOG_SLOW));
     if (slice_equal_nocase(word, SLICE_LITERAL("GENERAL LOGS")))
         return log_tables_flush(session, BIT(QUERY_LOG_GENERAL));
-    static const char *const accepted[] = {"PRIVILEGES", "STATUS",         "HOSTS",
-                                           "ERROR LOGS", "ENGINE LOGS",    "TABLES",
-                                           "TABLE",      "USER_RESOURCES", "OPTIMIZER_COSTS"};
+    static const char *const accepted[] = {
+        "PRIVILEGES", "STATUS", "HOSTS",          "ERROR LOGS",      "ENGINE LOGS",
+        "TABLES",     "TABLE",  "USER_RESOURCES", "OPTIMIZER_COSTS", "RELAY LOGS"};
+    if (slice_is_word(word, "OPTIMIZER_COSTS")) /* ADMIN-2 */
+        diagnostics_no_effect(session->frame->diagnostics, "FLUSH OPTIMIZER_COSTS");
     /* These options succeed without any work here, because Tessera has no such cache or log to
      * flush (ADMIN-1). flush_run handles STATUS and USER_RESOURCES. */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)
@@ -77,12 +83,12 @@ static enum status flush_locked(struct session *session, const struct ast_names 
 
 enum status flush_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_flush *flush = statement->flush;
-    enum status status = STATUS_OK;
     if (flush->for_export)
         return diagnostics_unsupported(session->frame->diagnostics, "FLUSH TABLES .. FOR EXPORT");
     if (flush->with_read_lock && flush->tables.count > 0)
         return flush_locked(session, &flush->tables);
     if (flush->with_read_lock) return table_lock_all_read(session);
+    enum status status = replica_check_channel(session, flush->channel);
     for (uint32_t i = 0; i < flush->what.count && status == STATUS_OK; i++) {
         bool is_uses = slice_equal(flush->what.items[i], SLICE_LITERAL("USER_RESOURCES"));
         status = flush_word(session, flush->what.items[i]);
@@ -126,11 +132,16 @@ enum status reset_run(struct session *session, const struct ast_statement *state
     return STATUS_OK;
 }
 
-/* Runs ALTER INSTANCE RELOAD TLS. Tessera has only the channel mysql_main. */
+/* Runs ALTER INSTANCE. The redo log stays on (ADMIN-2). The only TLS channel is mysql_main. */
 enum status alter_instance_run(struct session *session, const struct ast_statement *statement) {
     const struct sql_server_options *options = &session->server->options;
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct slice action = statement->flush->what.items[0], channel = statement->flush->channel;
+    if (slice_is_word(action, "ENABLE INNODB REDO_LOG") ||
+        slice_is_word(action, "DISABLE INNODB REDO_LOG")) {
+        diagnostics_no_effect(diagnostics, session_text(session, action));
+        return STATUS_OK;
+    }
     if (!slice_equal(action, SLICE_LITERAL("RELOAD TLS")) || options->tls_reload == NULL)
         return diagnostics_unsupported(diagnostics,
                                        arena_printf(session->frame->arena, "ALTER INSTANCE %s",
@@ -148,7 +159,7 @@ static struct value text_value(const char *text) {
     return value_of_system_text(slice_of_text(text));
 }
 
-static void maintain_columns(struct session *session) {
+void maintain_columns(struct session *session) {
     static const char *const names[] = {"Table", "Op", "Msg_type", "Msg_text"};
     static const uint32_t lengths[] = {128, 10, 10, 1024};
     struct result_column *columns =
@@ -162,12 +173,13 @@ static void maintain_columns(struct session *session) {
 
 struct maintenance {
     const char *op;
-    const char *failure; /* Why the named partitions cannot be maintained, or NULL. */
+    const char *failure; /* Why the named partitions or keys cannot be maintained, or NULL. */
     bool checks;         /* CHECK and REPAIR read the whole table. */
     bool counts;         /* ANALYZE refreshes the statistics. */
     bool salvages;       /* REPAIR .. USE_FRM gives up the rows that are lost to damage. */
     bool recomputes;     /* CHECK .. FOR UPGRADE and REPAIR .. EXTENDED evaluate the expressions. */
-    bool has_lost;       /* The table had some that could not be read. */
+    bool is_inapplicable; /* The table's engine lacks the operation in MySQL. */
+    bool has_lost;        /* The table had some that could not be read. */
 };
 
 /* Counts the table's rows through one of its indexes. */
@@ -335,7 +347,8 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     if (is_view && strcmp(what->op, "check") == 0) {
         status = check_view(session, name, row);
         if (status != STATUS_OK) return status;
-    } else if (found == NULL && built_in_table(session, database, name->object) != NULL) {
+    } else if (what->is_inapplicable ||
+               (found == NULL && built_in_table(session, database, name->object) != NULL)) {
         row[2] = text_value("note");
         row[3] = text_value(
             arena_printf(arena, "The storage engine for the table doesn't support %s", what->op));
@@ -521,7 +534,7 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
             has_option(maintain, statement->kind == AST_CHECK_TABLE ? "UPGRADE" : "EXTENDED"),
         .salvages = statement->kind == AST_REPAIR_TABLE && has_option(maintain, "USE_FRM")};
     if (maintain->update_histogram || maintain->drop_histogram)
-        return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
+        return histogram_run(session, statement);
     enum status status =
         statement->kind == AST_OPTIMIZE_TABLE ? read_only_check(session) : STATUS_OK;
     struct maintenance *tables =
@@ -535,6 +548,49 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         status = maintain_row(session, &tables[i], &maintain->tables.items[i]);
     if (what.counts) plan_cache_clear(session->server->plans);
+    return status;
+}
+
+/* ---- CACHE INDEX and LOAD INDEX (ADMIN-2) ---- */
+
+/* Only MyISAM has key caches, so MySQL checks the names of indexes for no other engine. */
+static void key_cache_check(struct session *session, const struct table_definition *table,
+                            const struct ast_identifiers *indexes, struct maintenance *what) {
+    what->is_inapplicable = strcmp(engine_name_of(table), ENGINE_MYISAM_NAME) != 0;
+    for (uint32_t i = 0; i < indexes->count && !what->is_inapplicable; i++) {
+        waiter_count(session->waiter, table->index_count);
+        if (table_find_index(table, indexes->items[i]) >= 0) continue;
+        what->failure = arena_printf(session->frame->arena, "Key '%s' doesn't exist in table '%s'",
+                                     session_text(session, indexes->items[i]),
+                                     session_text(session, table->name));
+        return;
+    }
+}
+
+enum status key_cache_run(struct session *session, const struct ast_statement *statement) {
+    const struct ast_maintain *maintain = statement->maintain;
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    const bool assigns = statement->kind == AST_CACHE_INDEX;
+    enum status status = ddl_check_distinct(session, &maintain->tables);
+    if (status != STATUS_OK) return status;
+    if (assigns && !slice_equal(maintain->key_cache, SLICE_LITERAL("default")))
+        return diagnostics_error(diagnostics, ER_UNKNOWN_KEY_CACHE,
+                                 session_text(session, maintain->key_cache));
+    diagnostics_no_effect(diagnostics, ast_statement_name(statement));
+    maintain_columns(session);
+    for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++) {
+        const struct ast_name *name = &maintain->tables.items[i];
+        struct maintenance what = {.op = assigns ? "assign_to_keycache" : "preload_keys"};
+        struct slice database;
+        status = catalog_database(session, name->schema, &database);
+        if (status != STATUS_OK) return status;
+        const struct table *table = catalog_find(session, database, name->object);
+        if (table != NULL && maintain->partitions != NULL)
+            what.failure = partitions_failure(session->frame->arena, table, maintain->partitions);
+        if (table != NULL && what.failure == NULL)
+            key_cache_check(session, table->definition, &maintain->indexes.items[i], &what);
+        status = maintain_row(session, &what, name);
+    }
     return status;
 }
 

@@ -236,6 +236,20 @@ enum status needs_for_maintenance(struct session *session, const struct ast_stat
     return status;
 }
 
+/* As in MySQL, any privilege on the table suffices, although the error names INDEX. */
+enum status needs_for_key_cache(struct session *session, const struct ast_statement *statement) {
+    const struct ast_names *tables = &statement->maintain->tables;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < tables->count && status == STATUS_OK; i++) {
+        const struct ast_name *name = &tables->items[i];
+        struct slice database;
+        status = catalog_database(session, name->schema, &database);
+        if (status == STATUS_OK && !privilege_sees_definition(session, database, name->object))
+            status = on_table(session, PRIVILEGE(INDEX), name);
+    }
+    return status;
+}
+
 enum status needs_for_lock_tables(struct session *session, const struct ast_statement *statement) {
     const struct ast_lock_tables *locks = statement->lock_tables;
     enum status status = STATUS_OK;

@@ -22,6 +22,7 @@ sources = files(
     'event_scheduler.c',
     'explain.c',
     'handler.c',
+    'histogram.c',
     'replica/applier.c',
     'replica/batch.c',
     'replica/binlog.c',

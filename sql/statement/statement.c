@@ -120,6 +120,8 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_OPTIMIZE_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS},
     [AST_REPAIR_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS},
     [AST_CHECK_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS | RULE_NO_SQL_PREPARE},
+    [AST_CACHE_INDEX] = {key_cache_run, needs_for_key_cache, RULE_COMMITS},
+    [AST_LOAD_INDEX] = {key_cache_run, needs_for_key_cache, RULE_COMMITS},
     [AST_KILL] = {kill_run, needs_to_own_connection, 0},
     [AST_LOCK_TABLES] = {lock_tables_run, needs_for_lock_tables,
                          RULE_COMMITS | RULE_NO_SQL_PREPARE},

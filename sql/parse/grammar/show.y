@@ -171,6 +171,9 @@ statement ::= ALTER INSTANCE instance_action(W). { build_statement(p, AST_ALTER_
 statement ::= ALTER INSTANCE instance_action(W) NO(T) ROLLBACK(R) ON ERROR. {
     build_words(p, build_words(p, W, &T), &R);
     build_statement(p, AST_ALTER_INSTANCE, build_flush(p, NULL, W)); }
+statement ::= ALTER INSTANCE ENABLE|DISABLE(T) IDENT(E) IDENT(O). {
+    struct ast_identifiers *words = build_words(p, build_words(p, build_words(p, NULL, &T), &E), &O);
+    build_statement(p, AST_ALTER_INSTANCE, build_flush(p, NULL, words)); }
 %type instance_action {struct ast_identifiers *}
 instance_action(A) ::= IDENT(T) IDENT(O) channel_opt(C). {
     A = build_words(p, build_words(p, NULL, &T), &O);
@@ -190,18 +193,22 @@ statement ::= PURGE BINARY LOGS TO text(T). { build_purge(p, T, NULL); }
 statement ::= PURGE BINARY LOGS BEFORE expr(E). { build_purge(p, SLICE_EMPTY, E); }
 
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N). { build_maintain(p, AST_ANALYZE_TABLE, N, B); }
-statement ::= ANALYZE binlog_opt(B) table_word table_names(N) UPDATE HISTOGRAM ON idents(C) histogram(K). {
-    struct ast_maintain *maintain = build_maintain(p, AST_ANALYZE_TABLE, N, B);
-    maintain->update_histogram = true;
-    maintain->columns = *C;
-    maintain->buckets = K; }
+statement ::= update_histogram histogram_renewal.
+statement ::= update_histogram(M) WITH INTEGER_NUMBER(T) BUCKETS histogram_renewal. {
+    M->has_buckets = true;
+    M->buckets = build_number(p, &T); }
+statement ::= update_histogram(M) USING DATA text(T). { M->has_data = true; M->data = T; }
+%type update_histogram {struct ast_maintain *}
+update_histogram(A) ::= ANALYZE binlog_opt(B) table_word table_names(N) UPDATE HISTOGRAM ON idents(C). {
+    A = build_maintain(p, AST_ANALYZE_TABLE, N, B);
+    A->update_histogram = true;
+    A->columns = *C; }
+histogram_renewal ::= .
+histogram_renewal ::= AUTO|MANUAL UPDATE.
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N) DROP HISTOGRAM ON idents(C). {
     struct ast_maintain *maintain = build_maintain(p, AST_ANALYZE_TABLE, N, B);
     maintain->drop_histogram = true;
     maintain->columns = *C; }
-%type histogram {uint64_t}
-histogram(A) ::= . { A = 0; }
-histogram(A) ::= WITH number(N) BUCKETS. { A = N; }
 statement ::= OPTIMIZE binlog_opt(B) table_word table_names(N). { build_maintain(p, AST_OPTIMIZE_TABLE, N, B); }
 statement ::= CHECK table_word table_names(N) maintain_options. { build_maintain(p, AST_CHECK_TABLE, N, 0); }
 statement ::= CHECKSUM table_word table_names(N) maintain_options. { build_maintain(p, AST_CHECKSUM_TABLE, N, 0); }
@@ -212,6 +219,30 @@ maintain_options ::= maintain_options maintain_option(T). { build_words(p, &p->o
 %type maintain_option {struct token}
 maintain_option(A) ::= QUICK|FAST|MEDIUM|EXTENDED|CHANGED|USE_FRM(T). { A = T; }
 maintain_option(A) ::= FOR UPGRADE(T). { A = T; }
+
+statement ::= CACHE INDEX cached_tables(M) IN key_cache(C). { M->key_cache = C; build_statement(p, AST_CACHE_INDEX, M); }
+statement ::= CACHE INDEX cached_partitions(M) IN key_cache(C). { M->key_cache = C; build_statement(p, AST_CACHE_INDEX, M); }
+statement ::= LOAD INDEX INTO CACHE preloaded_tables(M). { build_statement(p, AST_LOAD_INDEX, M); }
+statement ::= LOAD INDEX INTO CACHE cached_partitions(M) leaves_opt. { build_statement(p, AST_LOAD_INDEX, M); }
+%type cached_tables {struct ast_maintain *}
+cached_tables(A) ::= table_name(N) cached_indexes(I). { A = build_cached_table(p, NULL, N, I); }
+cached_tables(A) ::= cached_tables(A) COMMA table_name(N) cached_indexes(I). { build_cached_table(p, A, N, I); }
+%type preloaded_tables {struct ast_maintain *}
+preloaded_tables(A) ::= table_name(N) cached_indexes(I) leaves_opt. { A = build_cached_table(p, NULL, N, I); }
+preloaded_tables(A) ::= preloaded_tables(A) COMMA table_name(N) cached_indexes(I) leaves_opt. {
+    build_cached_table(p, A, N, I); }
+%type cached_partitions {struct ast_maintain *}
+cached_partitions(A) ::= table_name(N) PARTITION LP partition_names(P) RP cached_indexes(I). {
+    A = build_cached_table(p, NULL, N, I);
+    A->partitions = P; }
+%type cached_indexes {struct ast_identifiers *}
+cached_indexes(A) ::= . { A = build_identifiers_empty(p); }
+cached_indexes(A) ::= key_word LP hint_names(N) RP. { A = N; }
+%type key_cache {struct slice}
+key_cache(A) ::= ident(A).
+key_cache(A) ::= DEFAULT. { A = SLICE_LITERAL("default"); }
+leaves_opt ::= .
+leaves_opt ::= IGNORE LEAVES.
 
 statement ::= LOCK table_word table_locks(L). { build_statement(p, AST_LOCK_TABLES, L); }
 statement ::= UNLOCK table_word. { build_statement(p, AST_UNLOCK_TABLES, NULL); }

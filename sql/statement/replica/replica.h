@@ -14,6 +14,8 @@ MUST_USE enum status replica_wait_for_position(struct session *session,
                                                const struct waiting_call *call, struct value *out);
 /* Fails with ER_REPLICA_CHANNEL_MUST_STOP (3081) if any channel runs. */
 MUST_USE enum status replica_require_stopped(struct session *session);
+/* Fails with ER_REPLICA_CHANNEL_DOES_NOT_EXIST (3074) unless the name is empty or a channel's. */
+MUST_USE enum status replica_check_channel(struct session *session, struct slice written);
 /* Frees what the session's BINLOG statements have left. Its transaction must have ended. */
 void binlog_input_close(struct session *session);
 

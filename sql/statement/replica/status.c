@@ -219,16 +219,22 @@ static enum status send_row(struct shown_channel *shown) {
     return answer_row(session, values, COLUMN_COUNT);
 }
 
+enum status replica_check_channel(struct session *session, struct slice written) {
+    struct arena *arena = session->frame->arena;
+    const struct slice name = replica_channel_name(session, written);
+    struct replica_channel channel;
+    if (name.size == 0 || channel_find(session->schema, name, arena, &channel)) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,
+                             arena_text(arena, name));
+}
+
 enum status show_replica_status(struct session *session, const struct ast_show *show) {
     struct arena *arena = session->frame->arena;
     struct shown_channel *shown = arena_new(arena, struct shown_channel);
     const struct slice name = replica_channel_name(session, show->channel);
     struct schema_cursor cursor = {0};
-    struct replica_channel channel;
-    enum status status = STATUS_OK;
-    if (name.size > 0 && !channel_find(session->schema, name, arena, &channel))
-        return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,
-                                 arena_text(arena, name));
+    enum status status = replica_check_channel(session, name);
+    if (status != STATUS_OK) return status;
     *shown = (struct shown_channel){.session = session, .executed = text("")};
     send_columns(shown, show);
     while (status == STATUS_OK && channel_next(session->schema, &cursor, arena, &shown->channel))
