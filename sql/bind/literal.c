@@ -195,6 +195,8 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
              ? column_kind_is_numeric(declared->kind) || column_kind_is_temporal(declared->kind)
              : declared->kind == COLUMN_TIME && column_kind_is_numeric(expr->type.kind));
     if (declared != NULL && !is_cast) expr->type = *declared;
+    if (declared != NULL && column_kind_is_temporal(expr->type.kind))
+        expr->flags |= EXPR_NULLABLE; /* DATE-ARGS-3 does not apply to a variable. */
     if (input->placeholders != NULL)
         expr->type = input->placeholders[ordinal - input->literal_count].type;
     set_literal(expr);

@@ -12,6 +12,8 @@
  *       warning. In a strict statement both are errors.
  *   (DATE-ARGS-2) A value of a temporal type was validated when it was created. If a
  *       function rejects its zero month or day, the result is NULL without a warning.
+ *   (DATE-ARGS-3) No SQL mode has checked the date of a placeholder, so a silent NULL would get
+ *       past strict mode. As in MySQL, functions compute with its zero month or day instead.
  */
 #include "sql/function/private.h"
 
@@ -105,12 +107,22 @@ static enum status report_garbage(struct eval_context *context, const struct val
     return expr_report_truncated(context, moment->has_time ? "datetime" : "date", value);
 }
 
+/* Returns whether a date may come from a placeholder, as in DATE(?) (DATE-ARGS-3). A variable of a
+ * stored program is a parameter too, but it is nullable even while it has a value. */
+static bool is_placeholder_date(const struct expr *arg) {
+    if (!column_kind_is_temporal(arg->type.kind) || arg->type.kind == COLUMN_TIME) return false;
+    for (uint32_t i = 0; i < arg->arg_count; i++)
+        if (is_placeholder_date(arg->args[i])) return true;
+    return arg->kind == EXPR_PARAMETER && (arg->flags & EXPR_NULLABLE) == 0;
+}
+
 enum status function_to_date_time(const struct expr *arg, struct eval_context *context,
                                   struct value *value_io, enum function_zero_dates need,
                                   struct temporal_arg *out) {
     const struct value value = *value_io;
     enum status status = moment_of(context, &value, need, out);
-    if (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed)) status = STATUS_INVALID;
+    if (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed) && !is_placeholder_date(arg))
+        status = STATUS_INVALID;
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_TRUNCATED) return report_garbage(context, &value, out);
     *value_io = value_null();
@@ -130,6 +142,15 @@ enum status function_read_date_time(const struct expr *arg, struct eval_context 
     if (!value_is_null(&value)) status = function_to_date_time(arg, context, &value, need, out);
     *is_null_out = value_is_null(&value);
     return status;
+}
+
+enum status function_add_interval(const struct interval *interval, int64_t *packed_io) {
+    struct date_time t = temporal_unpack(*packed_io);
+    if (t.month == 0 && t.year > 0) {
+        t.year--;
+        t.month = 12;
+    }
+    return temporal_add_interval(temporal_pack(&t), interval, packed_io);
 }
 
 /* ---- times ---- */

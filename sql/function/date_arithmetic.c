@@ -106,6 +106,30 @@ static struct value moment_result(const struct expr *expr, struct eval_context *
     return function_date_time_result(expr, moment->packed);
 }
 
+/* Adds an interval, or returns false on overflow. A date with a zero month or day (DATE-ARGS-3)
+ * follows MySQL's rules, which depend on the unit. */
+static bool add_to_date(enum interval_unit unit, const struct interval *interval,
+                        int64_t *packed_io) {
+    struct date_time t = temporal_unpack(*packed_io);
+    if (t.month != 0 && t.day != 0) return function_add_interval(interval, packed_io) == STATUS_OK;
+    if (t.day == 0 && interval_unit_has_time(unit)) return false;
+    if (unit == INTERVAL_YEAR) {
+        const int64_t year = t.year + interval->months / 12;
+        if (year < 0 || year > 9999) return false;
+        t.year = (uint32_t)year;
+        *packed_io = temporal_pack(&t);
+        return true;
+    }
+    if (t.year > 0 || interval->months != 0)
+        return function_add_interval(interval, packed_io) == STATUS_OK;
+    /* Days are counted from the start of the year 0, all of which gives the zero date. */
+    t.month = MAX(t.month, 1u);
+    *packed_io = temporal_pack(&t);
+    if (function_add_interval(interval, packed_io) != STATUS_OK) return false;
+    if (temporal_unpack(*packed_io).year == 0) *packed_io -= temporal_date_of(*packed_io);
+    return true;
+}
+
 static enum status shift_date(const struct expr *expr, struct eval_context *context,
                               const struct interval *interval, struct value *out) {
     struct temporal_arg moment;
@@ -113,7 +137,7 @@ static enum status shift_date(const struct expr *expr, struct eval_context *cont
     enum status status =
         function_read_date_time(expr->args[0], context, ZERO_DATES_REJECTED, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    if (temporal_add_interval(moment.packed, interval, &moment.packed) != STATUS_OK) {
+    if (!add_to_date(unit_of(expr), interval, &moment.packed)) {
         return report_overflow(context, "datetime");
     }
     moment.has_time = moment.has_time || interval_unit_has_time(unit_of(expr));
@@ -216,7 +240,7 @@ static enum status add_time(const struct expr *expr, struct eval_context *contex
     if (moment.is_time) return function_time_result(expr, context, moment.us + interval.us, out);
     if (temporal_unpack(moment.packed).year == 0) return STATUS_OK;
     moment.has_time = true;
-    if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK) {
+    if (function_add_interval(&interval, &moment.packed) != STATUS_OK) {
         return report_overflow(context, "datetime");
     }
     *out = moment_result(expr, context, &moment);

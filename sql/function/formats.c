@@ -523,10 +523,10 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     struct date_scan scan = {.text = in.args[0].text};
     bool is_read = scan_pattern(&scan, in.args[1].text) && complete_fields(&scan);
     if (!is_read) return report_parse_failure(expr, context, in.args[0].text);
-    status = report_trailing_text(expr, context, &scan);
-    if (status != STATUS_OK) return status;
     const struct date_time *t = &scan.t;
     if (expr->type.kind == COLUMN_TIME) {
+        status = report_trailing_text(expr, context, &scan);
+        if (status != STATUS_OK) return status;
         int64_t seconds = ((int64_t)t->hour * 60 + t->minute) * 60 + t->second;
         return function_time_result(expr, context, seconds * US_PER_SECOND + t->microsecond, out);
     }
@@ -538,7 +538,7 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
         return report_parse_failure(expr, context, in.args[0].text);
     }
     *out = function_date_time_result(expr, packed);
-    return STATUS_OK;
+    return report_trailing_text(expr, context, &scan);
 }
 
 /* ---- GET_FORMAT ---- */

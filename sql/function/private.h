@@ -24,6 +24,8 @@ enum function_zero_dates {
     /* The date must be a real day, because the function counts days from it. */
     ZERO_DATES_REJECTED,
 };
+/* Works like temporal_add_interval, but takes the month 0 for December of the year before. */
+MUST_USE enum status function_add_interval(const struct interval *interval, int64_t *packed_io);
 /* A temporal argument, which is either a date-time or a TIME without a date. */
 struct temporal_arg {
     int64_t packed; /* The date-time, in the form of temporal_pack. */

@@ -66,7 +66,7 @@ static int64_t part_day_of_week(const struct date_time *t, int64_t mode) {
 }
 static int64_t part_day_of_year(const struct date_time *t, int64_t mode) {
     (void)mode;
-    return temporal_day_of_year(t);
+    return (int32_t)temporal_day_of_year(t); /* The month 0 lies before its year. */
 }
 static int64_t part_week(const struct date_time *t, int64_t mode) {
     uint32_t year;
@@ -364,14 +364,15 @@ static enum status eval_timestamp(const struct expr *expr, struct eval_context *
     bool is_null;
     bool adds = expr->arg_count == 2;
     *out = value_null();
-    enum status status = function_read_date_time(
-        expr->args[0], context, adds ? ZERO_DATES_REJECTED : ZERO_DATES_BY_SQL_MODE, &moment,
-        &is_null);
+    enum status status = function_read_date_time(expr->args[0], context,
+                                                 adds ? ZERO_DATES_ALLOWED : ZERO_DATES_BY_SQL_MODE,
+                                                 &moment, &is_null);
     if (status == STATUS_OK && !is_null && adds) {
         struct interval interval = {0, 0, 0};
         status = function_read_time(expr->args[1], context, &interval.us, &is_null);
-        if (status != STATUS_OK || is_null) return status;
-        if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK)
+        if (status != STATUS_OK || is_null || temporal_unpack(moment.packed).year == 0)
+            return status;
+        if (function_add_interval(&interval, &moment.packed) != STATUS_OK)
             return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, "add_time");
     } else if (status == STATUS_OK && !is_null) {
         is_null = temporal_round_date_time(moment.packed, expr->type.scale, context->temporal_flags,
