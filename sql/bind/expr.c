@@ -68,12 +68,22 @@ static enum status bind_test(struct binder *binder, const struct ast_expr *ast, 
 
 /* ---- variables ---- */
 
+/* Returns the type of the variable's value. A variable without one is a string, in the collation of
+ * the statement's last assignment to it so far. */
 static struct column_type type_of_variable(struct binder *binder, struct slice name) {
     const struct bind_catalog *catalog = binder->input->catalog;
-    struct column_type type = {.kind = COLUMN_LONGTEXT, .collation = COLLATION_DEFAULT};
-    if (catalog == NULL || catalog->user_variable == NULL) return type;
     struct column_type found;
-    return catalog->user_variable(catalog, name, &found) == STATUS_OK ? found : type;
+    if (catalog != NULL && catalog->user_variable != NULL &&
+        catalog->user_variable(catalog, name, &found) == STATUS_OK)
+        return found;
+    uint16_t collation = COLLATION_DEFAULT;
+    bind_count(binder, binder->text_assignment_count);
+    for (uint32_t i = 0; i < binder->text_assignment_count; i++)
+        if (slice_equal_nocase(binder->text_assignments[i]->name, name))
+            collation = binder->text_assignments[i]->collation;
+    return (struct column_type){.kind = collation == COLLATION_BINARY ? COLUMN_LONGBLOB
+                                                                      : COLUMN_LONGTEXT,
+                                .collation = collation};
 }
 
 static void set_variable(struct expr *expr, const struct column_type *type) {
@@ -133,6 +143,8 @@ static enum status bind_assign(struct binder *binder, const struct ast_expr *ast
         expr->args[0] = coerce_text(binder->arena, expr->args[0], COLLATION_BINARY);
     struct column_type type = expr->args[0]->type;
     set_variable(expr, &type);
+    if (coerce_is_text(expr))
+        *BIND_PUSH(binder->arena, &binder->text_assignments, &binder->text_assignment_count) = expr;
     binder->statement->is_deterministic = 0;
     *out = expr;
     return STATUS_OK;

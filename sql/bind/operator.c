@@ -621,6 +621,8 @@ struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, st
         expr->args[i] = operand_of(binder, op, expr->args[i]);
         struct column_type type = coerce_number_type(expr->args[i]);
         expr->type = i == 0 ? type : result_of(op, &expr->type, &type, places);
+        if (i == 1) expr->args[0] = coerce_variable(binder->arena, expr->args[0], &expr->type);
+        expr->args[i] = coerce_variable(binder->arena, expr->args[i], &expr->type);
     }
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);

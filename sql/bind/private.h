@@ -171,6 +171,8 @@ struct binder {
     const struct ast_body *first_body; /* the first operand of the statement's own query */
     /* Counts the assignments to user variables, and the reads of assigned ones. */
     uint32_t changing_variable_count;
+    struct expr **text_assignments; /* the assignments of strings to user variables so far */
+    uint32_t text_assignment_count;
     /* The node that is about to be bound, if only AND, OR and NOT are above it in a condition. */
     const struct ast_expr *predicate;
     bool is_predicate_negated; /* An odd number of NOTs is above it. */

@@ -480,10 +480,24 @@ static enum status cast_as_stored(const struct expr *expr, struct eval_context *
                                              : report_unstored(expr, context, value, status);
 }
 
+/* Evaluates the operand of a cast. A user variable that was a number at bind time may now hold more
+ * than that type can, so it is cast directly. As in MySQL, a number prints in the old type. */
+static enum status eval_operand(const struct expr *cast, struct eval_context *context,
+                                struct value *out) {
+    const struct expr *arg = cast->args[0];
+    if (expr_is_variable_read(arg) && column_kind_is_numeric(arg->type.kind)) {
+        const enum status status = expr_read_variable(arg, context, out);
+        if (status != STATUS_OK || out->kind == VALUE_STRING ||
+            !column_kind_is_string(cast->type.kind))
+            return status;
+    }
+    return expr_eval(arg, context, out);
+}
+
 enum status expr_eval_cast(const struct expr *expr, struct eval_context *context,
                            struct value *out) {
     struct value value;
-    enum status status = expr_eval(expr->args[0], context, &value);
+    enum status status = eval_operand(expr, context, &value);
     /* Each of many nested casts may copy the value, so check the memory budget at every level. */
     if (status == STATUS_OK && arena_over_budget(context->arena))
         return diagnostics_over_budget(context->diagnostics);

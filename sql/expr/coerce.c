@@ -132,6 +132,19 @@ struct expr *coerce_number(struct arena *arena, struct expr *arg) {
                                                                 : arg;
 }
 
+struct expr *coerce_variable(struct arena *arena, struct expr *arg,
+                             const struct column_type *type) {
+    if (!expr_is_changing_variable(arg) || !column_kind_is_numeric(arg->type.kind)) return arg;
+    struct expr *wide = expr_copy(arena, arg);
+    if (column_kind_is_real(type->kind)) {
+        wide->type = column_type_double();
+    } else if (type->kind == COLUMN_DECIMAL && column_kind_is_integer(arg->type.kind)) {
+        wide->type = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
+        wide->places = PLACES_ALL;
+    }
+    return wide;
+}
+
 struct expr *coerce_number_quiet(struct arena *arena, struct expr *arg) {
     const struct column_type real = column_type_double();
     return coerce_is_text(arg) ? cast_of(arena, arg, &real, CAST_QUIET) : arg;
@@ -380,6 +393,10 @@ static void all_to_numbers(struct function_call *call, struct expr **args, uint3
         if (is_text) type = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
         args[i] = is_text ? reporting_cast(call->arena, args[i], &type, mode)
                           : coerce_cast(call->arena, args[i], &type);
+    }
+    for (uint32_t i = 1; i < count; i++) {
+        args[0] = coerce_variable(call->arena, args[0], &args[i]->type);
+        args[i] = coerce_variable(call->arena, args[i], &args[0]->type);
     }
 }
 

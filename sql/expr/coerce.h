@@ -43,6 +43,9 @@ struct expr *coerce_round(struct arena *arena, struct expr *arg, uint8_t scale);
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
 /* Casts a string, JSON, ENUM or SET to DOUBLE, for arithmetic. Other types are unchanged. */
 struct expr *coerce_number(struct arena *arena, struct expr *arg);
+/* Widens a numeric user variable that the statement assigns, for an operation in `type`.
+ * After SET @sum = 0, `@sum := @sum + price` thus keeps its fraction. Other nodes are unchanged. */
+struct expr *coerce_variable(struct arena *arena, struct expr *arg, const struct column_type *type);
 /* Casts a string to DOUBLE without reporting a failure. Other types are unchanged. */
 struct expr *coerce_number_quiet(struct arena *arena, struct expr *arg);
 /* Casts a string, JSON or DECIMAL to BIGINT UNSIGNED, for a bit operation. */

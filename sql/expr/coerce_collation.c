@@ -58,6 +58,10 @@ static struct collation_mix mix_of(const struct function_call *call, const struc
         mix.collation = COLLATION_UTF8MB4_BIN;
         return mix;
     }
+    /* A user variable without a value has no length, and yields to the collation of a column. */
+    if (expr_is_variable_read(arg) && arg->type.length == 0 &&
+        mix.coercibility == COERCE_IMPLICIT && mix.collation != COLLATION_BINARY)
+        mix.coercibility = COERCE_SYSTEM;
     bool has_set = coerce_is_text(arg) || coerce_is_bit_literal(arg) ||
                    arg->type.kind == COLUMN_ENUM || arg->type.kind == COLUMN_SET;
     if (has_set) return mix;
@@ -256,12 +260,12 @@ static void take_collation(struct function_call *call, uint32_t from, uint32_t c
 }
 
 /* Wraps binary arguments in casts that validate them in the result's character set
- * (COERCE-COLLATION-1). */
+ * (COERCE-COLLATION-1). An assignment can make a user variable binary. */
 static void bytes_into_text(struct function_call *call, uint32_t from, uint32_t count,
                             uint16_t collation) {
     struct expr **args = call->expr->args;
     for (uint32_t i = from; i < from + count && collation != COLLATION_BINARY; i++) {
-        if (coerce_is_bytes(args[i]))
+        if (coerce_is_bytes(args[i]) || expr_is_changing_variable(args[i]))
             args[i] =
                 coerce_text_checked(call->arena, args[i], collation, coerce_operation(call->expr));
     }

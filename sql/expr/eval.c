@@ -498,13 +498,43 @@ enum status expr_eval_coalesce(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
+/* Converts a user variable's string to the collation that the variable had at bind time. Bytes that
+ * are invalid there stay a binary string, so that they can still be compared and stored. */
+static enum status variable_as_text(const struct expr *expr, struct eval_context *context,
+                                    struct value *value) {
+    if (value->collation == expr->type.collation) return STATUS_OK;
+    const struct charset *from = collation_charset(value->collation);
+    const struct charset *to = collation_charset(expr->type.collation);
+    const struct charset_work work = {context->arena, context->waiter};
+    struct slice text = value_slice(value);
+    enum status status = STATUS_OK;
+    if (from->id == CHARSET_BINARY && !charset_is_recoded(to->id)) {
+        if (charset_check_yielding(to->id, text, context->waiter) < text.size) return STATUS_OK;
+    } else if (from->id != to->id) {
+        status = charset_convert_yielding(from->id, to->id, text, work, &text);
+    }
+    if (status == STATUS_TOO_LARGE)
+        return diagnostics_error(context->diagnostics, ER_TOO_LONG_STRING);
+    if (status != STATUS_OK)
+        return diagnostics_error(context->diagnostics, ER_INVALID_CHARACTER_STRING, from->name,
+                                 expr_bytes_shown(context->arena, from->id, value_slice(value)));
+    *value = value_of_string(text, expr->type.collation);
+    return STATUS_OK;
+}
+
 /* Casts a user variable's value to the type that it had at bind time. An assignment may have
  * changed its type since then. */
 static enum status variable_as(const struct expr *expr, struct eval_context *context,
                                struct value *value) {
     bool is_as_bound =
         value_is_null(value) || value->kind == (uint8_t)column_type_value_kind(&expr->type);
-    if (is_as_bound) return STATUS_OK;
+    if (is_as_bound)
+        return value->kind == VALUE_STRING ? variable_as_text(expr, context, value) : STATUS_OK;
+    if (expr->type.kind == COLUMN_DECIMAL) { /* The value keeps its own scale. */
+        const struct decimal number = operand_to_decimal_quiet(value);
+        *value = value_of_decimal(&number, context->arena);
+        return STATUS_OK;
+    }
     struct expr source = {.kind = EXPR_CONSTANT, .eval = expr_eval_constant, .value = *value};
     source.type = expr->type;
     struct expr *arg = &source;
@@ -512,18 +542,24 @@ static enum status variable_as(const struct expr *expr, struct eval_context *con
     return expr_eval_cast(&cast, context, value);
 }
 
+enum status expr_read_variable(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    enum status status = context->get_variable(context->session, expr->name, out);
+    if (status == STATUS_OK) status = note_long_read(context, out->size);
+    if (status != STATUS_OK) return status;
+    /* An assignment overwrites the variable's bytes, while the row may still need them. A short
+     * value is always copied, because a stored function may assign it too. */
+    if (expr->operation != 0 || out->size < COLLATION_BYTES_SHORT)
+        *out = value_copy_yielding(out, context->arena, context->waiter);
+    return STATUS_OK;
+}
+
 enum status expr_eval_variable(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     enum status status;
     if (expr->arg_count == 0) {
-        status = context->get_variable(context->session, expr->name, out);
-        if (status == STATUS_OK) status = note_long_read(context, out->size);
-        if (status != STATUS_OK) return status;
-        /* An assignment overwrites the variable's bytes, while the row may still need them. A short
-         * value is always copied, because a stored function may assign it too. */
-        if (expr->operation != 0 || out->size < COLLATION_BYTES_SHORT)
-            *out = value_copy_yielding(out, context->arena, context->waiter);
-        return variable_as(expr, context, out);
+        status = expr_read_variable(expr, context, out);
+        return status == STATUS_OK ? variable_as(expr, context, out) : status;
     }
     status = expr_eval(expr->args[0], context, out);
     if (status != STATUS_OK) return status;

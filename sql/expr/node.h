@@ -23,6 +23,15 @@ void expr_inherit(struct expr *expr);
 void expr_measure(struct expr *expr);
 /* Returns a shallow copy with its own argument array, so that arguments can be replaced. */
 struct expr *expr_copy(struct arena *arena, const struct expr *expr);
+/* Reads a user variable in the type that it has now, which need not be that of the node. */
+expr_eval_function expr_read_variable;
+static inline bool expr_is_variable_read(const struct expr *expr) {
+    return expr->kind == EXPR_VARIABLE && expr->arg_count == 0;
+}
+/* Returns whether the node reads a user variable that its statement also assigns. */
+static inline bool expr_is_changing_variable(const struct expr *expr) {
+    return expr_is_variable_read(expr) && expr->operation != 0;
+}
 /* Evaluates a call of a stored function. */
 expr_eval_function expr_eval_routine;
 struct expr *expr_constant(struct arena *arena, struct value value, const struct column_type *type);
