@@ -73,6 +73,16 @@ static void name_definer(struct binder *binder, struct expr *call) {
     call->coercibility = coercibility;
 }
 
+/* MySQL reads a column of a merged view, or one in HAVING, through a reference that hides it. */
+static bool is_set_column(const struct binder *binder, const struct expr *arg) {
+    if (arg->type.kind != COLUMN_SET) return false;
+    if (binder->is_stored_text) return true;
+    return arg->kind == EXPR_COLUMN &&
+           (binder->scope == NULL || binder->scope->clause != CLAUSE_HAVING ||
+            binder->scope->aggregate_depth > 0) &&
+           !bind_is_merged_in_mysql(binder, arg->table);
+}
+
 static enum status call_scalar(struct binder *binder, const struct function *function,
                                struct expr **args, uint32_t arg_count, struct expr **out) {
     if (!takes_count(function, arg_count)) return report_count(binder, function);
@@ -86,6 +96,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     if ((function->flags & is_volatile) != 0) binder->statement->has_volatile_call = 1;
     number_state(binder, expr);
     struct function_call call = bind_call_of(binder, expr);
+    call.ends_with_set_column = arg_count > 0 && is_set_column(binder, args[arg_count - 1]);
     *out = expr;
     if (function->flags & FUNCTION_IS_BOOLEAN) bind_array_search(binder, expr);
     enum status status = function->resolve(&call);

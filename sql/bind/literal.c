@@ -175,6 +175,17 @@ static const struct column_type *declared_type(const struct bind_input *input, u
     return type->kind == COLUMN_NULL ? NULL : type;
 }
 
+/* Casts an ENUM or SET variable of a stored program, which holds names, to its declared type. It
+ * then is a number where a column would be. The plan may outlive the program's list of members. */
+static struct expr *as_member(struct arena *arena, struct expr *names, struct column_type type) {
+    struct slice *members = arena_array(arena, struct slice, type.member_count);
+    for (uint32_t i = 0; i < type.member_count; i++)
+        members[i] = arena_copy(arena, type.members[i]);
+    type.members = members;
+    names->coercibility = COERCE_IMPLICIT;
+    return coerce_cast(arena, names, &type);
+}
+
 enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr **out) {
     const struct bind_input *input = binder->input;
     CHECK(ordinal < binder->statement->parameter_count);
@@ -188,6 +199,11 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
         if (!value_is_null(&input->parameters[ordinal])) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     }
     const struct column_type *declared = declared_type(input, ordinal);
+    if (declared != NULL && declared->member_count > 0 &&
+        (coerce_is_text(expr) || expr->type.kind == COLUMN_NULL)) {
+        *out = as_member(binder->arena, expr, *declared);
+        return STATUS_OK;
+    }
     /* A value that is no valid number or date is cast, so it is reported only if it is read. */
     const bool is_cast =
         declared != NULL &&

@@ -121,6 +121,8 @@ struct function_call {
     uint32_t quotient_places; /* div_precision_increment */
     bool is_of_table;         /* The call is part of a table's definition. */
     bool compares_item; /* The comparison stands for a part of an IN list or of a simple CASE. */
+    /* The last argument is a SET column of a table, or of a view that MySQL materializes. */
+    bool ends_with_set_column;
 };
 
 struct function {

@@ -56,8 +56,11 @@ static enum status resolve_find(struct function_call *call) {
     return STATUS_OK;
 }
 
+/* In a SET column, FIND_IN_SET gives a member's place in the definition, and not in the value. */
 static enum status resolve_find_in_set(struct function_call *call) {
+    struct expr *list = call->expr->args[1];
     enum status status = coerce_texts_to_compare(call, 0, 2);
+    if (call->ends_with_set_column) call->expr->args[1] = list;
     function_type_int(call, 10);
     return status;
 }
@@ -90,8 +93,37 @@ static enum status eval_locate(const struct expr *expr, struct eval_context *con
 
 #define ITEM_CHARS 8 /* Each list item counts as much extra work as reading this many characters. */
 
+/* Returns the place of a member in a SET's definition, or 0. As in MySQL, the collation plays no
+ * part, and only ASCII letters may differ in case. */
+static uint32_t member_place(const struct expr *expr, struct arena *arena, struct slice name) {
+    const struct column_type *set = &expr->args[1]->type;
+    const uint8_t from = collation_charset(set->collation)->id, to = function_charset(expr);
+    uint32_t place = 0;
+    for (uint32_t i = 0; i < set->member_count; i++) {
+        struct slice member = set->members[i];
+        if (from != to && charset_convert(from, to, member, arena, &member) != STATUS_OK) continue;
+        if (slice_equal(member, name)) return i + 1;
+        if (place == 0 && slice_equal_nocase(member, name)) place = i + 1;
+    }
+    return place;
+}
+
+static enum status find_member(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    struct slice name;
+    bool is_null;
+    *out = value_null();
+    enum status status = function_read_text(expr->args[0], context, &name, &is_null);
+    if (status == STATUS_OK && !is_null) status = expr_eval(expr->args[1], context, out);
+    if (status != STATUS_OK || value_is_null(out)) return status;
+    const uint32_t place = member_place(expr, context->arena, name);
+    *out = value_of_int(place > 0 && (out->u & BIT(place - 1)) != 0 ? place : 0);
+    return STATUS_OK;
+}
+
 static enum status eval_find_in_set(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
+    if (expr->args[1]->type.kind == COLUMN_SET) return find_member(expr, context, out);
     struct function_input in;
     enum status status = function_read(expr, context, "tt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;

@@ -91,7 +91,18 @@ bool query_normalise(struct session *session, struct slice text, struct arena *a
     return true;
 }
 
-#define TYPE_KEY_BYTES 10
+#define TYPE_KEY_BYTES 12
+static size_t types_size(const struct query *query) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < query->parameter_count && query->parameter_types != NULL; i++) {
+        const struct column_type *type = &query->parameter_types[i];
+        size += TYPE_KEY_BYTES;
+        for (uint32_t m = 0; m < type->member_count; m++)
+            size += sizeof(uint32_t) + type->members[m].size;
+    }
+    return size;
+}
+
 static void put_types(struct writer *writer, const struct query *query) {
     for (uint32_t i = 0; i < query->parameter_count && query->parameter_types != NULL; i++) {
         const struct column_type *type = &query->parameter_types[i];
@@ -101,6 +112,11 @@ static void put_types(struct writer *writer, const struct query *query) {
         writer_u8(writer, type->scale);
         writer_u16(writer, type->collation);
         writer_u32(writer, type->length);
+        writer_u16(writer, type->member_count);
+        for (uint32_t m = 0; m < type->member_count; m++) {
+            writer_u32(writer, (uint32_t)type->members[m].size);
+            writer_bytes(writer, type->members[m]);
+        }
     }
 }
 
@@ -123,7 +139,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
     size_t size = query->key.size + database.size + 49 + 3 * (size_t)value_count;
-    if (query->parameter_types != NULL) size += TYPE_KEY_BYTES * (size_t)query->parameter_count;
+    size += types_size(query);
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
     writer_u8(&writer, 0);

@@ -178,7 +178,7 @@ static enum status eval(struct session *session, const struct ast_expr *ast,
     context.rand_states = query_rand_states(arena, rand_state_count);
     context.parameters = session->frame->parameters;
     context.parameter_count = session->frame->parameter_count;
-    status = expr_eval(expr, &context, value_out);
+    status = expr_eval_named(expr, &context, value_out);
     if (context.has_last_insert_id_set)
         session->frame->recall->last_insert_id = context.last_insert_id_set;
     if (status != STATUS_OK || !arena_over_budget(arena)) return status;

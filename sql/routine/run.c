@@ -136,7 +136,8 @@ struct query routine_bind(struct routine_run *run, const struct ast_fragment *fr
     for (uint32_t i = 0; i < count; i++) {
         uint32_t variable = fragment->variables.items[i];
         values[literals + i] = run->variables[variable].value;
-        types[i] = run->routine->types[variable];
+        const struct column_type *declared = &run->routine->variables[variable].type;
+        types[i] = declared->member_count > 0 ? *declared : run->routine->types[variable];
     }
     frame->parameters = values + literals;
     frame->parameter_count = count;
@@ -300,6 +301,8 @@ static enum status run_unless(struct routine_run *run) {
     struct value value;
     enum status status = eval_step(run, &value);
     if (status != STATUS_OK) return status;
+    const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
+    routine_number_copied(run, step->fragment.expr, &number, &value);
     struct eval_context context = {.arena = run->session->frame->arena,
                                    .diagnostics = &run->diagnostics,
                                    .mode =
