@@ -191,6 +191,10 @@ static uint64_t time_number(struct scan *scan) {
     return number;
 }
 
+static bool at_next_field(const struct scan *scan) {
+    return at_byte(scan, ':') && digits_at(scan->text, scan->at + 1) > 0;
+}
+
 static void scan_time_fields(struct time_scan *t) {
     struct scan *s = &t->scan;
     uint64_t first = time_number(s);
@@ -202,15 +206,14 @@ static void scan_time_fields(struct time_scan *t) {
             first = time_number(s);
             mark = s->at;
             t->hours = first;
-            if (!at_byte(s, ':')) return;
-        } else {
+            if (!at_next_field(s)) return;
+        } else if (!at_next_field(s)) {
             s->at = mark;
         }
     }
-    if (at_byte(s, ':')) {
+    if (at_next_field(s)) {
         t->hours = first;
-        for (uint32_t i = 0; i < 2 && at_byte(s, ':'); i++) {
-            if (digits_at(s->text, s->at + 1) == 0) return;
+        for (uint32_t i = 0; i < 2 && at_next_field(s); i++) {
             s->at++;
             *(i == 0 ? &t->minutes : &t->seconds) = time_number(s);
         }
@@ -234,7 +237,8 @@ enum status temporal_parse_time(struct slice text, uint8_t fsp, uint32_t flags, 
     }
     t.negative = at_byte(s, '-');
     if (t.negative || at_byte(s, '+')) s->at++;
-    if (digits_at(s->text, s->at) == 0 && !at_byte(s, '.')) return STATUS_INVALID;
+    if (digits_at(s->text, s->at) == 0 && !at_byte(s, '.') && !at_next_field(s))
+        return STATUS_INVALID;
     scan_time_fields(&t);
     scan_fraction(s);
     if (t.minutes > 59 || t.seconds > 59 || t.hours > UINT32_MAX) return STATUS_INVALID;

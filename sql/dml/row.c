@@ -141,6 +141,22 @@ static struct conversion_error json_cast_error(struct execution *execution,
                      (unsigned)MAX(eval->diagnostics->row_number, 1u))};
 }
 
+/* Returns whether MySQL's warning calls a refused date or time out of range, and not truncated. It
+ * does if the value is well-formed, as '2024-02-30' and '10:61' are. */
+static bool is_time_out_of_range(const struct column_type *type, const struct value *given,
+                                 enum status status) {
+    if (status != STATUS_INVALID || given == NULL) return status != STATUS_TRUNCATED;
+    if (given->kind != VALUE_STRING)
+        return type->kind == COLUMN_TIME || !value_is_number(given) ||
+               operand_to_double_quiet(given) <= 0;
+    const struct slice text = value_slice(given);
+    if (type->kind == COLUMN_TIME)
+        return text.size > 0 && ascii_is_digit(text.data[0]) && !temporal_text_has_date(text);
+    struct temporal_parsed parsed;
+    return temporal_parse_date_time(text, FSP_MAX, TEMPORAL_ALLOW_INVALID, &parsed) !=
+           STATUS_INVALID;
+}
+
 /* Picks MySQL's error for a failed conversion. `given` is NULL if the value is not known. */
 static struct conversion_error conversion_error_of(struct execution *execution,
                                                    const struct column_definition *column,
@@ -174,11 +190,15 @@ static struct conversion_error conversion_error_of(struct execution *execution,
         return (struct conversion_error){ER_WARN_INVALID_TIMESTAMP,
                                          column_text(execution, "Invalid TIMESTAMP value", column)};
     }
-    if (is_date) {
+    if (is_date && is_strict(execution)) {
         return (struct conversion_error){ER_TRUNCATED_WRONG_VALUE,
                                          incorrect_text(execution, column, given)};
     }
-    if (status == STATUS_TRUNCATED || is_member || is_float) {
+    if (is_date && is_time_out_of_range(&column->type, given, status)) {
+        return (struct conversion_error){ER_WARN_DATA_OUT_OF_RANGE,
+                                         column_text(execution, "Out of range value", column)};
+    }
+    if (status == STATUS_TRUNCATED || is_member || is_float || is_date) {
         return (struct conversion_error){WARN_DATA_TRUNCATED,
                                          column_text(execution, "Data truncated", column)};
     }

@@ -21,6 +21,9 @@
  *       number that is not a date must compare with the date's digits (YYYYMMDDhhmmss). It becomes
  *       the last datetime whose digits are smaller, so the column needs no cast and its index stays
  *       usable.
+ *   (CAST-3) Except in BETWEEN, MySQL compares a TIME column as a string with a constant that
+ *       is no time, so '' does not equal 00:00:00. Here the constant becomes -838:59:58.999999 or
+ *       838:59:58.999999, as its first character sorts. A shard takes no value outside the range.
  *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
 #include <math.h>
@@ -324,6 +327,15 @@ static struct value place_among_dates(const struct expr *expr, const struct valu
     return value_of_temporal(VALUE_DATETIME, packed, FSP_MAX);
 }
 
+/* Converts a string that is no time for a comparison (CAST-3). */
+static enum status place_among_times(struct eval_context *context, const struct value *text,
+                                     struct value *out) {
+    const bool is_low = text->size == 0 || text->bytes[0] < '0';
+    *out = value_of_temporal(VALUE_TIME, is_low ? 1 - TIME_US_MAX : TIME_US_MAX - 1, FSP_MAX);
+    if (operand_is_empty_time(text)) return STATUS_OK;
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, "time", value_slice(text));
+}
+
 /* Returns whether a computed number, such as NOW() - 3600, is compared with a date. It causes no
  * warning if it is not a valid date. */
 static bool is_computed_number(const struct expr *expr, const struct value *value) {
@@ -336,6 +348,9 @@ static enum status report_converted(const struct expr *expr, struct eval_context
                                     struct value *out) {
     bool is_temporal = column_kind_is_temporal(expr->type.kind);
     if (status == STATUS_OK) return STATUS_OK;
+    if (status == STATUS_INVALID && value->kind == VALUE_STRING && mode_of(expr) == CAST_COMPARED &&
+        expr->ordinal == COLUMN_TIME)
+        return place_among_times(context, value, out);
     bool is_clamped = expr->type.kind == COLUMN_TIME &&
                       (!value_is_number(value) || mode_of(expr) == CAST_COMPARED);
     bool is_lost =

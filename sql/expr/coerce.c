@@ -424,6 +424,9 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
         struct expr *cast = cast_of(call->arena, args[i], &type, mode);
         cast->ordinal = other_kind | (call->is_in_definition ? CAST_IN_DEFINITION : 0);
+        if (kind == COLUMN_TIME && is_operator(call->expr) && is_constant(args[i]) &&
+            !call->is_of_table)
+            cast->ordinal = COLUMN_TIME; /* CAST-3 */
         cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
         args[i] = expr_fold(call->arena, cast);
     }
@@ -585,8 +588,12 @@ static void literals_to_times(struct function_call *call, struct expr **args, ui
     }
     for (uint32_t i = 0; i < count; i++)
         if ((converted & FAMILY_BIT(family_of(args[i]))) != 0 && is_constant(args[i]) &&
-            is_of_literals(args[i]))
-            args[i] = reporting_cast(call->arena, args[i], &column->type, CAST_COMPARED);
+            is_of_literals(args[i])) {
+            struct expr *cast = cast_of(call->arena, args[i], &column->type, CAST_COMPARED);
+            cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
+            if (call->expr->kind != EXPR_BETWEEN && !call->is_of_table) cast->ordinal = COLUMN_TIME;
+            args[i] = expr_fold(call->arena, cast);
+        }
 }
 
 /* Returns whether strings are read as times beside a TIME. MySQL does that for the result of

@@ -80,7 +80,20 @@ struct value operand_as_time(const struct expr *source, const struct value *valu
     return value_of_temporal(date.has_time ? VALUE_DATETIME : VALUE_DATE, date.packed, date.fsp);
 }
 
+bool operand_is_empty_time(const struct value *value) {
+    if (value->kind != VALUE_STRING) return false;
+    uint32_t sign_count = 0;
+    for (uint32_t i = 0; i < value->size; i++) {
+        if (value->bytes[i] == '-')
+            sign_count++;
+        else if (!ascii_is_space(value->bytes[i]))
+            return false;
+    }
+    return sign_count <= 1;
+}
+
 struct value operand_as_stored(const struct value *value, const struct column_type *type) {
+    if (type->kind == COLUMN_TIME && operand_is_empty_time(value)) return column_type_zero(type);
     if (value->kind != VALUE_JSON || !column_kind_is_temporal(type->kind)) return *value;
     const struct value text = value_of_string(value_scalar_text(value), COLLATION_UTF8MB4_BIN);
     return timezone_has_offset(&text) ? text : *value;

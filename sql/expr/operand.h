@@ -25,8 +25,9 @@ static inline bool operand_is_parsed(const struct expr *source) {
 #define OPERAND_TIME_TEXT UINT16_MAX
 /* Returns the date or time that such a call has computed, and any other value unchanged. */
 struct value operand_as_time(const struct expr *source, const struct value *value);
-/* Returns a JSON string with a UTC offset as a plain string if `type` is temporal, and any other
- * value unchanged. MySQL applies the offset when it stores the value, but not when it casts it. */
+/* Returns a JSON string with a UTC offset as a plain string if `type` is temporal, because MySQL
+ * applies the offset when it stores the value, but not when it casts it. Returns an empty time as
+ * 00:00:00, and any other value unchanged. */
 struct value operand_as_stored(const struct value *value, const struct column_type *type);
 
 /* These three convert a non-NULL value. An integer that does not fit is clamped. */
@@ -59,6 +60,9 @@ uint64_t operand_to_bits_quiet(const struct value *value);
 MUST_USE enum status operand_parse_integer(struct slice text, uint64_t *out);
 /* Returns whether the value is a string that is empty or has only spaces. */
 bool operand_is_blank(const struct value *value);
+/* Returns whether a string has only white space and at most one minus sign. A cast refuses it as a
+ * TIME, but a column stores 00:00:00 without a warning. */
+bool operand_is_empty_time(const struct value *value);
 /* Reports ER_INVALID_JSON_VALUE_FOR_CAST (3156) for a document that is no value of this kind. */
 MUST_USE enum status operand_report_json(const struct expr *source, struct eval_context *context,
                                          enum column_kind target);
