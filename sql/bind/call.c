@@ -477,6 +477,10 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
     binder->scope->any_value_depth += is_any_value;
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
     binder->scope->any_value_depth -= is_any_value;
+    /* An ENUM or SET becomes a string, but not in the calls that ROLLUP adds to its keys. */
+    if (status == STATUS_OK && is_any_value && ast->arg_count == 1 &&
+        args[0]->type.member_count > 0)
+        args[0] = coerce_text(binder->arena, args[0], args[0]->collation);
     return status == STATUS_OK ? call_scalar(binder, function, args, ast->arg_count, out) : status;
 }
 

@@ -88,10 +88,13 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->coercibility =
         item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
     node->places = bind_keep_places(binder, subquery->query, column);
-    /* MySQL replaces a subquery without tables by its expression. */
+    /* MySQL replaces a subquery without tables by its expression. Any other subquery returns an
+     * ENUM or SET as a string. */
     const struct bound_select *select = subquery->query->arms[0].select;
     if (subquery->query->arm_count == 1 && (select == NULL || select->from == NULL))
         node->origin = text_origin(subquery->query, column, node);
+    else if (node->type.member_count > 0)
+        return coerce_text(binder->arena, node, node->collation);
     return node;
 }
 

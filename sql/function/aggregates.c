@@ -63,9 +63,9 @@ static enum status resolve_like_arg(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Resolves MIN and MAX. As in MySQL, they compare ENUM and SET values by name and not by ordinal.
- */
-static enum status resolve_extreme(struct function_call *call) {
+/* Resolves a function that returns one of its argument's values, such as MAX or LAG. As in MySQL,
+ * an ENUM or SET value becomes a string, so it is compared by name and not by ordinal. */
+static enum status resolve_picked(struct function_call *call) {
     struct expr **arg = &call->expr->args[0];
     if ((*arg)->type.member_count > 0) *arg = coerce_text(call->arena, *arg, (*arg)->collation);
     return resolve_like_arg(call);
@@ -131,8 +131,8 @@ static const struct function aggregates[] = {
               AGGREGATE_KIND_GROUP_CONCAT, .id = BUILTIN_GROUP_CONCAT),
     AGGREGATE("JSON_ARRAYAGG", 1, 1, "s", resolve_json_array, AGGREGATE_KIND_JSON_ARRAY),
     AGGREGATE("JSON_OBJECTAGG", 2, 2, "ss", resolve_json_object, AGGREGATE_KIND_JSON_OBJECT),
-    AGGREGATE("MAX", 1, 1, "s", resolve_extreme, AGGREGATE_KIND_MAX),
-    AGGREGATE("MIN", 1, 1, "s", resolve_extreme, AGGREGATE_KIND_MIN),
+    AGGREGATE("MAX", 1, 1, "s", resolve_picked, AGGREGATE_KIND_MAX),
+    AGGREGATE("MIN", 1, 1, "s", resolve_picked, AGGREGATE_KIND_MIN),
     AGGREGATE("STD", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
     AGGREGATE("STDDEV", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
     AGGREGATE("STDDEV_POP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
@@ -156,7 +156,7 @@ const struct function *aggregate_any_value(void) { return &any_value; }
 /* Resolves LAG and LEAD. The value and the optional default are converted to a common type. */
 static enum status resolve_lag_lead(struct function_call *call) {
     struct expr **args = call->expr->args;
-    if (call->expr->arg_count < 3) return resolve_like_arg(call);
+    if (call->expr->arg_count < 3) return resolve_picked(call);
     struct expr *both[] = {args[0], args[2]};
     enum status status = coerce_common(call, both, 2);
     args[0] = both[0];
@@ -175,11 +175,11 @@ static enum status resolve_lag_lead(struct function_call *call) {
 static const struct function windows[] = {
     PLACE("CUME_DIST", 0, "", function_resolve_double, WINDOW_KIND_CUME_DIST),
     PLACE("DENSE_RANK", 0, "", function_resolve_unsigned, WINDOW_KIND_DENSE_RANK),
-    VALUE("FIRST_VALUE", 1, 1, "s", resolve_like_arg, WINDOW_KIND_FIRST_VALUE),
+    VALUE("FIRST_VALUE", 1, 1, "s", resolve_picked, WINDOW_KIND_FIRST_VALUE),
     VALUE("LAG", 1, 3, "crc", resolve_lag_lead, WINDOW_KIND_LAG),
-    VALUE("LAST_VALUE", 1, 1, "s", resolve_like_arg, WINDOW_KIND_LAST_VALUE),
+    VALUE("LAST_VALUE", 1, 1, "s", resolve_picked, WINDOW_KIND_LAST_VALUE),
     VALUE("LEAD", 1, 3, "crc", resolve_lag_lead, WINDOW_KIND_LEAD),
-    VALUE("NTH_VALUE", 2, 2, "sr", resolve_like_arg, WINDOW_KIND_NTH_VALUE),
+    VALUE("NTH_VALUE", 2, 2, "sr", resolve_picked, WINDOW_KIND_NTH_VALUE),
     PLACE("NTILE", 1, "r", function_resolve_unsigned, WINDOW_KIND_NTILE),
     PLACE("PERCENT_RANK", 0, "", function_resolve_double, WINDOW_KIND_PERCENT_RANK),
     PLACE("RANK", 0, "", function_resolve_unsigned, WINDOW_KIND_RANK),
