@@ -90,7 +90,8 @@ enum status user_variable_get(void *context, struct slice name, struct value *ou
 }
 
 /* Converts a value to one of the few kinds that a user variable can hold (see type_of). Other kinds
- * need a column type to be printed, which a variable does not keep. */
+ * need a column type to be printed, which a variable does not keep. Their text has MySQL's
+ * collations, which can be compared with a column in utf8mb4_unicode_ci, unlike the default. */
 static struct value plain_value(const struct value *value, struct arena *arena) {
     switch ((enum value_kind)value->kind) {
     case VALUE_YEAR:
@@ -100,13 +101,14 @@ static struct value plain_value(const struct value *value, struct arena *arena) 
     case VALUE_DOUBLE: /* It loses a fixed number of decimals. */
     case VALUE_FLOAT: return value_of_double(value->d);
     case VALUE_JSON:
-        return value_of_string(json_tags_split(value_slice(value)).text, COLLATION_DEFAULT);
+        return value_of_string(json_tags_split(value_slice(value)).text, COLLATION_UTF8MB4_BIN);
     case VALUE_DATE:
     case VALUE_TIME:
     case VALUE_DATETIME:
     case VALUE_TIMESTAMP: {
         uint8_t memory[VALUE_TEXT_BYTES_MAX];
-        return value_of_string(arena_copy(arena, value_text(value, memory)), COLLATION_DEFAULT);
+        return value_of_string(arena_copy(arena, value_text(value, memory)),
+                               COLLATION_LATIN1_SWEDISH_CI);
     }
     default: return *value;
     }
