@@ -101,6 +101,19 @@ static bool is_time_of_day(const struct value *value) {
            temporal_parse_date_time(text, FSP_MAX, 0, &parsed) == STATUS_OK && !parsed.has_time;
 }
 
+/* Returns whether text such as '0000-00-00 00:00:00' stands where a TIME operand is expected. It
+ * also acts as its literal does, because ADDTIME(?, ..) must not take it for a time of today. */
+static bool is_zero_date_for_time(const struct placeholder *placeholder,
+                                  const struct value *value) {
+    if (placeholder->type.kind != COLUMN_TIME || placeholder->use != PLACEHOLDER_OPERAND ||
+        value->kind != VALUE_STRING || value->size > PARSED_TEXT_BYTES_MAX)
+        return false;
+    struct temporal_parsed parsed;
+    return temporal_text_has_date(value_slice(value)) &&
+           temporal_parse_date_time(value_slice(value), FSP_MAX, 0, &parsed) == STATUS_OK &&
+           temporal_date_of(parsed.packed) == 0;
+}
+
 static struct value parse_date(const struct value *value, const struct time_zone *zone) {
     const struct slice text = value_slice(value);
     struct temporal_parsed parsed;
@@ -143,6 +156,7 @@ static struct value parse(const struct placeholder *placeholder, const struct va
     const bool is_text = value->kind == VALUE_STRING;
     if (is_text && value->size > PARSED_TEXT_BYTES_MAX) return *value;
     if (takes_times(type)) {
+        if (is_zero_date_for_time(placeholder, value)) return *value;
         const struct value time = parse_time(value, type, context);
         /* In `created + ?`, 0.25 is an amount, and must not lose its digits as a zero date. */
         const bool is_amount = placeholder->use == PLACEHOLDER_CAST && !is_text &&
@@ -211,6 +225,7 @@ static bool suits(const struct placeholder *placeholder, const struct value *val
 static bool needs_widening(const struct placeholder *placeholder, const struct value *value) {
     const struct column_type *type = &placeholder->type;
     if (placeholder->use != PLACEHOLDER_OPERAND) return false;
+    if (is_zero_date_for_time(placeholder, value)) return false;
     if (takes_integers(type)) return !is_integer(value);
     return (column_kind_is_numeric(type->kind) || takes_times(type)) &&
            value->kind != column_type_value_kind(type);

@@ -69,7 +69,6 @@ static enum status moment_of_text(struct eval_context *context, const struct val
                                   uint32_t flags, struct temporal_arg *out) {
     struct temporal_parsed parsed;
     if (is_json_number(value)) return STATUS_INVALID;
-    flags |= context->temporal_flags & TEMPORAL_NO_ZERO_DATE;
     const struct value text = value_of_binary(shown(context, value));
     enum status status = temporal_parse_date_time(value_slice(&text), FSP_MAX, flags, &parsed);
     if (status == STATUS_INVALID) return status;
@@ -82,8 +81,7 @@ static enum status moment_of_text(struct eval_context *context, const struct val
 
 /* Converts any value to a date-time. Returns TRUNCATED if garbage follows a valid date. */
 static enum status moment_of(struct eval_context *context, const struct value *value,
-                             enum function_zero_dates need, struct temporal_arg *out) {
-    uint32_t flags = flags_of(context, need);
+                             uint32_t flags, struct temporal_arg *out) {
     *out = (struct temporal_arg){.has_time = true, .fsp = value->scale};
     switch ((enum value_kind)value->kind) {
     case VALUE_DATE:
@@ -120,7 +118,10 @@ enum status function_to_date_time(const struct expr *arg, struct eval_context *c
                                   struct value *value_io, enum function_zero_dates need,
                                   struct temporal_arg *out) {
     const struct value value = *value_io;
-    enum status status = moment_of(context, &value, need, out);
+    uint32_t flags = flags_of(context, need);
+    if (value.kind == VALUE_STRING || value.kind == VALUE_JSON)
+        flags |= context->temporal_flags & TEMPORAL_NO_ZERO_DATE;
+    enum status status = moment_of(context, &value, flags, out);
     if (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed) && !is_placeholder_date(arg))
         status = STATUS_INVALID;
     if (status == STATUS_OK) return STATUS_OK;
@@ -215,8 +216,8 @@ enum status function_read_temporal(const struct expr *arg, struct eval_context *
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     if (*is_null_out) return STATUS_OK;
-    status =
-        is_date_like(&value) ? moment_of(context, &value, ZERO_DATES_ALLOWED, out) : STATUS_INVALID;
+    const uint32_t flags = flags_of(context, ZERO_DATES_ALLOWED);
+    status = is_date_like(&value) ? moment_of(context, &value, flags, out) : STATUS_INVALID;
     if (status == STATUS_OK || status == STATUS_TRUNCATED) {
         out->us = temporal_time_of(out->packed);
         return status == STATUS_OK ? STATUS_OK : report_garbage(context, &value, out);
