@@ -23,7 +23,7 @@ CHECKS = {"stack_check", "stack_is_below", "bind_yield", "plan_yield"}
 TREES = {
     r"ast_(expr|query|body|table_ref|json_columns)": "AST_DEPTH_MAX",
     r"expr": "EXPRESSION_DEPTH_MAX",
-    r"bound_(query|select|table|subquery)": "QUERY_DEPTH_MAX",
+    r"bound_(query|arm|select|table|subquery)": "QUERY_DEPTH_MAX",
     r"bound_from": "JOIN_TABLES_MAX",
     r"plan_(node|query)|stage": "PLAN_DEPTH_MAX",
     r"json": "JSON_DEPTH_MAX",
