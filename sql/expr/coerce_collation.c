@@ -13,7 +13,8 @@
  * A BIT column counts as a binary string with the coercibility of a column.
  *
  *   (COERCE-COLLATION-1) Bytes that become part of a character string are validated, so no result
- *       is invalid in its own character set.
+ *       is invalid in its own character set. As in MySQL, the exception is a user variable that
+ *       turns binary during its statement.
  *   (COERCE-COLLATION-2) The result of a stored function is as weak as a literal. Where the two
  *       conflict, MySQL fails. Here the function wins, because views and routines that release
  *       0.9.0 has stored may rely on that.
@@ -27,7 +28,8 @@ struct collation_mix {
     uint8_t coercibility;
     /* The operand is a number or similar, whose text exists in every character set. */
     uint8_t is_ascii;
-    uint8_t has_routine; /* COERCE-COLLATION-2 */
+    uint8_t has_routine;       /* COERCE-COLLATION-2 */
+    const struct expr *source; /* The operand that has given the collation, or NULL. */
 };
 
 bool coerce_is_bit_literal(const struct expr *arg) {
@@ -51,17 +53,14 @@ static bool calls_routine(const struct expr *expr) {
 }
 
 static struct collation_mix mix_of(const struct function_call *call, const struct expr *arg) {
-    struct collation_mix mix = {.collation = arg->collation, .coercibility = arg->coercibility};
+    struct collation_mix mix = {
+        .collation = arg->collation, .coercibility = arg->coercibility, .source = arg};
     mix.has_routine = mix.coercibility == COERCE_LITERAL && calls_routine(arg);
     if (arg->type.kind == COLUMN_JSON) {
         if (mix.coercibility == COERCE_NUMERIC) mix.coercibility = COERCE_IMPLICIT;
         mix.collation = COLLATION_UTF8MB4_BIN;
         return mix;
     }
-    /* A user variable without a value has no length, and yields to the collation of a column. */
-    if (expr_is_variable_read(arg) && arg->type.length == 0 &&
-        mix.coercibility == COERCE_IMPLICIT && mix.collation != COLLATION_BINARY)
-        mix.coercibility = COERCE_SYSTEM;
     bool has_set = coerce_is_text(arg) || coerce_is_bit_literal(arg) ||
                    arg->type.kind == COLUMN_ENUM || arg->type.kind == COLUMN_SET;
     if (has_set) return mix;
@@ -98,10 +97,24 @@ static bool is_superset(const struct collation_mix *left, const struct collation
     return left->coercibility < right->coercibility && (is_unicode(l) || r->id == CHARSET_ASCII);
 }
 
-/* Decides a conflict if just one operand comes from a stored function (COERCE-COLLATION-2). */
-static bool mix_prefers_routine(struct collation_mix *mix, const struct collation_mix *next) {
-    if (mix->has_routine == next->has_routine) return false;
-    if (next->has_routine) *mix = *next;
+/* Returns whether the collation is that of a user variable without a value, which has no length. */
+static bool is_guessed(const struct expr *expr) {
+    if (expr == NULL || expr->coercibility != COERCE_IMPLICIT) return false;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (expr->args[i]->collation == expr->collation && is_guessed(expr->args[i])) return true;
+    return expr_is_variable_read(expr) && expr->type.length == 0;
+}
+
+/* Decides a conflict for the only operand that comes from a stored function (COERCE-COLLATION-2),
+ * or against a guessed collation. */
+static bool mix_settle(struct collation_mix *mix, const struct collation_mix *next) {
+    if (mix->has_routine != next->has_routine) {
+        if (next->has_routine) *mix = *next;
+        return true;
+    }
+    if (is_guessed(next->source)) return true;
+    if (!is_guessed(mix->source)) return false;
+    *mix = *next;
     return true;
 }
 
@@ -120,7 +133,7 @@ static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next
         *mix = *next;
         return true;
     }
-    return mix_prefers_routine(mix, next);
+    return mix_settle(mix, next);
 }
 
 /* Combines two collations of one character set that have equal coercibility. Returns false if both
@@ -129,7 +142,7 @@ static bool mix_equals(struct collation_mix *mix, const struct collation_mix *ne
     if (mix->coercibility == COERCE_EXPLICIT) return false;
     const bool is_binary = collation_find(mix->collation)->is_binary;
     if (is_binary == collation_find(next->collation)->is_binary) {
-        if (mix_prefers_routine(mix, next)) return true;
+        if (mix_settle(mix, next)) return true;
         mix->coercibility = COERCE_NONE;
         mix->collation = collation_charset(mix->collation)->collation_binary;
         return true;
@@ -260,12 +273,12 @@ static void take_collation(struct function_call *call, uint32_t from, uint32_t c
 }
 
 /* Wraps binary arguments in casts that validate them in the result's character set
- * (COERCE-COLLATION-1). An assignment can make a user variable binary. */
+ * (COERCE-COLLATION-1). */
 static void bytes_into_text(struct function_call *call, uint32_t from, uint32_t count,
                             uint16_t collation) {
     struct expr **args = call->expr->args;
     for (uint32_t i = from; i < from + count && collation != COLLATION_BINARY; i++) {
-        if (coerce_is_bytes(args[i]) || expr_is_changing_variable(args[i]))
+        if (coerce_is_bytes(args[i]))
             args[i] =
                 coerce_text_checked(call->arena, args[i], collation, coerce_operation(call->expr));
     }
