@@ -33,6 +33,7 @@
 struct load_target {
     struct slice name;
     bool is_variable;
+    uint16_t collation;       /* The fields are converted to its character set. */
     struct load_field absent; /* The value for a row that has too few fields. */
 };
 
@@ -46,6 +47,7 @@ struct load {
     struct load_reader reader;
     struct arena row_arena;
     uint8_t charset; /* The character set of the file. */
+    uint16_t variable_collation;
     bool is_requested;
     uint64_t row_count;
 };
@@ -98,16 +100,19 @@ static enum status find_named(struct load *load) {
 static enum status find_charset(struct load *load) {
     struct session *session = load->session;
     struct slice name = load->ast->format.charset;
-    if (name.size == 0) {
-        struct value of_database =
-            settings_read(session, AST_SCOPE_SESSION, VARIABLE_character_set_database);
-        name = value_slice(&of_database);
-    }
-    const struct charset *charset = charset_find_name(name);
+    const struct value setting =
+        settings_read(session, AST_SCOPE_SESSION, VARIABLE_collation_database);
+    const uint16_t of_database = collation_find_name(value_slice(&setting))->id;
+    const struct charset *charset =
+        name.size > 0 ? charset_find_name(name) : collation_charset(of_database);
     if (charset == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_CHARACTER_SET,
                                  arena_text(session->frame->arena, name));
     load->charset = charset->id;
+    load->variable_collation = name.size > 0 ? charset->collation_default : of_database;
+    /* Such a file is read as utf8mb4, so its fields may be invalid in the smaller set. */
+    if (charset->id == CHARSET_ASCII || charset->id == CHARSET_UTF8MB3)
+        load->variable_collation = COLLATION_DEFAULT;
     if (charset_unit(charset->id) > 1)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "LOAD DATA of ucs2, utf16, utf32");
@@ -140,12 +145,26 @@ static struct load_field absent_of(const struct load *load,
     return (struct load_field){.text = is_number ? SLICE_LITERAL("0") : SLICE_EMPTY};
 }
 
+/* A column of bytes takes those of the file, whatever its character set is. */
+static struct load_target column_target(const struct load *load,
+                                        const struct column_definition *column) {
+    const struct column_type *type = &column->type;
+    const bool holds_bytes = type->kind == COLUMN_BIT ||
+                             (column_kind_is_string(type->kind) &&
+                              type->collation == COLLATION_BINARY && !column_type_is_vector(type));
+    const bool is_binary = holds_bytes || load->charset == CHARSET_BINARY;
+    return (struct load_target){.name = arena_copy(load->session->frame->arena, column->name),
+                                .collation = is_binary ? COLLATION_BINARY : COLLATION_UTF8MB4_BIN,
+                                .absent = absent_of(load, column)};
+}
+
 static enum status listed_target(struct load *load, const struct ast_expr *ast,
                                  struct load_target *out) {
     struct session *session = load->session;
     if (ast->kind == AST_EXPR_USER_VARIABLE) {
         *out = (struct load_target){.name = ast->variable.name, .is_variable = true};
-        const struct value empty = value_of_string(SLICE_EMPTY, COLLATION_DEFAULT);
+        out->collation = load->variable_collation;
+        const struct value empty = value_of_string(SLICE_EMPTY, out->collation);
         /* The variable is set to a string now, because the binder takes a user variable's type from
          * its current value. */
         return user_variable_set(session, out->name, &empty);
@@ -155,9 +174,7 @@ static enum status listed_target(struct load *load, const struct ast_expr *ast,
         return diagnostics_error(session->frame->diagnostics, ER_BAD_FIELD_ERROR,
                                  arena_text(session->frame->arena, ast->column.column),
                                  "field list");
-    const struct column_definition *column = &load->definition->columns[place];
-    *out = (struct load_target){.name = arena_copy(session->frame->arena, column->name),
-                                .absent = absent_of(load, column)};
+    *out = column_target(load, &load->definition->columns[place]);
     return STATUS_OK;
 }
 
@@ -177,8 +194,7 @@ static enum status find_targets(struct load *load) {
     for (uint32_t i = 0; i < definition->column_count && list->count == 0; i++) {
         const struct column_definition *column = &definition->columns[i];
         if (column->options & (COLUMN_HIDDEN | COLUMN_INVISIBLE)) continue;
-        load->targets[load->target_count++] = (struct load_target){
-            .name = arena_copy(arena, column->name), .absent = absent_of(load, column)};
+        load->targets[load->target_count++] = column_target(load, column);
     }
     return STATUS_OK;
 }
@@ -198,16 +214,16 @@ static enum status request_file(struct load *load) {
     return status;
 }
 
-static struct value value_of_field(struct load *load, const struct load_field *field) {
+static struct value value_of_field(struct load *load, const struct load_field *field,
+                                   uint16_t collation) {
     struct slice text = field->text;
     if (field->is_null) return value_null();
-    if (load->charset == CHARSET_BINARY) return value_of_binary(text);
     if (!charset_is_part_of_utf8mb4(load->charset)) {
-        enum status status =
-            charset_convert(load->charset, CHARSET_UTF8MB4, text, &load->row_arena, &text);
+        enum status status = charset_convert(load->charset, collation_charset(collation)->id, text,
+                                             &load->row_arena, &text);
         (void)status; /* Invalid bytes become '?'. */
     }
-    return value_of_string(text, COLLATION_UTF8MB4_BIN);
+    return value_of_string(text, collation);
 }
 
 /* Reads the line's next field, or its substitute if the line is too short. Assigns it if the target
@@ -229,7 +245,7 @@ static enum status next_value(struct load *load, uint32_t place, struct value *o
                                       "A field of the file is longer than 'max_allowed_packet'");
     if (arena_over_budget(&load->row_arena))
         return diagnostics_over_budget(load->session->frame->diagnostics);
-    *out = value_of_field(load, &field);
+    *out = value_of_field(load, &field, target->collation);
     if (!target->is_variable) return STATUS_OK;
     return user_variable_set(load->session, target->name, out);
 }
@@ -277,9 +293,7 @@ static struct table_definition *definition_of(const struct load *load) {
         column->name = load->targets[i].is_variable
                            ? slice_of_text(arena_printf(arena, "#%u", (unsigned)i))
                            : load->targets[i].name;
-        uint16_t collation = load->charset == CHARSET_BINARY ? (uint16_t)COLLATION_BINARY
-                                                             : (uint16_t)COLLATION_UTF8MB4_BIN;
-        column->type = coerce_text_type(UINT32_MAX / 4, collation);
+        column->type = coerce_text_type(UINT32_MAX / 4, load->targets[i].collation);
     }
     return definition;
 }

@@ -240,6 +240,23 @@ def test_load_converts_the_character_set(port, latin):
     assert sql(port, "SELECT a FROM tools.latin") == "été"
 
 
+@pytest.mark.parametrize("charset, text", [("binary", "C3A9"), ("latin1", "C3A9"), ("gbk", "3F")])
+def test_load_keeps_the_bytes_of_the_file(port, load, charset, text):
+    sql(port, f"CREATE TABLE tools.raw_{charset} (a BLOB, b BIT(16), c BLOB, d TEXT CHARSET latin1)")
+    load(b"\xe9\xe9\t" * 3 + b"\xc3\xa9\n", f"INTO TABLE raw_{charset} CHARACTER SET {charset} (a, b, @c, @d) SET c = TRIM(@c), d = @d")
+    assert sql(port, f"SELECT HEX(a), HEX(b), HEX(c), HEX(d) FROM tools.raw_{charset}") == "E9E9\t" * 3 + text
+
+
+def test_the_variables_of_a_load_have_the_collation_of_the_database(mysql, tmp_path):
+    (tmp_path / "rows").write_text("A\n")
+    said = succeeds(*mysql, "--local-infile=1", "-N", "-e", f"""
+        CREATE DATABASE collated COLLATE utf8mb4_unicode_ci; USE collated;
+        CREATE TABLE p (id INT, name TEXT); INSERT INTO p VALUES (7, 'a'); CREATE TABLE c (id INT);
+        LOAD DATA LOCAL INFILE '{tmp_path}/rows' INTO TABLE c (@name) SET id = (SELECT id FROM p WHERE name = @name);
+        SELECT id FROM c; DROP DATABASE collated""")
+    assert said.split() == ["7"]
+
+
 def test_mysqlimport(port, tmp_path):
     rows = tmp_path / "t.txt"
     rows.write_text("4\tfour\n5\tfive\n")
