@@ -92,7 +92,7 @@ enum status user_variable_get(void *context, struct slice name, struct value *ou
 /* Converts a value to one of the few kinds that a user variable can hold (see type_of). Other kinds
  * need a column type to be printed, which a variable does not keep. Their text has MySQL's
  * collations, which can be compared with a column in utf8mb4_unicode_ci, unlike the default. */
-static struct value plain_value(const struct value *value, struct arena *arena) {
+static struct value plain_value(const struct value *value, uint8_t text[VALUE_TEXT_BYTES_MAX]) {
     switch ((enum value_kind)value->kind) {
     case VALUE_YEAR:
     case VALUE_BIT:
@@ -105,11 +105,8 @@ static struct value plain_value(const struct value *value, struct arena *arena) 
     case VALUE_DATE:
     case VALUE_TIME:
     case VALUE_DATETIME:
-    case VALUE_TIMESTAMP: {
-        uint8_t memory[VALUE_TEXT_BYTES_MAX];
-        return value_of_string(arena_copy(arena, value_text(value, memory)),
-                               COLLATION_LATIN1_SWEDISH_CI);
-    }
+    case VALUE_TIMESTAMP:
+        return value_of_string(value_text(value, text), COLLATION_LATIN1_SWEDISH_CI);
     default: return *value;
     }
 }
@@ -176,7 +173,8 @@ enum status user_variable_set(void *context, struct slice name, const struct val
         return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_USER_VAR,
                                  arena_text(session->frame->arena, name));
     session_note_side_effect(session);
-    struct value plain = plain_value(value, session->frame->arena);
+    uint8_t text[VALUE_TEXT_BYTES_MAX];
+    struct value plain = plain_value(value, text);
     struct user_variable *variable = variable_of(session, name);
     enum status status = check_room(session, variable, &plain);
     if (status != STATUS_OK) return status;

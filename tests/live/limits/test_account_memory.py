@@ -187,6 +187,13 @@ def test_memory_is_given_back(cluster, small_share):
         assert used(hog, "memory_bytes") < MIB, f"{used(hog, 'memory_bytes')} bytes stay"
 
 
+def test_a_date_in_a_variable_takes_no_memory_for_each_row(cluster, small_share):
+    assignments = " + ".join(["LENGTH(@d := NOW(6))"] * 10)
+    with connect(cluster, "hog") as hog:
+        rows = f"(SELECT n FROM {THOUSAND}) x, (SELECT n FROM {THOUSAND} LIMIT 100) y"
+        assert run(hog, f"SELECT SUM({assignments}) FROM {rows}") == ((26000000,),)
+
+
 def test_a_sort_spills_before_it_reaches_the_share(cluster, small_share):
     with connect(cluster, "hog") as hog:
         run(hog, "SET tmp_table_size = 1 << 30")
