@@ -13,9 +13,12 @@ them.
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
     views    statements on a view, with and without an expression that betrays the rows it hides
     nearest  searches for the nearest vectors, with and without pushdown, compared with a model
+    tlp      a query, compared with its parts for which a predicate is true, false and NULL
+    norec    a predicate in the WHERE of SELECT, UPDATE and DELETE, compared with it as a select item
 
-The tables draw variants and the connections draw settings (lib/variants.py). The cluster has eight
-shards and two SQL daemons, unless you give --embedded.
+The tables draw keys (generators/schemas.py) and variants, and the connections draw settings
+(lib/variants.py). The cluster has eight shards and two SQL daemons, unless you give --embedded. Its
+rows are cold if the seed divided by 4 leaves 2 or 3. A crash or a sanitizer's report fails the run.
 
 Every third case has so little memory that rows spill to files. A difference is shrunk before it is
 printed. A case depends only on the seed and its number, so --seed S --generator NAME --case N
@@ -23,6 +26,8 @@ repeats it. The differences that generators/differential.known lists are ignored
 still occur.
 """
 import argparse
+import glob
+import itertools
 import os
 import random
 import sys
@@ -32,17 +37,19 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, planner_rules, shard_joins, view_filters, windows  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
-from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
+from live import CRASH, EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
-                                           windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters)}
+                                           windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters,
+                                           oracles.Partitioning, oracles.NoRec)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.
+CRASH_CHARACTERS_MAX = 3000
 GONE = {0, 2006, 2013}
 
 
@@ -98,23 +105,50 @@ class Client:
         return self.cursor.fetchall()
 
 
-def run_generator(name, options, cluster, seconds):
-    """Prints the differences that are not known, and returns their number."""
-    generator, until, number, found = GENERATORS[name](options, KNOWN), time.monotonic() + seconds, options.case or 0, 0
+class Logs:
+    """Follows the daemons' logs, because a failover hides the crash of a storage daemon from clients."""
+
+    def __init__(self, cluster):
+        self.offsets = {path: os.path.getsize(path) for path in glob.glob(f"{cluster.data}/*/tessera.log")}
+
+    def new_crashes(self):
+        crashes = []
+        for path, offset in self.offsets.items():
+            with open(path, "rb") as log:
+                log.seek(offset)
+                text, self.offsets[path] = log.read().decode(errors="replace"), log.tell()
+            if match := CRASH.search(text):
+                crashes.append(text[text.rfind("\n", 0, match.start()) + 1 :][:CRASH_CHARACTERS_MAX])
+        return crashes
+
+
+def cases_for(seconds):
+    """Returns the numbers of cases, from 0 until the time is over."""
+    until = time.monotonic() + seconds
+    return itertools.takewhile(lambda _: time.monotonic() < until, itertools.count())
+
+
+def run_generator(name, options, cluster, numbers):
+    """Runs the cases with these numbers. Prints those with a crash or a difference that is not known,
+    and returns their count."""
+    generator, logs, case_count, found = GENERATORS[name](options, KNOWN), Logs(cluster), 0, 0
     cursor = Client(cluster, *generator.settings)
-    while time.monotonic() < until and found < SHOWN_MAX:
+    for number in numbers:
         settings = "; ".join(cursor.begin_case(options.seed, number))
+        reports = []
         try:
             generator.case(cursor, number)
         except Difference as difference:
+            reports.append(f"{settings};\n{difference}\n  gives {difference.got}\n  not   {difference.expected}")
+        reports += logs.new_crashes()
+        case_count += 1
+        if reports:
             found += 1
-            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}\n{settings};\n{difference}", flush=True)
-            print(f"  gives {difference.got}\n  not   {difference.expected}", flush=True)
-        if options.case is not None:
+            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}", *reports, sep="\n", flush=True)
+        if found == SHOWN_MAX:
             break
-        number += 1
     print(
-        f"{'FAIL' if found else 'ok  '} {generator.name}: {generator.asked} queries in {number} cases, {found} with two answers",
+        f"{'FAIL' if found else 'ok  '} {generator.name}: {generator.asked} queries in {case_count} cases, {found} with two answers",
         flush=True,
     )
     return found
@@ -124,13 +158,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("seconds", type=float, nargs="?", default=60)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--generator", choices=GENERATORS)
+    parser.add_argument("--generator", choices=GENERATORS, action="append", help="may be repeated (default: all)")
     parser.add_argument("--case", type=int)
     parser.add_argument("--embedded", action="store_true", help="use one process with one shard")
     options = parser.parse_args()
-    names = [options.generator] if options.generator else GENERATORS
+    names = options.generator or GENERATORS
     with Cluster(*(EMBEDDED if options.embedded else SHARDED), eviction=eviction_of(options.seed)) as cluster:
-        failed = [run_generator(name, options, cluster, options.seconds / len(names)) > 0 for name in names]
+        failed = [run_generator(name, options, cluster, cases_for(options.seconds / len(names)) if options.case is None else [options.case]) > 0
+                  for name in names]
         gone = KNOWN.gone(Client(cluster)) if options.generator is None else []
     for kind in gone:
         print(f"FAIL this difference is fixed, so remove it from differential.known: {kind}")

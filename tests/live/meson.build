@@ -188,6 +188,7 @@ live_tests = {
     'sql/index_lookups': [],
     'sql/manual': [],
     'sql/nearest': [],
+    'sql/oracles': ['extended', 'sanitized'],
     'sql/parameters': [],
     'sql/pipelining': [],
     'sql/plan_cost': [],

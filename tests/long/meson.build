@@ -7,7 +7,7 @@ longest_tests = ['binlog/copies_equal_source.sh', 'cluster/arm64.sh', 'cluster/u
     'hosts/helm_chart.py', 'hosts/image_from_source.py', 'hosts/operator_incidents.py', 'hosts/soak.py',
     'limits/large_transactions.sh', 'limits/mixed_work.sh', 'sql/cold_rows.sh']
 other_builds = {'security/decoder_fuzzers.sh': 'needs-clang', 'security/statement_fuzzer.sh': 'needs-asan',
-    'security/unprivileged_fuzzer.sh': 'needs-asan'}
+    'security/unprivileged_fuzzer.sh': 'needs-asan', 'sql/query_oracles.sh': 'needs-asan'}
 
 foreach script : [
     'binlog/compare_command.py',
@@ -73,6 +73,7 @@ foreach script : [
     'sql/mysql_suite.py',
     'sql/placeholder_values.sh',
     'sql/plan_quality.py',
+    'sql/query_oracles.sh',
     'sql/type_conversions.sh',
     'transactions/isolation_levels.sh',
     'transactions/stored_program_writes.sh',

@@ -5,7 +5,8 @@ import sqlite3
 from decimal import Decimal
 
 from generators.indexes import Difference, run_sql
-from generators.queries import CREATE, KEYS, TABLES, TEXTS, WORDS, Writer
+from generators.queries import COLUMNS, TABLES, TEXTS, WORDS, Writer, draw_table_keys
+from generators.schemas import create_table
 from generators.tree import MYSQL, SQLITE, fewer_rows, reduced
 
 QUERIES = 40  # in each case
@@ -40,8 +41,8 @@ class Pair:
         self.lite.execute("PRAGMA case_sensitive_like = ON")
         self.statements = [f"DROP TABLE IF EXISTS {', '.join(TABLES)}"]
         for name, rows in zip(TABLES, tables):
-            self.lite.execute(CREATE[name].format(key1="", key2="", key3=""))
-            self.statements.append(CREATE[name].format(**(KEYS if keys else dict.fromkeys(KEYS, ""))))
+            self.lite.execute(create_table(name, COLUMNS[name], ["PRIMARY KEY (id)"]))
+            self.statements.append(create_table(name, COLUMNS[name], keys[name]))
             if rows:
                 insert = f"INSERT INTO {name} VALUES " + ", ".join(f"({', '.join(map(literal, row))})" for row in rows)
                 self.lite.execute(insert)
@@ -99,12 +100,13 @@ class Agreed:
             [(at, *(self.value(rng, name) for name in names[1:])) for at in range(1, ROWS + 1)]
             for names in TABLES.values()
         ]
-        pair, writer = Pair(cursor, tables, number % 3 != 0), Writer(rng, derived_depth=0)
+        keys = draw_table_keys(rng)
+        pair, writer = Pair(cursor, tables, keys), Writer(rng, derived_depth=0)
         for _ in range(QUERIES):
             node = writer.change() if rng.random() < 0.2 else writer.query()
             self.asked += 1
             if pair.differs(node) and not self.known.covers([node.text()]):
-                raise self.smallest(pair, node, number % 3 != 0)
+                raise self.smallest(pair, node, keys)
 
     @staticmethod
     def value(rng, name):

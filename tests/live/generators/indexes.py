@@ -6,10 +6,12 @@ may be partitioned. The expected answer is computed from p, using the truth of t
 each row and the rank of each value (conditions.py).
 """
 import random
+import re
 
 import pymysql
 
 from generators.conditions import any_of, condition, fields, indexes, rows, some_of
+from generators.schemas import ID, Column, draw_keys
 from generators.tree import fewer_rows, reduced
 
 CONDITIONS = 12  # in each case
@@ -47,7 +49,7 @@ class World:
             "DROP TEMPORARY TABLE IF EXISTS k",
             "DROP TABLE IF EXISTS p, k",
             f"CREATE TABLE p (id INT PRIMARY KEY, {columns}, mark INT)",
-            f"CREATE {kind}TABLE k (id INT, {columns}, mark INT{keys}){division}",
+            f"CREATE {kind}TABLE k (id INT NOT NULL, {columns}, mark INT{keys}){division}",
         ]
         if rows_:
             self.statements += [
@@ -91,6 +93,10 @@ class World:
 
 def primary(rng):
     return f", PRIMARY KEY (id{rng.choice(('', '', ' DESC'))})"
+
+
+def drawn_keys(rng, fields_):
+    return "".join(f", {key}" for key in draw_keys(rng, [ID, *(Column(field.name, field.type) for field in fields_)], distinct=ID))
 
 
 def division(rng, fields_):
@@ -307,7 +313,7 @@ class Indexes:
         fields_ = fields(rng)
         kind = rng.choice(KINDS)
         is_divided = kind == "" and rng.random() < 0.5
-        key, divided = division(rng, fields_) if is_divided else (primary(rng), "")
+        key, divided = division(rng, fields_) if is_divided else (drawn_keys(rng, fields_), "")
         world = World(cursor, fields_, rows(rng, fields_), key + indexes(rng, fields_), kind, divided)
         for _ in range(CONDITIONS):
             node = condition(rng, fields_)
@@ -334,8 +340,8 @@ class Indexes:
 
         rows_ = fewer_rows([world.rows], fails)[0]
         world = World(world.cursor, world.fields, rows_, world.keys, world.kind, world.division)
-        for key in world.keys.split(", KEY")[1:]:  # Drop each index that the difference does not need.
-            fewer = World(world.cursor, world.fields, rows_, world.keys.replace(", KEY" + key, "", 1), world.kind, world.division)
+        for key in re.split("(?=, (?:UNIQUE )?KEY)", world.keys)[1:]:  # Drop each index that the difference does not need.
+            fewer = World(world.cursor, world.fields, rows_, world.keys.replace(key, "", 1), world.kind, world.division)
             if self.differs(fewer, question, node):
                 world = fewer
         world = World(world.cursor, world.fields, rows_, world.keys, world.kind, world.division)

@@ -6,7 +6,8 @@ import re
 
 from generators.against_sqlite import ROWS, Agreed, literal, plain
 from generators.indexes import Difference, run_sql
-from generators.queries import CREATE, KEYS, TABLES, Writer
+from generators.queries import COLUMNS, TABLES, Writer, draw_table_keys
+from generators.schemas import create_table
 from generators.shapes import ShapeWriter
 from generators.tree import MYSQL, fewer_rows, reduced
 
@@ -37,7 +38,7 @@ class World:
         self.cursor, self.tables, self.keys, self.off = cursor, tables, keys, off
         self.statements = [f"DROP TABLE IF EXISTS {', '.join(TABLES)}"]
         for name, rows in zip(TABLES, tables):
-            self.statements.append(CREATE[name].format(**(KEYS if keys else dict.fromkeys(KEYS, ""))))
+            self.statements.append(create_table(name, COLUMNS[name], keys[name]))
             if rows:
                 values = ", ".join(f"({', '.join(map(literal, row))})" for row in rows)
                 self.statements.append(f"INSERT INTO {name} VALUES {values}")
@@ -86,7 +87,7 @@ class Rules:
             [(at, *(Agreed.value(rng, name) for name in names[1:])) for at in range(1, rows + 1)]
             for names in TABLES.values()
         ]
-        world = World(cursor, tables, number % 5 != 0, all_off)
+        world = World(cursor, tables, draw_table_keys(rng), all_off)
         for _ in range(QUERIES):
             node = writer.change() if rng.random() < 0.1 else writer.query()
             switch, rule = rng.choice(self.rules)

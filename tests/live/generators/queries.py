@@ -4,26 +4,22 @@ It uses small integers, strings that compare by their bytes, and NULL. It avoids
 fractions, conversions between numbers and strings, scalar subqueries with several rows, and any
 order that the query does not determine.
 """
+from generators.schemas import ID, Column, draw_keys
 from generators.tree import Node
 
 TABLES = {"t1": ("id", "a", "b", "s"), "t2": ("id", "a", "c", "s"), "t3": ("id", "b", "c", "r")}
 TEXTS = {"s", "r"}
 WORDS = ("", "a", "b", "ab", "B", "abc", "zz")
-CREATE = {
-    "t1": "CREATE TABLE t1 (id INT PRIMARY KEY, a INT, b INT, s VARCHAR(10){key1})",
-    "t2": "CREATE TABLE t2 (id INT PRIMARY KEY, a INT, c INT, s VARCHAR(10){key2})",
-    "t3": "CREATE TABLE t3 (id INT PRIMARY KEY, b INT, c INT, r VARCHAR(10){key3})",
-}
-KEYS = {
-    "key1": ", KEY (a), KEY (b, s), KEY (s)",
-    "key2": ", KEY (a, c), KEY (c DESC)",
-    "key3": ", UNIQUE KEY (r, id), KEY (b)",
-}
+COLUMNS = {table: [ID, *(Column(name, "VARCHAR(10)" if name in TEXTS else "INT") for name in names[1:])] for table, names in TABLES.items()}
 INSIDE = (
     "(WITH {own} AS (SELECT {{0}} AS v FROM {{1}} {{2}}) SELECT {name}(v) FROM {own})",
     "(WITH {own} AS (SELECT DISTINCT {{0}} AS v FROM {{1}} {{2}}) SELECT {name}(p.v) FROM {own} p JOIN {own} q ON p.v <= q.v)",
     "(SELECT {name}(v) FROM (SELECT {{0}} AS v FROM {{1}} {{2}} UNION SELECT NULL) AS {own})",
 )
+
+
+def draw_table_keys(rng):
+    return {table: draw_keys(rng, columns, distinct=ID) for table, columns in COLUMNS.items()}
 
 
 class Writer:

@@ -14,11 +14,11 @@ import statistics
 from decimal import Decimal
 
 from generators.indexes import Difference, run_sql
+from generators.schemas import ID, Column, create_table, draw_keys
 
 QUERIES = 40  # in each case
 SIZES = (0, 1, 5, 12, 12, 30, 700)
-CREATE = "CREATE TABLE w (id INT PRIMARY KEY, a INT, b INT, c INT, s VARCHAR(10){})"
-KEYS = ("", ", KEY (a, b)", ", KEY (a, b, id), KEY (c)", ", KEY (b DESC, a), KEY (s)")
+COLUMNS = [ID, *(Column(name, "INT") for name in "abc"), Column("s", "VARCHAR(10)")]
 WORDS = ("", "a", "b", "ab", "B", "abc", "zz")
 SUMS = ("SUM({})", "SUM({} * 0.25e0)", "AVG({})", "COUNT({})", "MIN({})", "MAX({})", "COUNT(*)")
 VALUES = ("FIRST_VALUE({})", "LAST_VALUE({})", "NTH_VALUE({}, {})")
@@ -210,7 +210,7 @@ class Windows:
         """Returns the statements that create and fill the table."""
         values = ", ".join(f"({', '.join('NULL' if value is None else repr(value) for value in row)})" for row in rows)
         insert = [f"INSERT INTO w VALUES {values}"] if rows else []
-        return ["DROP TABLE IF EXISTS w", CREATE.format(keys), *insert]
+        return ["DROP TABLE IF EXISTS w", create_table("w", COLUMNS, keys), *insert]
 
     def create(self, cursor, rows, keys):
         """Creates the table with its variants, and returns the statements."""
@@ -221,12 +221,12 @@ class Windows:
     def answers(self, cursor, rows, keys, query):
         """Returns Tessera's answer and SQLite's."""
         self.create(cursor, rows, keys)
-        return run_sql(cursor, query), told(lite_with(self.fill(rows, "")), query)
+        return run_sql(cursor, query), told(lite_with(self.fill(rows, [])), query)
 
     def case(self, cursor, number):
         self.rng = random.Random(f"{self.seed} windows {number}")
-        rows, keys = self.rows(), self.rng.choice(KEYS)
-        lite = lite_with(self.fill(rows, ""))
+        rows, keys = self.rows(), draw_keys(self.rng, COLUMNS, distinct=ID)
+        lite = lite_with(self.fill(rows, []))
         self.create(cursor, rows, keys)
         for _ in range(QUERIES):
             query = self.query()

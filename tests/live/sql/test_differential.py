@@ -5,10 +5,12 @@ import pytest
 
 import differential
 import variants
+from generators.oracles import Oracles
 from generators.shard_joins import are_two_overflows
 from live import Cluster
 
 SECONDS = 30  # The generators share this time.
+TIMED = [name for name, generator in differential.GENERATORS.items() if not issubclass(generator, Oracles)]  # See test_oracles.py.
 
 
 @pytest.fixture(scope="module")
@@ -26,10 +28,10 @@ def test_every_variant_fits_a_simple_table(cluster):
             client.execute(statement)
 
 
-@pytest.mark.parametrize("name", differential.GENERATORS)
+@pytest.mark.parametrize("name", TIMED)
 def test_both_methods_give_the_same_answer(cluster, name, seconds, seed):
-    options = argparse.Namespace(seed=seed, case=None)
-    assert differential.run_generator(name, options, cluster, seconds / len(differential.GENERATORS)) == 0
+    options = argparse.Namespace(seed=seed)
+    assert differential.run_generator(name, options, cluster, differential.cases_for(seconds / len(TIMED))) == 0
 
 
 def test_known_differences_still_occur(cluster):

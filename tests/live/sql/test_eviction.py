@@ -41,8 +41,8 @@ def test_cold_rows_give_the_same_answers(cluster, runner, name):
 
 
 def test_indexes_of_cold_rows_agree_with_their_tables(cluster):
-    options = argparse.Namespace(seed=1, case=None)
-    assert differential.run_generator(differential.indexes.Indexes.name, options, cluster, 1) == 0
+    options = argparse.Namespace(seed=1)
+    assert differential.run_generator(differential.indexes.Indexes.name, options, cluster, differential.cases_for(1)) == 0
 
 
 def test_only_a_long_range_of_cold_rows_is_read_by_a_table_scan(cluster):
