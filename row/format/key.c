@@ -302,6 +302,24 @@ struct range_part {
     struct arena *arena;
 };
 
+/* Appends the bytes with which the parts of all strings that start with `text` begin. */
+static void append_part_start(const struct row_column *column, const struct key_part *part,
+                              const struct value *text, struct buffer *out) {
+    size_t start = out->size;
+    if (column->is_nullable) buffer_append_byte(out, NOT_NULL_MARK);
+    collation_prefix_key(column->collation,
+                         string_prefix(text, column->collation, part->prefix_chars), out);
+    if (part->flags & INDEX_PART_DESCENDING) invert(out, start);
+}
+
+/* Returns whether a bound may use only the letters of its value. A collation with several levels
+ * compares all letters before any accent or case, so prefixes can have another order than their
+ * strings: 'Aa' < 'ab', but 'A' > 'a'. */
+static bool is_bounded_by_letters(const struct range_part *range) {
+    return range->part->prefix_chars != 0 && range->column->read == READ_STRING &&
+           collation_find(range->column->collation)->levels > 1;
+}
+
 /* Whether a range bound lies before or after all keys that have the bound's value. */
 enum range_place { BEFORE_VALUE, AFTER_VALUE };
 static enum status range_end(const struct range_part *range, const struct value *value,
@@ -311,7 +329,10 @@ static enum status range_end(const struct range_part *range, const struct value 
     if (value->kind == VALUE_NULL || !part_value_legal(range->column, value)) {
         return STATUS_INVALID;
     }
-    append_part(range->column, range->part, value, &key);
+    if (is_bounded_by_letters(range))
+        append_part_start(range->column, range->part, value, &key);
+    else
+        append_part(range->column, range->part, value, &key);
     *out = buffer_slice(&key);
     if (place == AFTER_VALUE) *out = key_successor(*out, range->arena);
     return STATUS_OK;
@@ -355,8 +376,8 @@ enum status key_range_between(const struct key_layout *layout, const struct key_
         enum range_place place = descending != high_inclusive ? AFTER_VALUE : BEFORE_VALUE;
         status = range_end(&range, &bounds->high, place, descending ? &out->lower : &out->upper);
     }
-    bool has_lower = descending ? !high_open : !low_open;
-    if (status == STATUS_OK && has_lower && out->lower.size == 0) {
+    bool excludes_lower = descending ? !high_open && !high_inclusive : !low_open && !low_inclusive;
+    if (status == STATUS_OK && excludes_lower && out->lower.size == 0) {
         /* The lower bound is above every possible key, so the range is empty. */
         out->lower = out->upper = SLICE_LITERAL("\xff");
     }
@@ -371,12 +392,8 @@ enum status key_range_like(const struct key_layout *layout, const struct key_equ
     if (column->read != READ_STRING && column->read != READ_BINARY) return STATUS_INVALID;
     struct buffer key = buffer_of(arena);
     buffer_append(&key, equal->key);
-    size_t start = key.size;
-    if (column->is_nullable) buffer_append_byte(&key, NOT_NULL_MARK);
     struct value text = value_of_string(prefix, column->collation);
-    collation_prefix_key(column->collation,
-                         string_prefix(&text, column->collation, part->prefix_chars), &key);
-    if (part->flags & INDEX_PART_DESCENDING) invert(&key, start);
+    append_part_start(column, part, &text, &key);
     *out = key_range_prefix(buffer_slice(&key), arena);
     return STATUS_OK;
 }
