@@ -77,10 +77,10 @@ uint32_t exec_join_find(const struct value_table *table, uint64_t hash, struct v
 }
 
 static void inner_load(const struct kept_join_stage *self, struct execution *execution,
-                       uint32_t row) {
+                       const struct value *row) {
     const struct plan_node *inner = self->stage.node->inner;
     for (uint32_t i = 0; i < inner->slot_count; i++) {
-        execution->slots[inner->slots[i]] = self->rows.rows[row][self->key_count + i];
+        execution->slots[inner->slots[i]] = row[self->key_count + i];
     }
 }
 
@@ -140,12 +140,15 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
     self->spilled_count = self->rows.count;
     for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
         bloom_filters_add(self, execution, self->rows.rows[row]);
-        inner_load(self, execution, row);
+        inner_load(self, execution, self->rows.rows[row]);
         status = block_join_keep(self->block, execution,
                                  value_table_hash(&self->rows, self->rows.rows[row]));
         if (status == STATUS_OK) status = exec_yield(execution);
         exec_free_temporaries(execution);
     }
+    /* The slots must not point into the freed rows, because an inner side that is itself a join
+     * sets only some of them for its next row. */
+    inner_load(self, execution, self->values);
     inner_forget(self, execution);
     return status;
 }
@@ -233,7 +236,7 @@ void exec_null_slots(struct execution *execution, const struct plan_node *node) 
 static enum status next_match(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
     while (self->match != ROW_NONE && self->match < self->rows.count) {
-        inner_load(self, execution, self->match);
+        inner_load(self, execution, self->rows.rows[self->match]);
         advance(self);
         bool passes;
         enum status status = exec_join_passes(execution, self->stage.node, &passes);
