@@ -284,6 +284,17 @@ static const struct expr *unwrapped(const struct expr *own) {
     return converts || expr_is_call_of(own, BUILTIN_JSON_UNQUOTE) ? own->args[0] : NULL;
 }
 
+/* Returns whether the expression is certainly NULL if all its columns are (FUNCTION-1). */
+static bool follows_null(const struct expr *expr) {
+    const bool is_strict =
+        expr->kind == EXPR_CALL
+            ? (expr->function->flags & (FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL)) == 0
+            : expr->kind == EXPR_CAST || expr->kind == EXPR_ARITHMETIC || expr->kind == EXPR_NEGATE;
+    for (uint32_t i = 0; is_strict && i < expr->arg_count; i++)
+        if (follows_null(expr->args[i])) return true;
+    return expr->kind == EXPR_COLUMN;
+}
+
 static struct expr *column_for(struct binder *binder, struct bound_table *table, struct expr *expr,
                                const struct expr *value) {
     const struct table_definition *definition = table->base->definition;
@@ -298,6 +309,8 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
         if (!is_searched && !keeps_values(&column->type, expr)) continue;
         const struct bind_computed *computed = bind_computed_of(binder, table, i);
         const struct expr *own = computed != NULL ? computed->expr : NULL;
+        /* An outer join sets the column to NULL, where COALESCE(a, 0) would still have a value. */
+        if (own != NULL && table->is_nullable && !follows_null(own)) continue;
         /* A string column holds a JSON string with its quotes, so it would compare differently. */
         if (own != NULL && own->type.kind == COLUMN_JSON &&
             column_kind_is_string(column->type.kind))
