@@ -184,6 +184,12 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
         out->value = near_number(&original, type);
     else
         status = value_convert(&original, &wide, &options, maker->arena, &out->value);
+    if (status != STATUS_OK && column_kind_is_string(type->kind) && original.kind == VALUE_STRING &&
+        (original.collation == type->collation || original.collation == COLLATION_BINARY)) {
+        /* No row holds ill-formed bytes, but the collation gives them a place in its order. */
+        out->value = value_of_string(value_slice(&original), type->collation);
+        return STATUS_OK;
+    }
     if (status == STATUS_INVALID) out->is_null = true;
     if (!out->is_null && value_compare(&out->value, &original, &out->moved) != STATUS_OK)
         out->moved = 0;
