@@ -151,6 +151,19 @@ static const struct bound_from *from_needed(struct planner *planner, const struc
     return from;
 }
 
+/* Returns the relations of the outer block that the ONs in a subquery's FROM read. */
+static uint64_t relations_read_in(struct planner *planner, const struct join_relations *relations,
+                                  const struct bound_from *from) {
+    if (from->kind == FROM_TABLE) return 0;
+    uint64_t *slots = slots_new(planner), read = 0;
+    for (uint32_t i = 0; i < from->condition_count; i++)
+        expr_slots(plan_merged_expr(planner, from->conditions[i]), slots);
+    for (uint32_t i = 0; i < relations->count; i++)
+        if (slots_intersect(planner, slots, relations->items[i].slots)) read |= BIT(i);
+    read |= relations_read_in(planner, relations, from->left);
+    return read | relations_read_in(planner, relations, from->right);
+}
+
 static struct join_relation relation_of(struct planner *planner, const struct candidate *candidate,
                                         const struct join_relations *relations) {
     const struct bound_subquery *subquery = candidate->subquery;
@@ -168,6 +181,7 @@ static struct join_relation relation_of(struct planner *planner, const struct ca
                                      .on = on};
     relation.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
     relation.after = join_relations_read(planner, relations, on);
+    relation.after |= relations_read_in(planner, relations, select->from);
     return relation;
 }
 
