@@ -367,6 +367,18 @@ static bool arm_reads_alias(const struct bound_arm *arm, uint32_t column) {
     return arm->select != NULL && arm->select->items[column].is_read_by_subquery;
 }
 
+/* Returns whether the arm is a SELECT DISTINCT that would find other duplicates after a cast. */
+static bool cast_changes_duplicates(const struct bound_arm *arm, uint32_t column,
+                                    const struct column_type *to) {
+    while (arm->query != NULL && arm->query->arm_count == 1) arm = arm->query->arms;
+    if (arm->select == NULL || !arm->select->is_distinct) return false;
+    const struct expr *value = arm->select->items[column].expr;
+    if ((value->flags & EXPR_STATEMENT_CONSTANT) != 0) return false;
+    if (value->type.kind == COLUMN_JSON) return to->kind != COLUMN_JSON;
+    if (column_kind_is_string(value->type.kind)) return value->type.collation != to->collation;
+    return column_kind_is_real(value->type.kind) != column_kind_is_real(to->kind);
+}
+
 /* Turns an operand of `query` into a derived table, so that it cannot see casts of its columns. */
 static void arm_enclose(struct binder *binder, const struct bound_query *query,
                         struct bound_arm *arm) {
@@ -384,10 +396,11 @@ static void arm_enclose(struct binder *binder, const struct bound_query *query,
 static void cast_arm_column(struct binder *binder, struct bound_query *query, uint32_t place,
                             uint32_t column, const struct column_target *target) {
     struct bound_arm *arm = &query->arms[place];
-    /* ORDER BY and the readers of an alias need the values from before the cast. A recursive
-     * operand stays as it is, because a derived table is computed only once. */
+    /* ORDER BY, DISTINCT and the readers of an alias need the values from before the cast. A
+     * recursive operand stays as it is, because a derived table is computed only once. */
     const bool is_sorted = arm->query != NULL && arm->query->order_count > 0;
-    if (!target->is_stored && (is_sorted || arm_reads_alias(arm, column))) {
+    if (!target->is_stored && (is_sorted || arm_reads_alias(arm, column) ||
+                               cast_changes_duplicates(arm, column, target->type))) {
         struct expr *value = arm_column(binder, arm, column);
         if (cast_to_target(binder, value, target) == value) return;
         arm_enclose(binder, query, arm);
