@@ -746,6 +746,8 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
         enum status status = plan_query_make(planner, query, NULL, &plan->query);
         if (status != STATUS_OK) return status;
         plan_buffer_insert(planner, insert, plan->query);
+        /* ON DUPLICATE KEY UPDATE sees the columns of a merged view, but not the view's tables. */
+        planner->merged = NULL;
     }
     plan->blind_upsert = (uint8_t)plan_blind_upsert(planner, insert);
     struct subqueries_pending pending;
