@@ -564,6 +564,38 @@ enum status plan_rows(struct planner *planner, const struct bound_select *select
     return status;
 }
 
+/* Plans the subqueries above GROUP, and the varying items that HAVING names. Such an item may read
+ * a subquery of the select list, while a subquery of HAVING or ORDER BY may read the item. */
+static enum status plan_having_inputs(struct planner *planner, const struct bound_select *select,
+                                      const uint64_t *known, struct plan_node **node) {
+    if (select->having_item_count == 0)
+        return plan_subqueries(planner, select->group_subqueries, select->group_subquery_count,
+                               known, node);
+    /* In a block without grouping, plan_rows has placed all subqueries that need no such item. */
+    struct bound_subquery **all =
+        select->is_grouped ? select->group_subqueries : select->row_subqueries;
+    const uint32_t count =
+        select->is_grouped ? select->group_subquery_count : select->row_subquery_count;
+    struct bound_subquery **early = arena_array(planner->sets, struct bound_subquery *, count);
+    struct bound_subquery **late = arena_array(planner->sets, struct bound_subquery *, count);
+    uint32_t early_count = 0, late_count = 0;
+    uint64_t *late_slots = slots_new(planner);
+    for (uint32_t i = 0; i < select->having_item_count; i++)
+        slots_set(late_slots, select->having_items[i].slot);
+    for (uint32_t i = 0; i < count; i++) {
+        if (slots_intersect(planner, late_slots, plan_subquery_reads(planner, all[i]))) {
+            late[late_count++] = all[i];
+            slots_of_result(all[i], late_slots);
+        } else if (select->is_grouped) {
+            early[early_count++] = all[i];
+        }
+    }
+    const enum status status = plan_subqueries(planner, early, early_count, known, node);
+    if (status != STATUS_OK) return status;
+    plan_early_items(planner, select->having_items, select->having_item_count, node);
+    return plan_subqueries(planner, late, late_count, known, node);
+}
+
 enum status plan_select(struct planner *planner, const struct bound_select *select,
                         const uint64_t *known, struct plan_node **out) {
     struct plan_node *node;
@@ -574,10 +606,8 @@ enum status plan_select(struct planner *planner, const struct bound_select *sele
     /* Operators above GROUP read only group keys and aggregates, so the views that were merged into
      * this block are forgotten. */
     if (select->is_grouped) planner->merged = merged;
-    status = plan_subqueries(planner, select->group_subqueries, select->group_subquery_count, known,
-                             &node);
+    status = plan_having_inputs(planner, select, known, &node);
     if (status != STATUS_OK) return status;
-    plan_early_items(planner, select->having_items, select->having_item_count, &node);
     if (select->having_count > 0) {
         struct plan_node *having = node_new(planner, PLAN_FILTER, node);
         having->filter.conditions = select->having;
