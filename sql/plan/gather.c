@@ -11,6 +11,8 @@
  *   (PLAN-GATHER-2) A gathered scan gets no pushed-down grouping, top-N or limit, because its
  *       request mixes the rows of many runs. It gets no Bloom filter either, because that exists
  *       only once the subquery runs.
+ *   (PLAN-GATHER-3) The request is sent before any subquery of its APPLY has run for the batch, so
+ *       it must not read their results.
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
@@ -40,6 +42,8 @@ void plan_gather_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input, const uint64_t *known) {
     plan_repeat_begin(planner, gathering, input);
     gathering->known = known;
+    gathering->results = planner->apply_results;
+    planner->apply_results = NULL;
     gathering->has_one_row = input != NULL && is_one_row(input);
     if (input != NULL) gathering->rows = node_slots(planner, input);
 }
@@ -48,6 +52,7 @@ void plan_gather_end(struct planner *planner, struct plan_apply *item) {
     const struct gathering *gathering = planner->gathering;
     item->gathered = gathering->scans;
     item->gathered_count = gathering->count;
+    planner->apply_results = gathering->results;
     plan_repeat_end(planner);
 }
 
@@ -55,11 +60,13 @@ bool plan_path_is_gathered(const struct access_path *path) {
     return access_is_batched(path) && path->kind != ACCESS_FULL && path->rows <= GATHERED_ROWS_MAX;
 }
 
-/* Returns whether the parameters of the scan's pushed-down program can be evaluated before the
- * subquery runs. */
-static bool parameters_are_known(struct planner *planner, const struct plan_scan *scan) {
-    uint64_t *slots = slots_new(planner);
+/* Returns whether the scan's key and the parameters of its pushed-down program can be evaluated
+ * for a whole batch (PLAN-GATHER-3). */
+static bool request_is_known(struct planner *planner, const struct plan_scan *scan) {
+    const uint64_t *results = planner->gathering->results;
+    uint64_t *slots = path_slots(planner, scan->path);
     for (uint32_t i = 0; i < scan->parameter_count; i++) expr_slots(scan->parameters[i], slots);
+    if (results != NULL && slots_intersect(planner, results, slots)) return false;
     return slots_contain(planner, planner->gathering->known, slots);
 }
 
@@ -70,8 +77,7 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
                       scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
                       plan_path_is_gathered(scan->path) &&
                       slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
-                      slots_contain(planner, gathering->known, path_slots(planner, scan->path)) &&
-                      parameters_are_known(planner, scan);
+                      request_is_known(planner, scan);
     if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;
     /* With one outer row there is nothing to batch, and the shard can aggregate the key's rows. */
     if (gathering->has_one_row && plan_scan_keys(scan, planner->sets) == KEYS_ONE &&

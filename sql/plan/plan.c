@@ -332,17 +332,20 @@ static enum status plan_subqueries(struct planner *planner, struct bound_subquer
     struct plan_node *apply = node_new(planner, PLAN_APPLY, *node);
     apply->apply.items = arena_array(planner->arena, struct plan_apply, count);
     apply->apply.count = count;
-    uint64_t *have = node_slots(planner, *node), *defined = node_slots(planner, *node);
+    uint64_t *have = node_slots(planner, *node), *results = slots_new(planner);
     slots_add(planner, have, known);
     for (uint32_t i = 0; i < count; i++) {
         struct plan_apply *item = &apply->apply.items[i];
         item->subquery = subqueries[i];
+        planner->apply_results = results;
         enum status status = plan_apply_item(planner, apply->input, have, item);
+        planner->apply_results = NULL;
         if (status != STATUS_OK) return status;
-        slots_of_result(subqueries[i], defined);
+        slots_of_result(subqueries[i], results);
         slots_of_result(subqueries[i], have); /* A later subquery may read it by its alias. */
     }
-    node_set_slots(planner, apply, defined);
+    slots_add(planner, results, node_slots(planner, *node));
+    node_set_slots(planner, apply, results);
     *node = apply;
     return STATUS_OK;
 }

@@ -16,8 +16,9 @@ struct gathering {
     bool has_one_row; /* The input is certain to have at most one row. */
     /* the columns of the outer rows, as a set of slots; NULL if no scan may be batched */
     const uint64_t *rows;
-    double runs;           /* estimated number of times that the subquery runs */
-    const uint64_t *known; /* slots that are filled before the subquery runs */
+    double runs;             /* estimated number of times that the subquery runs */
+    const uint64_t *known;   /* slots that are filled before the subquery runs */
+    const uint64_t *results; /* planner.apply_results, which no batch may read (PLAN-GATHER-3) */
     struct plan_node **scans;
     uint32_t count, capacity;
     struct gathering *outer; /* the context of the enclosing subquery */
@@ -78,6 +79,8 @@ struct planner {
     uint32_t slot_count;                   /* slots in use so far; at most slot_words * 64 */
     struct subqueries_pending *subqueries; /* the subqueries of the current block */
     struct gathering *gathering;           /* NULL outside a subquery that runs repeatedly */
+    /* The results of the earlier subqueries of the APPLY that is being planned, or NULL. */
+    const uint64_t *apply_results;
     uint64_t rules_used;
     struct value_dependencies dependencies;
     const struct scan_barrier *barriers; /* the merged views whose filters scans enforce */

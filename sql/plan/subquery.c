@@ -173,9 +173,11 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         item->subquery = subquery;
         pending->is_placed[i] = true;
         const uint64_t *known = have != NULL ? have : plan_subquery_reads(planner, subquery);
+        planner->apply_results = results;
         status = want->where != NULL && subquery->kind == SUBQUERY_IN
                      ? plan_in_item(planner, want, known, item)
                      : plan_apply_item(planner, rows, known, item);
+        planner->apply_results = NULL;
         if (status != STATUS_OK) return status;
         apply->cost += cost_of_runs(item, apply->rows);
         slots_of_result(subquery, results);

@@ -212,8 +212,10 @@ static void verify_apply(struct verifier *verifier, const struct plan_node *node
         if (!verify_pointer(verifier, item, "a subquery")) return;
         for (uint32_t k = 0; k < item->gathered_count; k++)
             verify_request(verifier, item->gathered[k]->scan);
-        verify_subquery(verifier, item->subquery, item->plan);
     }
+    /* All batched requests are sent before the first subquery runs (PLAN-GATHER-3). */
+    for (uint32_t i = 0; i < node->apply.count; i++)
+        verify_subquery(verifier, node->apply.items[i].subquery, node->apply.items[i].plan);
 }
 
 /* The DERIVED node of a CTE may be reachable only through a further reference. */
