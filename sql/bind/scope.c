@@ -519,6 +519,9 @@ bool bind_reads_aggregate(const struct bound_select *select, const struct expr *
     for (uint32_t i = 0; subquery != NULL && i < select->aggregate_count && !reads; i++)
         reads = find_slot(subquery->outer_slots, subquery->outer_slot_count,
                           select->aggregates[i].slot) < subquery->outer_slot_count;
+    const bool has_operands = subquery != NULL && subquery->operands != NULL;
+    for (uint32_t i = 0; has_operands && i < subquery->column_count && !reads; i++)
+        reads = bind_reads_aggregate(select, subquery->operands[i]);
     for (uint32_t i = 0; i < item->arg_count && !reads; i++)
         reads = bind_reads_aggregate(select, item->args[i]);
     return reads;
