@@ -202,9 +202,14 @@ static enum status distinct_items_add(struct planner *planner, const struct boun
     struct bound_item *first = arena_array(planner->arena, struct bound_item, count);
     struct bound_item *rest = arena_array(planner->arena, struct bound_item, count);
     struct plan_node early = {.project.items = first}, late = {.project.items = rest};
+    uint64_t *by_alias = slots_new(planner); /* A subquery may read an earlier one's result. */
+    for (uint32_t i = 0; i < select->row_subquery_count; i++)
+        slots_add(planner, by_alias, plan_subquery_reads(planner, select->row_subqueries[i]));
     for (uint32_t i = 0; i < count; i++) {
         const struct bound_item *item = &select->items[i];
-        if (i < select->item_count && seems_constant(item->expr) && !item->is_read_by_subquery)
+        const bool is_read =
+            item->is_read_by_subquery || slots_are_read_by(planner, item->expr, by_alias);
+        if (i < select->item_count && seems_constant(item->expr) && !is_read)
             rest[late.project.count++] = *item;
         else
             first[early.project.count++] = *item;
