@@ -170,7 +170,8 @@ void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
     struct plan_join *join = node->join;
     bool is_eligible = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_BLOOM_FILTERS) &&
                        (join->kind == JOIN_INNER || join->kind == JOIN_SEMI);
-    if (!is_eligible) return;
+    /* The join of a fenced view has its filters already, and scans rely on their slots. */
+    if (!is_eligible || join->bloom_filter_slots != NULL) return;
     join->bloom_filter_slots = arena_array(planner->arena, uint32_t, join->key_count);
     for (uint32_t i = 0; i < join->key_count; i++) {
         const struct plan_node *reader = node->input;
