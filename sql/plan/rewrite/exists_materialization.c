@@ -109,6 +109,7 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
             return false;
     struct bound_select *block = own->block = arena_new(planner->arena, struct bound_select);
     *block = *select;
+    block->is_distinct = false; /* The join reads other columns than the select list. */
     block->where = arena_array(planner->arena, struct expr *, select->where_count + 1);
     block->where_count = 0;
     own->correlated =
