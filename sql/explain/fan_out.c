@@ -21,6 +21,8 @@ static bool bound_is_unknown(const struct expr *bound) {
 }
 
 static bool arm_is_known(const struct access_path *arm) {
+    for (uint32_t i = 0; i < arm->arm_count; i++)
+        if (!arm_is_known(arm->arms[i])) return false;
     for (uint32_t i = 0; i < arm->part_count; i++)
         if (access_part_has_bound(&arm->parts[i], bound_is_unknown)) return false;
     return true;
@@ -38,8 +40,7 @@ static bool is_pruned(const struct plan_scan *scan) {
 static bool positions_find(struct execution *execution, const struct plan_scan *scan,
                            struct scan_spec *spec) {
     const struct access_path *path = scan->path;
-    for (uint32_t i = 0; i < arm_count_of(path); i++)
-        if (!arm_is_known(arm_of(path, i))) return false;
+    if (!arm_is_known(path)) return false;
     struct diagnostics discarded;
     struct eval_context eval = *execution->eval;
     struct access_positions positions;
