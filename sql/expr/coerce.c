@@ -423,7 +423,9 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         if (is_it || family == FAMILY_NULL) continue;
         enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
         struct expr *cast = cast_of(call->arena, args[i], &type, mode);
-        cast->ordinal = other_kind | (call->is_in_definition ? CAST_IN_DEFINITION : 0);
+        /* A view reads a date as a query does, unless that could make an old view fail. */
+        const bool is_kept = mode == CAST_CHECKED ? call->is_in_definition : call->is_of_table;
+        cast->ordinal = other_kind | (is_kept ? CAST_IN_DEFINITION : 0);
         if (kind == COLUMN_TIME && is_operator(call->expr) && is_constant(args[i]) &&
             !call->is_of_table)
             cast->ordinal = COLUMN_TIME; /* CAST-3 */
