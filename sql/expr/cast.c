@@ -26,6 +26,8 @@
  *       838:59:58.999999, as its first character sorts. A shard takes no value outside the range.
  *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
+#include "sql/expr/cast.h"
+
 #include <math.h>
 
 #include "base/codec/hex.h"
@@ -377,6 +379,8 @@ static uint32_t flags_of(const struct expr *expr, const struct eval_context *con
         return (flags & TEMPORAL_NO_ZERO_DATE) | TEMPORAL_ALLOW_INVALID;
     const uint32_t lenient = flags & ~(uint32_t)TEMPORAL_NO_ZEROS;
     if (value->kind == VALUE_DATE || value->kind == VALUE_DATETIME)
+        return lenient | TEMPORAL_ALLOW_INVALID;
+    if (mode_of(expr) == CAST_COMPARED && (expr->ordinal & CAST_TAKES_ANY_DAY))
         return lenient | TEMPORAL_ALLOW_INVALID;
     bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
     if (!is_compared || value->kind != VALUE_STRING)

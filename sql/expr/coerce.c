@@ -5,6 +5,7 @@
 
 #include "row/type/temporal.h"
 #include "row/type/vector.h"
+#include "sql/expr/cast.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 
@@ -412,7 +413,10 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
     bool is_checked = is_operator(call->expr) && kind != COLUMN_TIME &&
                       others_are_constant(args, count, FAMILY_DATE);
     uint32_t other_kind = COLUMN_DATE;
+    bool has_date_column = false;
     for (uint32_t i = 0; i < count; i++) {
+        has_date_column |= args[i]->kind == EXPR_COLUMN && (args[i]->type.kind == COLUMN_DATE ||
+                                                            args[i]->type.kind == COLUMN_DATETIME);
         if (args[i]->type.kind == COLUMN_DATETIME || args[i]->type.kind == COLUMN_TIMESTAMP) {
             other_kind = COLUMN_DATETIME;
         }
@@ -426,6 +430,8 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         /* A view reads a date as a query does, unless that could make an old view fail. */
         const bool is_kept = mode == CAST_CHECKED ? call->is_in_definition : call->is_of_table;
         cast->ordinal = other_kind | (is_kept ? CAST_IN_DEFINITION : 0);
+        if (family == FAMILY_NUMBER && has_date_column && !call->is_of_table)
+            cast->ordinal |= CAST_TAKES_ANY_DAY;
         if (kind == COLUMN_TIME && is_operator(call->expr) && is_constant(args[i]) &&
             !call->is_of_table)
             cast->ordinal = COLUMN_TIME; /* CAST-3 */
