@@ -128,21 +128,21 @@ static struct slice now_text(const struct session *session, struct arena *arena)
     return arena_copy(arena, value_text(&value, memory));
 }
 
-/* Returns the field that replaces a missing one: the column's default as a string, or else NULL,
- * zero or the empty string. */
+/* Returns the field that replaces a missing one. As in MySQL, that is the zero of the type and not
+ * the default. A nullable column gets NULL, unless its default is another literal. */
 static struct load_field absent_of(const struct load *load,
                                    const struct column_definition *column) {
     struct arena *arena = load->session->frame->arena;
-    bool is_nullable = column_type_is_nullable(&column->type);
-    if (column->default_kind == DEFAULT_NOW)
+    const struct column_type *type = &column->type;
+    const bool is_nullable = column_type_is_nullable(type);
+    if (is_nullable &&
+        (column->default_kind != DEFAULT_VALUE || value_is_null(&column->default_value)))
+        return (struct load_field){.is_null = 1};
+    if (type->kind == COLUMN_TIMESTAMP && !is_nullable)
         return (struct load_field){.text = now_text(load->session, arena)};
-    if (column->default_kind == DEFAULT_VALUE && !value_is_null(&column->default_value))
-        return (struct load_field){
-            .text =
-                arena_copy(arena, value_text_typed(&column->default_value, &column->type, arena))};
-    if (is_nullable) return (struct load_field){.is_null = 1};
-    bool is_number = column_kind_is_numeric(column->type.kind);
-    return (struct load_field){.text = is_number ? SLICE_LITERAL("0") : SLICE_EMPTY};
+    if (type->kind == COLUMN_ENUM) return (struct load_field){.text = SLICE_EMPTY};
+    const struct value zero = column_type_zero(type);
+    return (struct load_field){.text = arena_copy(arena, value_text_typed(&zero, type, arena))};
 }
 
 /* A column of bytes takes those of the file, whatever its character set is. */

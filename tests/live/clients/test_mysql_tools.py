@@ -188,7 +188,14 @@ def test_load_skips_duplicates_with_a_warning_each(numbers, load):
 
 def test_load_escapes_quotes_nulls_and_irregular_lines(port, odd):
     assert "\nRecords: 4 " in odd
-    assert sql(port, "SELECT * FROM tools.odd ORDER BY a") == '0\tNULL\t9\n1\tx\\ty\tNULL\n2\tquoted; "twice"\t5\n3\tNULL\t9'
+    assert sql(port, "SELECT * FROM tools.odd ORDER BY a") == '0\tNULL\t0\n1\tx\\ty\tNULL\n2\tquoted; "twice"\t5\n3\tNULL\t0'
+
+
+def test_a_missing_field_is_zero_and_not_the_default(port, load):
+    sql(port, """CREATE TABLE tools.short (id INT, a CHAR(9) DEFAULT 'é', b INT NOT NULL DEFAULT 5, c ENUM('x') DEFAULT 'x',
+                 d DATETIME DEFAULT NOW(), e YEAR DEFAULT 2001, f JSON NOT NULL, g TIMESTAMP NOT NULL DEFAULT '2001-01-01')""")
+    load(b"1\n", "INTO TABLE short CHARACTER SET latin1")
+    assert sql(port, "SELECT id, a, b, c, d, e, f, YEAR(g) > 2001 FROM tools.short") == "1\t\t0\t\tNULL\t0000\tnull\t1"
 
 
 def test_load_accepts_a_line_that_ends_with_the_field_terminator(port, load):
