@@ -564,6 +564,15 @@ static bool hides_auto_increment(const struct bound_insert *insert) {
     return true;
 }
 
+/* Unlike the query of INSERT .. SELECT, the SET clause of LOAD DATA must not read the target. */
+static enum status check_load(struct binder *binder, const struct bound_insert *insert) {
+    const struct bound_select *select = insert->query->arms[0].select;
+    if (bind_find_reader(insert->table, select->row_subqueries, select->row_subquery_count) == NULL)
+        return STATUS_OK;
+    return diagnostics_error(binder->diagnostics, ER_UPDATE_TABLE_USED,
+                             bind_text(binder, insert->named->alias));
+}
+
 static enum status bind_insert_parts(struct binder *binder, const struct ast_insert *ast,
                                      struct bound_insert *insert) {
     struct scope *scope = binder->scope;
@@ -575,6 +584,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
                      NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0));
     status =
         ast->query != NULL ? bind_source(binder, ast, insert) : bind_values(binder, ast, insert);
+    if (status == STATUS_OK && ast->is_load) status = check_load(binder, insert);
     if (status == STATUS_OK) status = bind_defaults(binder, ast, insert);
     *BIND_PUSH(binder->arena, &scope->tables, &scope->table_count) = insert->named;
     if (status == STATUS_OK) open_source(binder, insert->query);

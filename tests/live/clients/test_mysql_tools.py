@@ -198,6 +198,13 @@ def test_a_missing_field_is_zero_and_not_the_default(port, load):
     assert sql(port, "SELECT id, a, b, c, d, e, f, YEAR(g) > 2001 FROM tools.short") == "1\t\t0\t\tNULL\t0000\tnull\t1"
 
 
+def test_a_subquery_of_a_load_must_not_read_the_target(mysql, port):
+    sql(port, "CREATE TABLE own (a INT, b INT); CREATE VIEW own_view AS SELECT * FROM own", "tools")
+    for source in ("own", "own_view"):
+        fails(*mysql, "--local-infile=1", "tools", "-e",
+              f"LOAD DATA LOCAL INFILE '/dev/null' INTO TABLE own (a) SET b = (SELECT COUNT(*) FROM {source})", saying="ERROR 1093")
+
+
 def test_load_accepts_a_line_that_ends_with_the_field_terminator(port, load):
     sql(port, "CREATE TABLE tools.ends (a INT, b INT)")
     assert summary(2, 0, 1) in load(b"7,70,\n8,80,x\n", "INTO TABLE ends FIELDS TERMINATED BY ','")
