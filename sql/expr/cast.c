@@ -500,11 +500,13 @@ static enum status cast_as_stored(const struct expr *expr, struct eval_context *
 }
 
 /* Evaluates the operand of a cast. A user variable that was a number at bind time may now hold more
- * than that type can, so it is cast directly. As in MySQL, a number prints in the old type. */
+ * than that type can, so it is cast directly. As in MySQL, a number prints in the old type,
+ * and JSON and dates are made from the old type too. */
 static enum status eval_operand(const struct expr *cast, struct eval_context *context,
                                 struct value *out) {
     const struct expr *arg = cast->args[0];
-    if (expr_is_variable_read(arg) && column_kind_is_numeric(arg->type.kind)) {
+    if (expr_is_variable_read(arg) && column_kind_is_numeric(arg->type.kind) &&
+        cast->type.kind != COLUMN_JSON && !column_kind_is_temporal(cast->type.kind)) {
         const enum status status = expr_read_variable(arg, context, out);
         if (status != STATUS_OK || out->kind == VALUE_STRING ||
             !column_kind_is_string(cast->type.kind))
