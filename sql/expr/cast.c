@@ -22,8 +22,9 @@
  *       the last datetime whose digits are smaller, so the column needs no cast and its index stays
  *       usable.
  *   (CAST-3) Except in BETWEEN, MySQL compares a TIME column as a string with a constant that
- *       is no time, so '' does not equal 00:00:00. Here the constant becomes -838:59:58.999999 or
- *       838:59:58.999999, as its first character sorts. A shard takes no value outside the range.
+ *       is no time, so '' does not equal 00:00:00. Here the constant becomes the microsecond before
+ *       the first time whose text sorts after it. Outside 00:00:00 to 99:59:59, it becomes
+ *       -838:59:58.999999 or 838:59:58.999999. A shard takes no value outside the range.
  *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
 #include "sql/expr/cast.h"
@@ -329,11 +330,27 @@ static struct value place_among_dates(const struct expr *expr, const struct valu
     return value_of_temporal(VALUE_DATETIME, packed, FSP_MAX);
 }
 
+/* Finds the place of a string among the texts of times by binary search (CAST-3). */
+static int64_t time_of_sorted_text(struct slice text) {
+    const int64_t second_count = 100 * 3600;
+    int64_t low = 0, high = second_count;
+    if (text.size == 0 || text.data[0] < '0') return 1 - TIME_US_MAX;
+    while (low < high) {
+        uint8_t memory[VALUE_TEXT_BYTES_MAX];
+        const int64_t middle = (low + high) / 2;
+        const struct value probe = value_of_temporal(VALUE_TIME, middle * US_PER_SECOND, 0);
+        if (slice_compare(value_text(&probe, memory), text) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return (low == second_count ? TIME_US_MAX : low * US_PER_SECOND) - 1;
+}
+
 /* Converts a string that is no time for a comparison (CAST-3). */
 static enum status place_among_times(struct eval_context *context, const struct value *text,
                                      struct value *out) {
-    const bool is_low = text->size == 0 || text->bytes[0] < '0';
-    *out = value_of_temporal(VALUE_TIME, is_low ? 1 - TIME_US_MAX : TIME_US_MAX - 1, FSP_MAX);
+    *out = value_of_temporal(VALUE_TIME, time_of_sorted_text(value_slice(text)), FSP_MAX);
     if (operand_is_empty_time(text)) return STATUS_OK;
     return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, "time", value_slice(text));
 }
@@ -350,8 +367,8 @@ static enum status report_converted(const struct expr *expr, struct eval_context
                                     struct value *out) {
     bool is_temporal = column_kind_is_temporal(expr->type.kind);
     if (status == STATUS_OK) return STATUS_OK;
-    if (status == STATUS_INVALID && value->kind == VALUE_STRING && mode_of(expr) == CAST_COMPARED &&
-        expr->ordinal == COLUMN_TIME)
+    if ((status == STATUS_INVALID || status == STATUS_TRUNCATED) && value->kind == VALUE_STRING &&
+        mode_of(expr) == CAST_COMPARED && expr->ordinal == COLUMN_TIME)
         return place_among_times(context, value, out);
     bool is_clamped = expr->type.kind == COLUMN_TIME &&
                       (!value_is_number(value) || mode_of(expr) == CAST_COMPARED);
