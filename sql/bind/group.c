@@ -27,6 +27,7 @@
 #include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/expr/aggregate.h"
+#include "sql/function/function.h"
 
 uint64_t bind_hash_aggregate(const void *aggregate) {
     const struct bound_aggregate *call = aggregate;
@@ -595,6 +596,15 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
     return STATUS_OK;
 }
 
+/* To MySQL, a key of ROLLUP is no SET column, so FIND_IN_SET searches its text. Only a constant has
+ * been looked up among the members before. */
+static void search_key_as_text(struct binder *binder, struct expr *call) {
+    if (call->kind == EXPR_CALL && call->function == function_find(SLICE_LITERAL("FIND_IN_SET")) &&
+        call->args[1]->type.kind == COLUMN_SET &&
+        (call->args[0]->flags & EXPR_STATEMENT_CONSTANT) == 0)
+        call->args[1] = coerce_text(binder->arena, call->args[1], call->collation);
+}
+
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out) {
     struct expr *expr = *expr_in_out;
     const struct bound_select *select = context->select;
@@ -631,7 +641,9 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
         (*expr_in_out)->args[i] = arg;
         (*expr_in_out)->flags |= arg->flags & ~expr->args[i]->flags & EXPR_NULLABLE; /* by ROLLUP */
     }
-    if (*expr_in_out != expr) expr_measure(*expr_in_out);
+    if (*expr_in_out == expr) return STATUS_OK;
+    if (select->has_rollup) search_key_as_text(context->binder, *expr_in_out);
+    expr_measure(*expr_in_out);
     return STATUS_OK;
 }
 
