@@ -486,6 +486,16 @@ static bool take_hand_parsed(struct steps_parser *r) {
     return statement != NULL;
 }
 
+/* CHECKSUM TABLE fails only when it runs, so that a backup with such a function can be restored. */
+static bool returns_rows(const struct ast_statement *statement) {
+    static const uint16_t kinds[] = {AST_SELECT,        AST_SHOW,        AST_DESCRIBE,
+                                     AST_ANALYZE_TABLE, AST_CHECK_TABLE, AST_OPTIMIZE_TABLE,
+                                     AST_REPAIR_TABLE,  AST_CACHE_INDEX, AST_LOAD_INDEX};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (statement->kind == kinds[i]) return true;
+    return statement->kind == AST_EXPLAIN && statement->explain->into.size == 0;
+}
+
 static void take_plain(struct steps_parser *r) {
     const uint8_t *from = r->token.data;
     struct parser part;
@@ -495,10 +505,7 @@ static void take_plain(struct steps_parser *r) {
     check_allowed(r, statement);
     statement->source = slice_of(from, (size_t)(part.content_end - from));
     statement->parse_mode = r->p->lexer.mode;
-    bool has_rows = statement->kind == AST_SELECT || statement->kind == AST_SHOW ||
-                    statement->kind == AST_DESCRIBE ||
-                    (statement->kind == AST_EXPLAIN && statement->explain->into.size == 0);
-    if (has_rows && part.targets.count == 0) r->routine->has_result_set = true;
+    if (returns_rows(statement) && part.targets.count == 0) r->routine->has_result_set = true;
     bool is_prepared = statement->kind == AST_SELECT || statement->kind == AST_INSERT ||
                        statement->kind == AST_REPLACE || statement->kind == AST_UPDATE ||
                        statement->kind == AST_DELETE;
