@@ -140,6 +140,10 @@ def run_generator(name, options, cluster, numbers):
             generator.case(cursor, number)
         except Difference as difference:
             reports.append(f"{settings};\n{difference}\n  gives {difference.got}\n  not   {difference.expected}")
+        except pymysql.err.OperationalError as error:
+            if error.args[0] not in GONE:
+                raise
+            reports.append(error.args[1])
         reports += logs.new_crashes()
         case_count += 1
         if reports:
