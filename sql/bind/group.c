@@ -27,7 +27,6 @@
 #include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/expr/aggregate.h"
-#include "sql/function/function.h"
 
 uint64_t bind_hash_aggregate(const void *aggregate) {
     const struct bound_aggregate *call = aggregate;
@@ -599,8 +598,7 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
 /* To MySQL, a key of ROLLUP is no SET column, so FIND_IN_SET searches its text. Only a constant has
  * been looked up among the members before. */
 static void search_key_as_text(struct binder *binder, struct expr *call) {
-    if (call->kind == EXPR_CALL && call->function == function_find(SLICE_LITERAL("FIND_IN_SET")) &&
-        call->args[1]->type.kind == COLUMN_SET &&
+    if (expr_is_call_of(call, BUILTIN_FIND_IN_SET) && call->args[1]->type.kind == COLUMN_SET &&
         (call->args[0]->flags & EXPR_STATEMENT_CONSTANT) == 0)
         call->args[1] = coerce_text(binder->arena, call->args[1], call->collation);
 }

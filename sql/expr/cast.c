@@ -27,8 +27,6 @@
  *       -838:59:58.999999 or 838:59:58.999999. A shard takes no value outside the range.
  *   - sql_mode decides which strings are dates. A value of a date type is never checked again.
  */
-#include "sql/expr/cast.h"
-
 #include <math.h>
 
 #include "base/codec/hex.h"

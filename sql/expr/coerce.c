@@ -5,7 +5,6 @@
 
 #include "row/type/temporal.h"
 #include "row/type/vector.h"
-#include "sql/expr/cast.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
 

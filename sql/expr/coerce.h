@@ -20,6 +20,9 @@
 /* Beside the kind in the `ordinal` of a cast for a comparison, this bit marks a view or a table's
  * definition. Those of release 0.9.0 may compare with a date such as '2020-01-00'. */
 #define CAST_IN_DEFINITION 0x100u
+/* This bit marks a number that is compared with a DATE or DATETIME column. As in MySQL, every month
+ * then has 31 days, so 20240231 is a date. */
+#define CAST_TAKES_ANY_DAY 0x200u
 
 /* Returns `arg` cast to `type`, without truncating strings, or `arg` itself if it needs no
  * conversion. A cast that parses a number or a date always reports failures (CAST_WARNING). */

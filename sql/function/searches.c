@@ -269,7 +269,8 @@ static enum status eval_substring_index(const struct expr *expr, struct eval_con
 static const struct function functions[] = {
     PURE_FUNCTION("FIELD", 2, FUNCTION_ARGS_ANY, "|c", FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
                   resolve_field, eval_field),
-    PURE_FUNCTION("FIND_IN_SET", 2, 2, "ss", 0, resolve_find_in_set, eval_find_in_set),
+    PURE_FUNCTION("FIND_IN_SET", 2, 2, "ss", 0, resolve_find_in_set, eval_find_in_set,
+                  .id = BUILTIN_FIND_IN_SET),
     PURE_FUNCTION("INSTR", 2, 2, "ss", 0, resolve_find, eval_instr, .variant = TEXT_IS_FIRST),
     PURE_FUNCTION("LOCATE", 2, 3, "ssi", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
     PURE_FUNCTION("POSITION", 2, 2, "ss", 0, resolve_find, eval_locate, .variant = TEXT_IS_SECOND),
