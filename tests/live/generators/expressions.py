@@ -124,6 +124,13 @@ class ExpressionWriter:
             lambda: Node("bool", "({})", left),
         )
 
+    def key_search(self, scope):
+        """Compares the first column of a key with a constant, or with any column of the same row."""
+        column = self.rng.choice([each for each in scope if each.leads_key] or scope)
+        comparable = [each.name for each in scope if each.family == column.family]
+        other = self.constant(column) if self.rng.random() < 0.3 else Node("value", self.rng.choice(comparable))
+        return Node("bool", f"({column.name} {self.rng.choice(COMPARISONS)} {{}})", other)
+
     def predicate(self, scope, depth):
         if depth <= 0 or self.rng.random() < 0.4:
             return self.comparison(scope, depth)

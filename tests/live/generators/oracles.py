@@ -26,6 +26,7 @@ from generators.tree import Node, fewer_rows, reduced
 CHECKS = 80  # in each case
 TABLES = ("t1", "t2", "t3")
 DEPTHS = (0, 0, 1, 2, 2, 3)  # The planner makes the most of simple predicates.
+KEY_SEARCH_SHARE = 0.35  # Few other predicates can become the bounds of an index.
 # The plan decides which rows an expression meets, so one statement of a check may fail alone with
 # these errors. Any other error is a finding.
 EXCUSED = {
@@ -69,8 +70,13 @@ def run_union_all(run, queries):
 
 def draw_select(writer):
     """Returns select items, a FROM clause and a predicate."""
-    source = writer.source(1)
-    return listed([named(column) for column in writer.some(source.columns)]), source.node, writer.predicate(source.columns, writer.rng.choice(DEPTHS))
+    if writer.rng.random() < KEY_SEARCH_SHARE:
+        source = writer.relation(0)
+        predicate = writer.key_search(source.columns)
+    else:
+        source = writer.source(1)
+        predicate = writer.predicate(source.columns, writer.rng.choice(DEPTHS))
+    return listed([named(column) for column in writer.some(source.columns)]), source.node, predicate
 
 
 # ---- ternary logic partitioning ----
