@@ -5,6 +5,7 @@ them.
     indexes  a condition with and without indexes, in SELECT, UPDATE, DELETE, joins and views
     sqlite   queries and changes, compared with SQLite
     rules    queries with and without the planner's rules
+    nested   deeply nested queries and changes, with and without the planner's rules
     large    queries over thousands of rows, without each rule that shaped their plan
     joins    joins in the shards, compared with the same joins in the SQL daemon
     probes   joins of thousands of rows with keys of all types, with and without the shards' help
@@ -37,7 +38,7 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from live import CRASH, EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
@@ -45,7 +46,7 @@ from live import CRASH, EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
                                            windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters,
-                                           oracles.Partitioning, oracles.NoRec)}
+                                           nested.Nested, oracles.Partitioning, oracles.NoRec)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.

@@ -4,6 +4,8 @@ import os
 import random
 import re
 
+from pymysql.constants.CR import CR_SERVER_LOST
+
 from generators.against_sqlite import ROWS, Agreed, literal, plain
 from generators.indexes import Difference, run_sql
 from generators.queries import COLUMNS, TABLES, Writer, draw_table_keys
@@ -31,21 +33,34 @@ def rules_of(cursor):
     return found
 
 
+def draw_rules_off(rng, rules):
+    """Returns the statements that switch off one rule, or all of them."""
+    one = rng.choice(rules)
+    flags = {}
+    for switch, rule in rules if rng.random() < 0.3 else [one]:
+        flags.setdefault(switch, []).append(f"{rule}=off")
+    return [f"SET {switch} = '{','.join(off)}'" for switch, off in flags.items()]
+
+
 class World:
     """The tables of a case, and the set of rules that is switched off."""
 
+    columns = COLUMNS
+    definitions = ()  # These statements create views and functions after the tables.
+
     def __init__(self, cursor, tables, keys, off):
         self.cursor, self.tables, self.keys, self.off = cursor, tables, keys, off
-        self.statements = [f"DROP TABLE IF EXISTS {', '.join(TABLES)}"]
-        for name, rows in zip(TABLES, tables):
-            self.statements.append(create_table(name, COLUMNS[name], keys[name]))
+        self.statements = [f"DROP TABLE IF EXISTS {', '.join(self.columns)}"]
+        for name, rows in zip(self.columns, tables):
+            self.statements.append(create_table(name, self.columns[name], keys[name]))
             if rows:
                 values = ", ".join(f"({', '.join(map(literal, row))})" for row in rows)
                 self.statements.append(f"INSERT INTO {name} VALUES {values}")
+        self.statements += self.definitions
         for statement in self.statements:
             cursor.execute(statement)
-        for name, columns in TABLES.items():
-            self.statements += cursor.vary(name, columns[1], only_neutral=False)
+        for name, columns in self.columns.items():
+            self.statements += cursor.vary(name, columns[1].name, only_neutral=False)
 
     def run_sql(self, node, switches):
         for switch in switches:
@@ -55,7 +70,7 @@ class World:
             self.cursor.execute("BEGIN")
         answer = run_sql(self.cursor, node.text(MYSQL))
         if is_change:
-            rest = [run_sql(self.cursor, f"SELECT * FROM {name} ORDER BY id") for name in TABLES]
+            rest = [run_sql(self.cursor, f"SELECT * FROM {name} ORDER BY id") for name in self.columns]
             self.cursor.execute("ROLLBACK")
             return answer if isinstance(answer, int) else rest
         if isinstance(answer, int):
@@ -68,7 +83,7 @@ class World:
 
     def differs(self, node):
         got, expected = self.answers(node)
-        return got != expected
+        return got != expected or got == CR_SERVER_LOST
 
 
 class Rules:
@@ -81,28 +96,29 @@ class Rules:
     def case(self, cursor, number):
         rng = random.Random(f"{self.seed} rules {number}")
         self.rules = self.rules or rules_of(cursor)
-        all_off = [f"SET {switch} = '{rule}=off'" for switch, rule in self.rules]
         writer, rows = (Writer(rng), ROWS) if number % 2 == 0 else (ShapeWriter(rng), SHAPE_ROWS)
         tables = [
             [(at, *(Agreed.value(rng, name) for name in names[1:])) for at in range(1, rows + 1)]
             for names in TABLES.values()
         ]
-        world = World(cursor, tables, draw_table_keys(rng), all_off)
+        world = World(cursor, tables, draw_table_keys(rng), off=[])
         for _ in range(QUERIES):
             node = writer.change() if rng.random() < 0.1 else writer.query()
-            switch, rule = rng.choice(self.rules)
-            world.off = all_off if rng.random() < 0.3 else [f"SET {switch} = '{rule}=off'"]
-            self.asked += 1
-            if world.differs(node) and not self.known.covers([node.text()]):
-                raise self.smallest(world, node)
+            world.off = draw_rules_off(rng, self.rules)
+            self.check(world, node)
+
+    def check(self, world, node):
+        self.asked += 1
+        if world.differs(node) and not self.known.covers([node.text()]):
+            raise self.smallest(world, node)
 
     @staticmethod
     def smallest(world, node):
         node = reduced(node, world.differs)
 
         def fails(fewer):
-            return World(world.cursor, fewer, world.keys, world.off).differs(node)
+            return type(world)(world.cursor, fewer, world.keys, world.off).differs(node)
 
-        world = World(world.cursor, fewer_rows(world.tables, fails), world.keys, world.off)
+        world = type(world)(world.cursor, fewer_rows(world.tables, fails), world.keys, world.off)
         got, expected = world.answers(node)
         return Difference([*world.statements, node.text(), f"the same after {'; '.join(world.off)}"], got, expected)

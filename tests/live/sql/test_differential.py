@@ -5,12 +5,15 @@ import pytest
 
 import differential
 import variants
+from generators.nested import Nested
 from generators.oracles import Oracles
 from generators.shard_joins import are_two_overflows
 from live import Cluster
 
 SECONDS = 30  # The generators share this time.
-TIMED = [name for name, generator in differential.GENERATORS.items() if not issubclass(generator, Oracles)]  # See test_oracles.py.
+# The other generators run a fixed number of cases, here and in test_oracles.py.
+TIMED = [name for name, generator in differential.GENERATORS.items() if not issubclass(generator, (Nested, Oracles))]
+NESTED_CASES = 24
 
 
 @pytest.fixture(scope="module")
@@ -32,6 +35,10 @@ def test_every_variant_fits_a_simple_table(cluster):
 def test_both_methods_give_the_same_answer(cluster, name, seconds, seed):
     options = argparse.Namespace(seed=seed)
     assert differential.run_generator(name, options, cluster, differential.cases_for(seconds / len(TIMED))) == 0
+
+
+def test_nested_statements_do_not_depend_on_the_rules(cluster, seed):
+    assert differential.run_generator(Nested.name, argparse.Namespace(seed=seed), cluster, range(NESTED_CASES)) == 0
 
 
 def test_known_differences_still_occur(cluster):
