@@ -5,8 +5,8 @@
  *
  *   (BIND-CHANGE-1) Inside VALUES (..), a column name refers to the new row. In ON DUPLICATE KEY
  *       UPDATE it refers to the existing row, and VALUES(c) or the row alias reads the new one.
- *       That clause can also name the tables of INSERT .. SELECT, unless the query has grouping,
- *       DISTINCT or a set operation.
+ *       That clause can also name the tables of INSERT .. SELECT, unless the query has grouping or
+ *       a set operation. After DISTINCT, it reads the first of the equal rows.
  *   (BIND-CHANGE-2) Default expressions are bound here as if they were written in VALUES. Generated
  *       columns are bound in sql/bind/generated.c.
  *   (BIND-CHANGE-3) The parser packs consecutive rows of literals into runs. Their literals need no
@@ -479,18 +479,43 @@ static enum status bind_on_duplicate(struct binder *binder, const struct ast_ins
     return STATUS_OK;
 }
 
-/* Lets ON DUPLICATE KEY UPDATE refer to columns of the tables that INSERT .. SELECT reads, if each
- * result row comes from one row of those tables (BIND-CHANGE-1). */
+/* Returns the SELECT of an INSERT if each result row comes from one row of its tables, or NULL. */
+static struct bound_select *visible_source(const struct bound_query *query) {
+    if (query == NULL || query->arm_count != 1) return NULL;
+    struct bound_select *select = query->arms[0].select;
+    return select != NULL && !select->is_grouped ? select : NULL;
+}
+
+/* Lets ON DUPLICATE KEY UPDATE refer to the tables that INSERT .. SELECT reads (BIND-CHANGE-1). */
 static void open_source(struct binder *binder, const struct bound_query *query) {
     struct scope *scope = binder->scope;
-    if (query == NULL || query->arm_count != 1 || query->arms[0].select == NULL) return;
-    const struct bound_select *select = query->arms[0].select;
-    if (select->is_grouped || select->is_distinct) return;
+    const struct bound_select *select = visible_source(query);
+    if (select == NULL) return;
     scope->merged = select->merged;
     scope->merged_count = select->merged_count;
     for (uint32_t i = 0; i < select->table_count; i++) {
         *BIND_PUSH(binder->arena, &scope->tables, &scope->table_count) = select->tables[i];
     }
+}
+
+/* DISTINCT passes on only the items of its SELECT, so the source columns that ON DUPLICATE KEY
+ * UPDATE may read become hidden items. */
+static void keep_source_columns(struct binder *binder, struct bound_query *query) {
+    struct bound_select *select = visible_source(query);
+    if (select == NULL || !select->is_distinct) return;
+    uint32_t count = select->item_count + select->hidden_item_count;
+    for (uint32_t i = 0; i < select->table_count; i++) {
+        struct bound_table *table = select->tables[i];
+        for (uint32_t column = 0; column < table->column_count; column++) {
+            if (table->columns[column] == NULL) continue;
+            struct expr *expr = bind_column_of(binder, table, column);
+            expr->eval = expr_eval_slot; /* A TIMESTAMP stays in UTC. */
+            *BIND_PUSH(binder->arena, &select->items, &count) = (struct bound_item){
+                .expr = expr, .type = expr->type, .slot = expr->slot, .is_nullable = true};
+        }
+    }
+    select->hidden_item_count = count - select->item_count;
+    query->items = select->items;
 }
 
 uint8_t bind_insert_privileges(const struct ast_insert *ast) {
@@ -593,6 +618,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
         status = bind_view_check(binder, insert->named, &insert->view_check, &insert->subqueries,
                                  &insert->subquery_count);
     if (status != STATUS_OK) return status;
+    if (insert->reads_source_columns) keep_source_columns(binder, insert->query);
     bind_admit_readers(insert);
     status = bind_check_target(binder, insert->named, insert->table, insert->subqueries,
                                insert->subquery_count);
