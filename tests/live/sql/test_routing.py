@@ -243,3 +243,10 @@ def test_routed_searches_agree_with_a_table_that_has_no_shards(cluster, cursor, 
             f"SELECT COUNT(*), SUM(v) FROM {source} WHERE {condition}", f"UPDATE {source} SET v = v + 1000 WHERE {condition}")))
     for sql in [*statements, "SELECT v FROM {} ORDER BY v"]:
         assert run(cursor, sql.format(f"routed{seed}")) == run(cursor, sql.format("whole")), (body, sql)
+
+
+def test_explain_evaluates_no_bound_of_a_nested_or_that_reads_an_outer_row(cluster):
+    cursor = connect(cluster)
+    run(cursor, "CREATE TABLE triples (a INT, b INT, c INT, d INT, PRIMARY KEY (a, b, c))")
+    nested = "(a = 1 AND ((b = o.d AND c = 1) OR (b = 2 AND c = 2))) OR (a = 2 AND b = 3 AND c = 3)"
+    assert len(run(cursor, f"EXPLAIN SELECT (SELECT MAX(d) FROM triples WHERE {nested}) FROM triples o")) == 2
