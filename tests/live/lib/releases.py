@@ -1,14 +1,17 @@
-"""Builds the files of a release, and installs the programs of two releases as a package manager does.
+"""Builds the files of a release and the programs of the last one, and installs programs as a package manager does.
 
 OLD and NEW both come from this tree. The newer one is tests/releases/newer.
 """
+import collections
+import fcntl
 import os
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 
-from live import BUILD, ROOT, output_of
+from live import BUILD, CACHE, ROOT, expect, import_from, output_of
 
 OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "releases", "newer")
 # The programs of this tree read LOWEST_LEVEL to FORMAT_LEVEL, and a new cluster has the latter.
@@ -35,6 +38,57 @@ def release_file(pattern):
             output_of([f"{ROOT}/etc/build/release"], timeout=3600)
     [path] = pathlib.Path(directory).resolve().glob(pattern)
     return str(path)
+
+
+# `build` has the programs in bin/, and the release's own tests/releases/*.txt. `fixtures` is its folder in this tree.
+Release = collections.namedtuple("Release", "version build fixtures")
+
+
+def git_succeeds(*arguments):
+    return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True).returncode == 0
+
+
+def find_last_release():
+    """Returns the fixtures' folder and the commit of the newest release whose product differs from this tree's.
+    Directly after a release, that is the one before it."""
+    (trees,) = import_from(".", "trees")
+    folders = [path.parent for path in pathlib.Path(ROOT, "tests", "releases").glob("*/commit")]
+    for folder in sorted(folders, key=lambda path: [*map(int, path.name.split("."))], reverse=True):
+        commit = (folder / "commit").read_text().strip()
+        if not re.fullmatch("[0-9a-f]{40}", commit):
+            sys.exit(f"{folder}/commit must contain the 40 digits of a commit.")
+        if not git_succeeds("merge-base", "--is-ancestor", commit, "HEAD"):
+            sys.exit(f"This history lacks {commit}, the commit of release {folder.name}. In a shallow clone, run `git fetch --unshallow`.")
+        if changed := output_of(["git", "diff", "--name-only", commit, "--", folder, f":(exclude){folder}/commit"], cwd=ROOT):
+            sys.exit(f"These fixtures differ from those of release {folder.name}, which is commit {commit}:\n{changed}")
+        if not git_succeeds("diff", "--quiet", commit, "--", *trees.PRODUCT):
+            return folder, commit
+    sys.exit("No file tests/releases/VERSION/commit names a release that differs from this tree.")
+
+
+def last_release():
+    """Returns a Release. The first caller on a machine builds it with the release's own script, and others wait for that.
+    An interrupted build continues."""
+    folder, commit = find_last_release()
+    build, tree = (pathlib.Path(CACHE, "releases", commit + suffix) for suffix in ("", ".source"))
+    build.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{build}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not build.exists():
+            print(f"building release {folder.name} into {build}", flush=True)
+            if not (tree / "build").exists():
+                tree.mkdir(exist_ok=True)
+                archive = subprocess.check_output(["git", "-c", "tar.umask=022", "archive", commit], cwd=ROOT)
+                subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
+            output_of([tree / "quickstart", "--no-start"], timeout=None, env={**os.environ, "CCACHE_NOHASHDIR": "1"})
+            name = output_of([tree / "build/bin/tessera", "--version"])
+            expect(name.startswith(f"tessera {folder.name} (commit {commit[:12]})"), f"the programs of {commit} call themselves {name}")
+            install(tree / "build/bin", tree / "kept/bin")
+            for script in tree.glob("tests/releases/*.txt"):
+                shutil.copy(script, tree / "kept")
+            (tree / "kept").rename(build)
+            shutil.rmtree(tree)
+    return Release(folder.name, build, folder)
 
 
 def install(release, directory):

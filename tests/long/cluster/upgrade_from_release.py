@@ -1,8 +1,7 @@
 #!/usr/bin/python3
-"""upgrade_from_release.py SECONDS: builds the newest release from its commit, and upgrades three hosts to this tree under load.
+"""upgrade_from_release.py SECONDS: upgrades three hosts from the last release to this tree under load.
 
-The file tests/releases/VERSION/commit names the commit of a release. As long as no version has that file, the
-commit that last wrote the fixtures stands in, and the test says so. The programs are kept in build-upgrade/.
+last_release() in tests/live/lib/releases.py chooses that release, and builds its programs once for each machine.
 The hosts change one by one, go back, and change again. After each host, the clients of upgrade_clients.py must make
 progress, and tests/releases/mixed.txt must give its answers. The test ignores SECONDS.
 """
@@ -15,7 +14,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tarfile
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", folder) for folder in ("live", "live/lib", "releases")]
 import bank  # noqa: E402
@@ -25,58 +23,10 @@ import queries  # noqa: E402
 import upgrade_clients  # noqa: E402
 from cluster.test_join import Machine  # noqa: E402
 from cluster.test_upgrade import programs, with_release  # noqa: E402
-from live import BUILD, CRASH, ROOT, Cases, Cluster, expect, output_of, wait_until  # noqa: E402
-from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, install, outdated_commands, skip  # noqa: E402
+from live import BUILD, CRASH, Cases, Cluster, expect, wait_until  # noqa: E402
+from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, install, last_release, outdated_commands, skip  # noqa: E402
 
 CURRENT = f"{BUILD}/bin"
-
-
-def git(*arguments):
-    return output_of(["git", *arguments], cwd=ROOT).strip()
-
-
-def released_commit(folder):
-    """Returns the commit that the folder names. It must be in this history, and have the same fixtures."""
-    commit = (folder / "commit").read_text().strip()
-    if not re.fullmatch("[0-9a-f]{40}", commit):
-        sys.exit(f"{folder}/commit must contain the 40 digits of a commit.")
-    if subprocess.run(["git", "merge-base", "--is-ancestor", commit, "HEAD"], cwd=ROOT, capture_output=True).returncode != 0:
-        sys.exit(f"This history lacks {commit}, the commit of release {folder.name}. In a shallow clone, run `git fetch --unshallow`.")
-    if changed := git("diff", "--name-only", commit, "--", folder, f":(exclude){folder}/commit"):
-        sys.exit(f"These fixtures differ from those of release {folder.name}, which is commit {commit}:\n{changed}")
-    return commit
-
-
-def stand_in_commit(folder):
-    """In a shallow clone, the oldest commit seems to have written every file."""
-    commit = git("log", "-1", "--format=%H", "--", folder)
-    if not commit or not git("log", "-1", "--format=%P", commit):
-        sys.exit(f"This history lacks the commit that wrote {folder}. In a shallow clone, run `git fetch --unshallow`.")
-    return commit
-
-
-def find_release():
-    """Returns the folder of the fixtures, the commit, and a name for its programs."""
-    folders = sorted((path.parent for path in fixtures.FOLDER.glob("*/answers.txt")), key=lambda path: [*map(int, path.name.split("."))])
-    if released := [folder for folder in folders if (folder / "commit").exists()]:
-        return released[-1], released_commit(released[-1]), f"release {released[-1].name}"
-    commit = stand_in_commit(folders[-1])
-    print(f"There is no release yet, because tests/releases/{folders[-1].name}/commit does not exist.\n"
-          f"Commit {commit[:12]}, which last wrote the fixtures, stands in for it.", flush=True)
-    return folders[-1], commit, f"the stand-in for release {folders[-1].name}"
-
-
-def build(commit, version):
-    """Returns the exported tree, whose own script has built it."""
-    tree = pathlib.Path(ROOT, "build-upgrade", commit[:12])
-    if not (tree / "build").exists():
-        with subprocess.Popen(["git", "-c", "tar.umask=022", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE) as export, \
-                tarfile.open(fileobj=export.stdout, mode="r|") as files:
-            files.extractall(tree)
-    output_of([tree / "quickstart", "--no-start"], timeout=3600, env={**os.environ, "CCACHE_NOHASHDIR": "1"})
-    name = output_of([tree / "build/bin/tessera", "--version"])
-    expect(name.startswith(f"tessera {version} (commit {commit[:12]})"), f"the programs of {commit} call themselves {name}")
-    return tree
 
 
 def run(host, script):
@@ -221,21 +171,20 @@ def main():
     cases = Cases()
     if not shutil.which("etcd"):
         skip("three hosts need etcd")
-    release, commit, name = find_release()
-    tree = build(commit, release.name)
-    old, scripts = f"{tree}/build/bin", tree / "tests" / "releases"
+    release = last_release()
+    old = f"{release.build}/bin"
     with Site(old) as site:
         first, second, third = site.hosts
-        for step in ((f"three hosts run {name}", site.form),
-                     ("the release stores all kinds of data", run, first, scripts / "first.txt"),
+        for step in ((f"three hosts run release {release.version}", site.form),
+                     ("the release stores all kinds of data", run, first, release.build / "first.txt"),
                      ("the load starts", upgrade_clients.start, site.load, site.hosts),
                      ("the release writes checkpoints", fixtures.provoke_checkpoints, *site.hosts),
                      ("the release takes a backup", site.back_up),
                      ("one host after the other changes to this tree", site.change_to, CURRENT, first, second, third),
-                     ("this tree changes the release's rows and tables", run, second, scripts / "second.txt"),
+                     ("this tree changes the release's rows and tables", run, second, release.build / "second.txt"),
                      ("this tree writes checkpoints", fixtures.provoke_checkpoints, *site.hosts),
                      ("the hosts go back to the release", site.change_to, old, first, second, third),
-                     ("the release reads what this tree has written", check, third, release / "answers.txt"),
+                     ("the release reads what this tree has written", check, third, release.fixtures / "answers.txt"),
                      ("the hosts change to this tree again", site.change_to, CURRENT, third, second, first),
                      ("the finished upgrade shuts the release out", site.finish),
                      ("no client has had an error, and the ledger is right", site.verify_load)):
