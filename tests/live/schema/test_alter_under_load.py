@@ -1,6 +1,6 @@
 """Tests that each kind of ALTER TABLE lets eight writers continue, without an error and without losing a write.
 
-tests/long/schema/online_alter.py runs the same statements on a million rows, and also checks the writers' latency.
+tests/long/schema/online_alter.py runs the same statements on a million rows.
 """
 import pytest
 

@@ -1,12 +1,8 @@
 #!/usr/bin/env python3
-"""checkpoint_stalls.py SECONDS [MEGABYTES]: tests that checkpoints do not stall commits.
+"""checkpoint_stalls.py SECONDS [MEGABYTES]: tests that checkpoints stall no backup so long that it leaves the in-sync set.
 
 Two storage daemons hold MEGABYTES of rows (default 500) with random text. Writers update many rows to cause one
-checkpoint after another, while one client keeps updating a single row. No backup may leave the in-sync set, and
-each single-row update must take less than STALL_SECONDS.
-
-The client also measures how long its short sleeps really take. The longest one is added to the limit, because it
-shows the scheduling delay of the machine. The last line is "N passed, M failed".
+checkpoint after another. tests/measure.py has the latencies beside checkpoints. The last line is "N passed, M failed".
 """
 import multiprocessing
 import os
@@ -21,7 +17,6 @@ from live import Cases, Cluster, expect  # noqa: E402
 
 ROW_BYTES, BATCH = 1000, 500
 WRITERS, PAUSE = 2, 0.03
-STALL_SECONDS = 0.05
 TEXT = bytes(random.choices(range(97, 123), k=1 << 20)).decode()
 
 
@@ -56,24 +51,6 @@ def write(port, rows, until, pause=0):
         time.sleep(pause)
 
 
-def measure(port, until, waits):
-    """Updates one row repeatedly. Puts the number of updates, the ten longest latencies and the longest sleep into
-    the queue `waits`."""
-    cursor = connect(port).cursor()
-    longest, count, slept = [], 0, 0
-    while time.monotonic() < until:
-        begin = time.monotonic()
-        cursor.execute("UPDATE one SET n = n + 1 WHERE id = 1")
-        end = time.monotonic()
-        longest.append(end - begin)
-        count += 1
-        if len(longest) > 1000:
-            longest = sorted(longest)[-20:]
-        time.sleep(0.0005)
-        slept = max(slept, time.monotonic() - end)
-    waits.put((count, sorted(longest)[-10:], slept))
-
-
 def together(function, arguments):
     processes = [multiprocessing.Process(target=function, args=a) for a in arguments]
     for process in processes:
@@ -102,33 +79,32 @@ def is_in_sync(cluster):
 
 
 def fills(cluster, rows):
-    cluster.mysql("CREATE DATABASE s; CREATE TABLE s.t (id INT PRIMARY KEY, s VARCHAR(1000));"
-                  "CREATE TABLE s.one (id INT PRIMARY KEY, n INT); INSERT INTO s.one VALUES (1, 0)")
+    cluster.mysql("CREATE DATABASE s; CREATE TABLE s.t (id INT PRIMARY KEY, s VARCHAR(1000))")
     ended(together(fill, [(cluster.port, rows * i // 2, rows * (i + 1) // 2) for i in range(2)]))
     expect(is_in_sync(cluster), "a backup left while the rows came")
 
 
 def goes_on(cluster, rows, seconds):
+    def new_checkpoints():
+        return [store["store"]["checkpoints_published"] - then for store, then in zip(stores(cluster), published)]
+
     before, published = versions(cluster), [store["store"]["checkpoints_published"] for store in stores(cluster)]
-    until, waits = time.monotonic() + seconds, multiprocessing.Queue()
-    clients = together(write, [(cluster.port, rows, until, PAUSE)] * WRITERS) + together(measure, [(cluster.port + 1, until, waits)])
-    count, longest, slept = waits.get(timeout=seconds + 120)
-    ended(clients)
-    more = [store["store"]["checkpoints_published"] - then for store, then in zip(stores(cluster), published)]
-    print(f"     {more} checkpoints, {count} updates of one row; the longest took "
-          + ", ".join(f"{wait * 1000:.0f}" for wait in reversed(longest)) + f" ms; a sleep of 0.5 ms took {slept * 1000:.0f}", flush=True)
-    expect(min(more) > 0, "no checkpoint was made")
+    for _ in range(10):  # A slow machine may need longer for a checkpoint.
+        ended(together(write, [(cluster.port, rows, time.monotonic() + max(seconds, 10), PAUSE)] * WRITERS))
+        if min(new_checkpoints()) > 0:
+            break
+    print(f"     {new_checkpoints()} checkpoints", flush=True)
+    expect(min(new_checkpoints()) > 0, "no checkpoint was made")
     expect(versions(cluster) == before, f"the in-sync set changed: {before}, {versions(cluster)}")
-    expect(longest[-1] < STALL_SECONDS + slept, f"{longest[-1]:.3f} s")
 
 
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 60
     rows = int(sys.argv[2] if len(sys.argv) > 2 else 500) * 1000
     cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2", "--sql", "2") as cluster:
+    with Cluster("--storage", "2", "--replicas", "2") as cluster:
         cases.run(f"{rows} rows come", fills, cluster, rows)
-        cases.run("an update of one row beside checkpoints", goes_on, cluster, rows, seconds)
+        cases.run("the backups stay in sync beside checkpoints", goes_on, cluster, rows, seconds)
     cases.end()
 
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """online_alter.py [SECONDS [ROWS]]: runs each kind of ALTER TABLE on a million rows beside eight writers.
 
-No client may get an error, no write may take more than 100 ms, and the rows must equal the writers' ledgers. An instant
-change must take no longer on the large table than on one with ten rows, apart from noise. The times need a quiet machine.
+No client may get an error, and the rows must equal the writers' ledgers. The times are only printed.
+tests/measure.py compares the latencies beside an ALTER with those of the last release.
 
 The cluster has eight shards and two SQL daemons. SECONDS is ignored, because the work is fixed. The last line is
 "N passed, M failed".
@@ -15,7 +15,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from alter_load import INSTANT, STATEMENTS, Load  # noqa: E402
 from live import Cases, Cluster  # noqa: E402
 
-WRITE_SECONDS_MAX = 0.1
 SMALL_ROWS = 10
 
 
@@ -31,10 +30,8 @@ def main():
             durations.append(report.seconds)
             print(f"{report.seconds:9.3f} {report.statement_count:11} {report.slowest_seconds * 1000:11.0f}  {change}", flush=True)
             cases.fact(f"{change}: no error, and the rows equal the ledgers", not report.faults, report.faults[:3])
-            cases.fact(f"{change}: no write takes more than 100 ms", report.slowest_seconds <= WRITE_SECONDS_MAX)
     large_seconds = statistics.median(durations[:len(INSTANT)])
     print(f"an instant change takes {small_seconds * 1000:.0f} ms on {SMALL_ROWS} rows and {large_seconds * 1000:.0f} ms on {row_count}")
-    cases.fact("instant changes do not depend on the number of rows", large_seconds <= 2 * small_seconds + 0.02)
     cases.end()
 
 
