@@ -1,4 +1,4 @@
-"""Tests that small clients keep their rate beside large statements. tests/long/limits/mixed_work.sh has all other large work.
+"""Tests that small clients keep their rate beside large statements. tests/measure.py has more kinds of large work.
 
 The fixture `timing` cannot judge this. It excuses the time that the daemons spend in run queues, and large work
 keeps them there even on an idle machine.
@@ -12,6 +12,7 @@ import pytest
 
 from commands import succeeds
 from live import TOOL, Cluster, free_port
+from timing import JUDGES_TIMES
 
 pytestmark = pytest.mark.alone
 REDIS_PORT = free_port()
@@ -45,7 +46,8 @@ def test_small_clients_keep_their_rate(cluster, large):
         small = report["phases"][0]["small"]
         assert set(small) == {"read", "write", "transaction", "batch", "get"}
         lost = {kind: result for kind, result in small.items() if not result["kept_rate"]}
-        if not lost:
+        print(small)
+        if not lost or not JUDGES_TIMES:
             return
         if processors < PROCESSORS_MIN:
             pytest.skip(f"the run was disturbed: the machine has left it only {processors:.1f} processors")

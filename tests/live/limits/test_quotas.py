@@ -8,7 +8,6 @@ and can use the same resource, and that root can log in, see the use and end it
 import contextlib
 import os
 import select
-import signal
 import socket
 import statistics
 import time
@@ -18,6 +17,7 @@ import pytest
 
 from live import Cluster, wait_until
 from queries import error_of, run
+from timing import JUDGES_TIMES
 
 CON_COUNT_ERROR, USER_LIMIT_REACHED, XAER_NOTA = 1040, 1226, 1397
 RESERVED_CONNECTIONS = 8
@@ -128,7 +128,7 @@ def expect_service(tenants):
 
     for daemon in (0, 1):
         with tenants.log_in("modest", daemon) as modest:
-            assert any(median_s(modest) < LATENCY_S_MAX for _ in range(10)), "modest has to wait"
+            assert any(median_s(modest) < LATENCY_S_MAX or not JUDGES_TIMES for _ in range(10)), "modest has to wait"
 
 
 def test_connections(tenants):
@@ -215,14 +215,10 @@ def test_wrong_passwords_do_not_delay_a_local_login(tenants):
         flood = [asked_for_password(stack.enter_context(socket.create_connection(("127.0.0.1", tenants.ports[0]), 60)), b"guarded")
                  for _ in range(400)]
         # The daemon finds all passwords at once, however slowly this program sends them.
-        pid = tenants.cluster.pid("sql1")
-        os.kill(pid, signal.SIGSTOP)
-        try:
+        with tenants.cluster.paused("sql1"):
             for sock in flood:
                 send(sock, 3, b"w" * 200 + b"\0")
             send(local, 3, b"secret\0")
-        finally:
-            os.kill(pid, signal.SIGCONT)
         assert local.recv(4096)[4] == 0, "the right password is refused"
         answered = select.select(flood, [], [], 0)[0]
         assert len(answered) < len(flood) // 2, f"the login has waited for {len(answered)} wrong passwords"

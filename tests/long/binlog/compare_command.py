@@ -17,6 +17,7 @@ from comparing import DIFFERENT, change_each_type, compare, expect_named, fill, 
 from live import TOOL, Cases, Cluster, expect, import_from  # noqa: E402
 from queries import run  # noqa: E402
 from replica import catch_up, connect, run_all, value  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 (launch,) = import_from("differential/isolation", "launch")
 TROUBLE_SECONDS = 6
@@ -122,7 +123,7 @@ def spares_writers(cluster, mysql, ports, trouble):
         trouble(start, source, follower)
         text = commands[-1].communicate()[0]
     print(f"     the longest write took {max(durations):.2f} s", flush=True)
-    expect(commands[-1].returncode == DIFFERENT and max(durations) < TROUBLE_SECONDS / 2, text)
+    expect(commands[-1].returncode == DIFFERENT and (max(durations) < TROUBLE_SECONDS / 2 or not JUDGES_TIMES), text)
 
 
 def reverses(cluster, mysql):

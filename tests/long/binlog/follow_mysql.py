@@ -21,6 +21,7 @@ import pymysql  # noqa: E402
 from live import ROOT, TOOL, Cases, Cluster, cpu_seconds, expect, import_from, output_of, wait_until  # noqa: E402
 from queries import error_of, run  # noqa: E402
 from replica import CHANGES, catch_up, connect, expect_equal, run_all, status, stopped_status, value  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 (launch,) = import_from("differential/isolation", "launch")
 
@@ -229,7 +230,7 @@ class Pair:
         print(f"     {next(line.strip() for line in report.splitlines() if 'transactions:' in line)}; {lag:.1f} s behind at the end; "
               f"CPU seconds: MySQL {used[0]:.1f}, Tessera {used[1]:.1f}")
         self.compare("sbtest")
-        expect(lag < 2 + seconds / 10, f"the cluster was {lag:.1f} s behind")
+        expect(lag < 2 + seconds / 10 or not JUDGES_TIMES, f"the cluster was {lag:.1f} s behind")
 
     def refuses_a_gap(self):
         run(self.tessera, "STOP REPLICA")

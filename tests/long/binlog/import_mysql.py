@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import pymysql  # noqa: E402
 from live import TOOL, Cases, Cluster, expect, import_from, output_of, wait_until  # noqa: E402
 from queries import error_of, run  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 (launch,) = import_from("differential/isolation", "launch")
 
@@ -190,7 +191,7 @@ class Move:
         rate = re.search(r"transactions: .*\((\d+)", text)[1]
         print(f"     MySQL wrote {rate} transactions a second for {seconds:.0f} s; Tessera needed {lag:.1f} s more", flush=True)
         self.expect_equal(self.mysql, self.tessera)
-        expect(lag < 2 + seconds / 10, "Tessera does not keep up")
+        expect(lag < 2 + seconds / 10 or not JUDGES_TIMES, "Tessera does not keep up")
 
     def finds_a_difference(self):
         run(self.tessera, "UPDATE shop.`all types` SET f = f - 1 WHERE id = 0")

@@ -16,7 +16,8 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 import ledger  # noqa: E402
 from hosts import SQL_PORT, Hosts, has_namespaces  # noqa: E402
-from live import Cases, expect, wait_until  # noqa: E402
+from live import Cases, expect, use_real_timeouts, wait_until  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 ROUND_TRIP_SECONDS = 0.020
 AGE_SECONDS_MAX = 1
@@ -107,7 +108,7 @@ def count_round_trips(hosts):
             print(f"     {name}, from the zone {ZONES[number]}: median {1000 * statistics.median(found):.1f} ms, {count:.1f} round trips")
             if int(count) not in possible:
                 wrong.append((name, ZONES[number], round(count, 1)))
-    expect(not wrong, f"the round trips differ from the documented ones: {wrong}")
+    expect(not wrong or not JUDGES_TIMES, f"the round trips differ from the documented ones: {wrong}")
 
 
 def start_clients(hosts, numbers):
@@ -143,7 +144,7 @@ def read_under_writes(hosts):
     slow = sum(seconds >= ROUND_TRIP_SECONDS for seconds in latencies)
     print(f"     {slow} of {len(latencies)} reads took a round trip's time, and the stalest was {1000 * max(lags):.0f} ms behind")
     expect(max(lags) < AGE_SECONDS_MAX, "a read was too stale")
-    expect(slow <= len(latencies) // 20, "nearest reads wait for other zones")
+    expect(slow <= len(latencies) // 20 or not JUDGES_TIMES, "nearest reads wait for other zones")
 
 
 def cut_off_a_zone(hosts):
@@ -199,6 +200,7 @@ def lose_a_zone(hosts, cases):
 
 
 def main():
+    use_real_timeouts()
     cases = Cases()
     if not has_namespaces() or not os.path.exists("/dev/net/tun"):
         print("skipped: the test needs root, network namespaces and TUN devices")

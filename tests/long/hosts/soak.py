@@ -25,6 +25,7 @@ from live import ROOT, TOOL, Cases, Cluster, expect, output_of  # noqa: E402
 from soak_clients import Load, create_data, run_benchmark  # noqa: E402
 from soak_events import Events  # noqa: E402
 from soak_site import ADMIN, COMMAND_SECONDS, PASSWORD, Site, connect  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 SECONDS_MIN = 180
 STARTED_AT = time.monotonic()
@@ -87,7 +88,8 @@ def soak(site, cases):
     load = Load(site, events.on_error)
     with soak_latency.Judge(load, events) as judge, load, soak_samples.Sampler(site, load, say) as sampler:
         cases.run("the cluster heals after each event", events.run, load)
-        cases.run("a planted stall breaks the bounds of latency", judge.notice_planted_stall)
+        if JUDGES_TIMES:
+            cases.run("a planted stall breaks the bounds of latency", judge.notice_planted_stall)
     say(f"the load has ended after {sampler.seconds:.0f} s, in which all processes used {sampler.mean_cpu():.2f} cores on average")
     print(f"     the clients have had {sum(len(client.acknowledged) for client in load.clients)} successes, and the errors {dict(events.error_counts)}")
     sampler.print_latencies()
@@ -97,7 +99,10 @@ def soak(site, cases):
     cases.run("an event explains each error", expect, not events.unexplained, f"{len(events.unexplained)}, such as {events.unexplained[:3]}")
     cases.run("no daemon has crashed", expect, not site.logs.crashes, "\n".join(site.logs.crashes))
     for kind in soak_latency.SMALL_KINDS:
-        cases.run(f"the {kind} is answered in time", judge.expect_in_time, kind)
+        if JUDGES_TIMES:
+            cases.run(f"the {kind} is answered in time", judge.expect_in_time, kind)
+        elif spans := judge.rounds_without_fault(kind):
+            judge.print_latencies(kind, spans)
     for metric in soak_samples.GROWTH_MAX:
         cases.run(f"{metric} is level", sampler.expect_level, metric)
     cases.run("the samples are plotted", sampler.plot, events.periods)
@@ -109,7 +114,8 @@ def main():
                         help=f"of load, without the set-up and the checks; at least {SECONDS_MIN}, and until each kind of event has happened")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the events and the clients (default: a random one)")
     parser.add_argument("--data", type=int, metavar="MIB", help="the size of the large table (default: 32 for each 150 seconds, up to 768)")
-    parser.add_argument("--timeout-scale", type=int, default=5, metavar="N", help="of the cluster, whose hosts share a few cores (default: 5)")
+    parser.add_argument("--timeout-scale", type=int, default=5 if JUDGES_TIMES else 10, metavar="N",
+                        help="of the cluster, whose hosts share a few cores (default: 5, or 10 with TESSERA_TEST_TIMES=print)")
     parser.add_argument("--output", default=os.path.join(ROOT, "build", "soak"), metavar="DIRECTORY",
                         help="for samples.csv, soak.svg and the hosts' logs (default: build/soak)")
     options, cases = parser.parse_args(), Cases()

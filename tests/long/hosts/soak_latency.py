@@ -52,18 +52,25 @@ class Judge(DelayMonitor):
                 delays[second].append(delay)
         return [span.seconds - covered_seconds(span, [delay for second in whole_seconds(span) for delay in delays[second]]) for span in spans]
 
-    def broken_bounds(self, spans):
+    def print_latencies(self, kind, spans):
         net = self.net_seconds(spans)
         end = time.gmtime(time.time() - since(spans[net.index(max(net))].end).seconds)
         figures = (f"{share:.0%} within {percentile(net, share):.3f} s ({percentile([span.seconds for span in spans], share):.3f} s gross)" for share in BOUNDS)
-        print(f"     {len(spans)} rounds: {', '.join(figures)}. The longest ended at {time.strftime('%H:%M:%S', end)}.")
+        print(f"     {len(spans)} rounds of the {kind}: {', '.join(figures)}. The longest ended at {time.strftime('%H:%M:%S', end)}.")
+
+    def broken_bounds(self, kind, spans):
+        self.print_latencies(kind, spans)
+        net = self.net_seconds(spans)
         return {share: seconds for share, seconds in BOUNDS.items() if percentile(net, share) > seconds}
 
-    def expect_in_time(self, kind):
+    def rounds_without_fault(self, kind):
         faults = [period for period in self.events.periods if period.is_fault]
-        spans = [span for span in self.load.rounds[kind] if not any(fault.start <= span.end and span.start <= fault.end for fault in faults)]
+        return [span for span in self.load.rounds[kind] if not any(fault.start <= span.end and span.start <= fault.end for fault in faults)]
+
+    def expect_in_time(self, kind):
+        spans = self.rounds_without_fault(kind)
         expect(len(spans) >= ROUNDS_MIN, f"only {len(spans)} rounds have met no fault")
-        broken = self.broken_bounds(spans)
+        broken = self.broken_bounds(kind, spans)
         expect(not broken, ", and ".join(f"{share:.0%} of the rounds must end within {seconds} s" for share, seconds in broken.items()))
 
     def notice_planted_stall(self):
@@ -77,4 +84,4 @@ class Judge(DelayMonitor):
             count = len(rounds)
             run(connection, "ROLLBACK")
             expect(wait_until(lambda: len(rounds) > count, 120), "the editor stays stuck")
-        expect(1 in self.broken_bounds(rounds[count:]), "the stall was not noticed")
+        expect(1 in self.broken_bounds("editor", rounds[count:]), "the stall was not noticed")

@@ -16,6 +16,7 @@ import longs  # noqa: E402
 from live import Cases, Cluster, expect, wait_until  # noqa: E402
 from longs import Value, answers, digest_of  # noqa: E402
 from queries import run  # noqa: E402
+from timing import JUDGES_TIMES  # noqa: E402
 
 GIB = 1 << 30
 MACHINE_BYTES = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
@@ -34,7 +35,7 @@ def is_whole(c):
 def served(bystander):
     longest_s = bystander.end()
     print(f"     another session waited {longest_s:.2f} s at most", flush=True)
-    expect(longest_s < WAIT_S_MAX, "that is too long")
+    expect(longest_s < WAIT_S_MAX or not JUDGES_TIMES, "that is too long")
 
 
 def beside_others(cases, name, c, work):

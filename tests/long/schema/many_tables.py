@@ -18,6 +18,7 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from live import Cases, Cluster  # noqa: E402
+from timing import JUDGES_TIMES, Timing  # noqa: E402
 
 OPTIONS = ("--storage", "4", "--shards", "4", "--sql", "2")
 COLUMNS = "(id INT PRIMARY KEY, name VARCHAR(40), amount INT, KEY (amount))"
@@ -60,14 +61,13 @@ def creation_cost(cluster):
     return cost
 
 
-def start_seconds(cluster, table_count):
-    """Restarts a SQL daemon, and returns the time until it has answered a query on the last table."""
+def serves_soon(cluster, table_count):
+    """Restarts a SQL daemon, and times it until it has answered a query on the last table."""
     cluster.tool("stop", "sql2")
-    start = time.monotonic()
-    cluster.tool("start", "sql2")
-    with connect(cluster.sql_ports()[1]) as connection, connection.cursor() as cursor:
-        cursor.execute(f"SELECT COUNT(*) FROM t{table_count - 1}")
-    return time.monotonic() - start
+    with Timing() as timing, timing.within("the start of a SQL daemon", 2):
+        cluster.tool("start", "sql2")
+        with connect(cluster.sql_ports()[1]) as connection, connection.cursor() as cursor:
+            cursor.execute(f"SELECT COUNT(*) FROM t{table_count - 1}")
 
 
 def main():
@@ -79,10 +79,8 @@ def main():
         for position, kind in enumerate(("elapsed time", "processor time")):
             few, many = (statistics.median(costs[size][position] for costs in rounds) for size in range(2))
             print(f"CREATE TABLE, {kind}: {few * 1000:.2f} ms with 10 tables, {many * 1000:.2f} ms with {table_count}")
-            cases.fact(f"the {kind} of CREATE TABLE at most doubles", many <= 2 * few)
-        seconds = start_seconds(large, table_count)
-        print(f"a SQL daemon serves {seconds:.2f} s after its start")
-        cases.fact("a SQL daemon serves within 2 s", seconds <= 2)
+            cases.fact(f"the {kind} of CREATE TABLE at most doubles", many <= 2 * few or (kind == "elapsed time" and not JUDGES_TIMES))
+        cases.run("a SQL daemon serves soon after its start", serves_soon, large, table_count)
     cases.end()
 
 
