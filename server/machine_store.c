@@ -19,10 +19,16 @@ static uint64_t reserve_bytes_for(struct disk_identity disk) {
     return disk.total_bytes == 0 ? 16 * MIB : MAX(MIN(disk.total_bytes / 32, 16 * MIB), MIB);
 }
 
-/* Tests choose the mode through the environment, which reaches every daemon that they start. */
+/* Tests choose a variant through the environment, which reaches every daemon that they start. */
+static bool tests_force_spills(void) {
+    const char *value = getenv("TESSERA_TEST_SPILLS");
+    return value != NULL && strcmp(value, "1") == 0;
+}
+
+/* Only eviction makes a transaction spill, so forced spills need one of the tests' modes. */
 static enum eviction_mode eviction_mode_of_tests(void) {
     const char *mode = getenv("TESSERA_TEST_EVICTION");
-    if (mode == NULL) return EVICT_WHEN_SHORT;
+    if (mode == NULL) return tests_force_spills() ? EVICT_ALWAYS : EVICT_WHEN_SHORT;
     if (strcmp(mode, "always") == 0) return EVICT_ALWAYS;
     return strcmp(mode, "random") == 0 ? EVICT_AT_RANDOM : EVICT_WHEN_SHORT;
 }
@@ -84,7 +90,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .source = &daemon->heap.source,
         .step_rows = (uint32_t)daemon->options.batch_rows,
         .eviction_mode = eviction_mode_of_tests(),
-        .spills_only_large = getenv("TESSERA_TEST_SPILLS_ONLY_LARGE") != NULL,
+        .spills_only_large = !tests_force_spills(),
         .seed = entropy_u64(),
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));
