@@ -135,6 +135,7 @@ static void database_describe(const struct limited_database *database, struct js
     struct json_builder json = json_build_object(list->arena);
     json_add_slice(&json, "database", database->name);
     if (use.measured_us != 0) json_add_number(&json, "stored_bytes", use.stored_bytes);
+    json_add_number(&json, "measured_us", use.measured_us);
     json_add_number(&json, "stored_bytes_max", use.quota.stored_bytes_max);
     json_add_number(&json, "cpu_percent_max", use.quota.cpu_percent_max);
     json_add_number(&json, "size_refusals", use.size_refusal_count);

@@ -240,6 +240,17 @@ void lsm_end_step(struct lsm *lsm, uint64_t now_us, struct effects *out) {
 
 const struct lsm_counters *lsm_counters(const struct lsm *lsm) { return &lsm->counters; }
 
+/* Returns whether a flush, a compaction or the removal of a file is queued or running. */
+static bool lsm_has_work(const struct lsm *lsm) {
+    LIST_EACH(link, &lsm->trees) {
+        struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
+        if ((tree->is_flush_wanted && tree->buffer != NULL) || sweep_has_work(tree)) return true;
+    }
+    return !list_is_empty(&lsm->frozen) || lsm->flush != NULL || lsm->compaction != NULL ||
+           !list_is_empty(&lsm->files.obsolete) ||
+           lsm->files.removals_done != lsm->files.removals_begun;
+}
+
 void lsm_describe(const struct lsm *lsm, struct json_builder *json) {
     const struct lsm_disk_usage usage = lsm_disk_usage(lsm);
     const struct block_cache_counters *cache = block_cache_counters(lsm->cache);
@@ -247,6 +258,7 @@ void lsm_describe(const struct lsm *lsm, struct json_builder *json) {
     LIST_EACH(link, &lsm->trees) {
         backlog_bytes += compaction_backlog_bytes(CONTAINER_OF(link, struct lsm_tree, link));
     }
+    json_add_bool(json, "sorted_has_work", lsm_has_work(lsm));
     json_add_number(json, "sorted_files", lsm->files.by_number.count);
     json_add_number(json, "sorted_bytes", lsm->files.used_bytes);
     json_add_number(json, "sorted_pinned_bytes", usage.pinned_bytes);

@@ -286,6 +286,8 @@ uint64_t compaction_backlog_bytes(const struct lsm_tree *tree);
 /* ---- sweep.c ---- */
 
 void sweep_want(struct lsm_tree *tree);
+/* Returns whether a sweep is running, or waits only for the end of its pause. */
+bool sweep_has_work(const struct lsm_tree *tree);
 /* Examines some files, and may begin a compaction. None may be running. */
 void sweep_advance(struct lsm *lsm, struct effects *out);
 

@@ -247,6 +247,13 @@ static void sweep_continue(struct lsm_tree *tree, struct effects *out) {
     sweep->next_us = tree->lsm->now_us + (sweep->runs_left > 0 ? STEP_PAUSE_US : pause_us);
 }
 
+bool sweep_has_work(const struct lsm_tree *tree) {
+    const struct lsm_sweep *sweep = &tree->sweep;
+    if (tree->view_count == 0) return false;
+    return sweep->runs_left > 0 || (sweep->awaited_timestamp != UINT64_MAX &&
+                                    oldest_snapshot(tree) >= sweep->awaited_timestamp);
+}
+
 static bool sweep_is_due(struct lsm_tree *tree) {
     struct lsm_sweep *sweep = &tree->sweep;
     struct lsm *lsm = tree->lsm;

@@ -15,6 +15,7 @@
  */
 #include "storage/move/private.h"
 
+#include "base/pause_point.h"
 #include "base/planted.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/txn/bucket_use.h"
@@ -198,6 +199,7 @@ void export_copy(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
     if (export->machine.state != EXPORT_COPYING || export->stream.failure != STATUS_OK) return;
+    if (PAUSE_POINT("move-copy")) export->not_before_us = now_us + RETRY_US;
     if (!stream_takes_copy(shard) || !move_is_due(shard, export->not_before_us)) return;
     const uint32_t rows = job_budget(shard, JOB_EXPORT, shard->store->step_rows / 2 + 1);
     if (rows == 0) return;

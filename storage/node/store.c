@@ -893,6 +893,8 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "max_read_timestamp", shard->times.max_read_timestamp);
     json_add_number(&json, "max_commit_timestamp", shard->times.max_commit_timestamp);
     json_add_number(&json, "gc_horizon", shard->horizon.complete_below);
+    json_add_number(&json, "gc_snapshots", shard->horizon.snapshot_count);
+    json_add_bool(&json, "has_work", shard_has_work(shard));
     json_add_number(&json, "transactions", shard->participants->pool.count);
     json_add_number(&json, "commits", shard->participants->commit_count);
     json_add_number(&json, "aborts", shard->participants->abort_count);

@@ -87,6 +87,8 @@ struct fragment_horizon shard_horizon(const struct shard *shard);
 void shard_work(struct shard *shard, struct effects *out);
 /* Continues the passes over tables, in the step in which their blocks arrive (LSM-CURSOR-2). */
 void shard_work_on_tree(struct shard *shard, struct effects *out);
+/* Returns whether the shard has a transaction, or background work that is queued or running. */
+bool shard_has_work(const struct shard *shard);
 /* The timer that resumes throttled background work. It is UINT64_MAX if that is not paused. */
 uint64_t shard_work_deadline(const struct shard *shard);
 void shard_work_on_deadline(struct shard *shard);

@@ -22,6 +22,7 @@
  *       way, the request waits for it in place of the earlier one.
  */
 #include "base/backoff.h"
+#include "base/pause_point.h"
 #include "storage/move/move.h"
 #include "storage/replica/replica.h"
 #include "storage/report/cold_samples.h"
@@ -336,11 +337,22 @@ static void shard_work_on_schema(struct shard *shard) {
     if (store->now_us < shard->service->work_resume_us || shard->is_loading) return;
     shard->service->work_resume_us = 0;
     if (!row_count_has_work(shard) && !schema_has_work(&shard->schema)) return;
+    if (PAUSE_POINT("schema-work")) {
+        shard->service->work_resume_us = store->now_us + FULL_DISK_PAUSE_US;
+        return;
+    }
     job_set_class(shard, JOB_SCHEMA, memory_is_short(&store->memory) ? WORK_SHORT : WORK_LONG);
     const uint32_t rows = job_budget(shard, JOB_SCHEMA, store->step_rows / 2 + 1);
     if (rows == 0) return;
     const bool has_count_scan = row_count_work(shard, rows);
     if (shard_advance_schema(shard, rows) || has_count_scan) job_continue(shard, JOB_SCHEMA);
+}
+
+bool shard_has_work(const struct shard *shard) {
+    for (uint32_t kind = 0; kind < SHARD_JOB_COUNT; kind++)
+        if (shard->jobs[kind].queue != NULL) return true;
+    return !shard_is_quiescent(shard) || schema_has_work(&shard->schema) ||
+           !list_is_empty(&shard->service->samples.running) || move_has_stale_rows(shard);
 }
 
 uint64_t shard_work_deadline(const struct shard *shard) {

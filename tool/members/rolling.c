@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/pause_point.h"
 #include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/start.h"
@@ -179,6 +180,7 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     bool has_begun = is_local ? rolling_restart_local(rolling, &local)
                               : rolling_restart_remote(rolling, name, incarnation);
     if (!has_begun || !rolling_await(rolling, node, incarnation)) return false;
+    while (PAUSE_POINT("rolling-restarted")) usleep(LOOK_US);
     uint64_t role = json_get_number(node, "role");
     if (role == ROLE_META || (role == ROLE_SQL && !is_local)) usleep(SETTLE_US);
     return true;
