@@ -4,8 +4,6 @@ The binlog has the first rows of a large table long before that. The tests share
 """
 import concurrent.futures
 import contextlib
-import os
-import signal
 
 import pymysql
 import pytest
@@ -116,9 +114,7 @@ def test_a_crash_of_the_source_takes_the_table_back_and_its_loss_leaves_a_clear_
     with filling(source, "z"):
         assert counts(source, standbys, "z") == {None}
         run_all(second, "STOP REPLICA\nRESET REPLICA ALL")
-        for node in source.nodes():
-            os.kill(source.pid(node), signal.SIGKILL)
-        source.up()
+        source.restart()
     with pytest.raises(pymysql.OperationalError, match="1050.*remove it with DROP TABLE"):
         run(second, "CREATE TABLE IF NOT EXISTS d.z SELECT 1")
     assert error_of(second, "RENAME TABLE d.n TO d.old, d.z TO d.n") == 1146

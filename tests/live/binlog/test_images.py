@@ -8,11 +8,12 @@ from queries import error_of, run
 from replica import connect, run_all, value
 
 UPDATE_ROWS, DELETE_ROWS = 31, 32
+OPTIONS = ("--storage", "1", "--replicas", "1", "--shards", "2", "--durability", "replicated", "--binlog")
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("--storage", "1", "--replicas", "1", "--shards", "2", "--durability", "replicated", "--binlog") as made:
+    with Cluster(*OPTIONS) as made:
         yield made
 
 
@@ -60,10 +61,12 @@ def test_a_row_that_no_event_can_carry_can_be_deleted(cluster):
 
 
 @pytest.mark.slow
-def test_a_large_transaction_is_refused_only_while_the_stream_daemon_is_down(cluster):
+@pytest.mark.real_timeouts
+def test_a_large_transaction_is_refused_only_while_the_stream_daemon_is_down():
     """S4d. The old values count."""
-    cluster.tool("binlog", "on", "--redo-size", "16M")
-    with connect(cluster.port) as client:
+    with Cluster(*OPTIONS) as cluster:
+        cluster.tool("binlog", "on", "--redo-size", "16M")
+        client = connect(cluster.port)
         run_all(client, "CREATE DATABASE big\nUSE big\nCREATE TABLE t (k INT, id INT, b LONGBLOB, PRIMARY KEY (k, id)) ENGINE NDB PARTITION BY KEY (k)")
         for id in range(3):
             run(client, f"INSERT INTO t VALUES (0, {id}, REPEAT('x', 6000000))")

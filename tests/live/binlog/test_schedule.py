@@ -307,6 +307,7 @@ def test_a_rolling_restart_does_not_wait_for_the_archiver():
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_another_host_takes_the_schedule_over():
     def host(name):
         return "--address", "127.0.0.1", "--cluster-port", str(free_port()), "--name", name, "--memory", "256M"

@@ -9,7 +9,7 @@ from hosts import SQL_PORT, HostLoad, Hosts, needs_hosts
 from live import wait_until
 from timing import gaps
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 
 
 def serving_hosts(host):

@@ -135,6 +135,7 @@ def test_an_embedded_server_keeps_its_binlog_across_a_crash():
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_the_binlog_survives_failovers_restarts_and_scaling(check):
     with Cluster("--storage", "4", "--hosts", "2", "--binlog") as cluster:
         await_healthy(cluster)

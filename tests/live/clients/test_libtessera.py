@@ -9,7 +9,6 @@ import re
 import select
 import shlex
 import shutil
-import signal
 from decimal import Decimal
 
 import pymysql
@@ -365,12 +364,10 @@ def test_a_killed_sql_daemon_costs_only_the_writes_in_flight(cluster, ports, con
     read, write = reader.batch().read(tables[reader], 1, 2), writer.batch().upsert(tables[writer], 4, 40)
     assert read.run() + write.run() + in_txn.batch().update(tables[in_txn], 1, 0).run(NO_COMMIT) == ["OK"] * 4
     sql("DELETE FROM t WHERE id = 4")
-    pid = cluster.pid("sql1")
-    os.kill(pid, signal.SIGSTOP)
-    assert wait_until(lambda: ") T " in open(f"/proc/{pid}/stat").read())
-    for batch in (read, write):
-        batch.submit().connection.step()
-    os.kill(pid, signal.SIGKILL)
+    with cluster.paused("sql1"):
+        for batch in (read, write):
+            batch.submit().connection.step()
+        cluster.crash("sql1")
     assert [result.rows for result in read.results()] == [[(10,)], [(20,)]]
     assert write.results() == ["UNKNOWN_OUTCOME"]
     assert wait_until(lambda: in_txn.step().fd == idle.step().fd == -1)
@@ -387,7 +384,7 @@ def test_transfers_stay_exact_while_a_storage_daemon_is_killed(cluster, connect,
         pair = (keys[i % 16], keys[(i + 5) % 16])
         locks = client.batch().read(a, *pair, lock=EXCLUSIVE).run(NO_COMMIT)
         if i == 20:
-            os.kill(cluster.pid("store1"), signal.SIGKILL)
+            cluster.crash("store1")
         if locks == ["OK", "OK"]:
             assert [lock.rows for lock in locks] == [[(balances[key],)] for key in pair]
         changed = {pair[0]: balances[pair[0]] - i, pair[1]: balances[pair[1]] + i}

@@ -395,6 +395,7 @@ def test_no_increment_is_lost_or_repeated_while_daemons_are_killed():
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_a_write_to_several_shards_fails_while_one_is_down():
     port = free_port()
     with Cluster("--replicas", "1", "--memory", "512M", "--redis-port", str(port)) as lossy, Client(port) as client:

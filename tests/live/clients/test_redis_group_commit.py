@@ -4,13 +4,11 @@ A SQL transaction holds the key's lock until the queue has the wanted members, s
 """
 import concurrent.futures
 import contextlib
-import os
-import signal
 
 import pymysql
 import pytest
 
-from live import Cluster, free_port, output_of, wait_until
+from live import Cluster, free_port, kill_and_wait, output_of, paused, wait_until
 from queries import run
 from resp import Client
 
@@ -60,12 +58,24 @@ class Scene:
         return int(self.sql("SHOW GLOBAL STATUS LIKE 'Handler_commit'")[0][1])
 
 
-@pytest.fixture(scope="module")
-def cluster():
+@contextlib.contextmanager
+def redis_cluster():
     port = free_port()
     with Cluster("--storage", "2", "--sql", "1", "--shards", "2", "--memory", "1G", "--redis-port", str(port)) as running:
         running.redis = port
         yield running
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with redis_cluster() as running:
+        yield running
+
+
+@pytest.fixture
+def own_scene():
+    with redis_cluster() as own, contextlib.ExitStack() as stack:
+        yield Scene(own, stack)
 
 
 @pytest.fixture
@@ -200,15 +210,9 @@ def storage_down(cluster):
     """Kills both storage daemons at one moment, and keeps their supervisors from starting them again."""
     stores = [cluster.pid(name) for name in ("store1", "store2")]
     supervisors = [int(output_of(["ps", "-o", "ppid=", "-p", str(pid)])) for pid in stores]
-    try:
-        for pid in supervisors + stores:
-            os.kill(pid, signal.SIGSTOP)
-        for pid in stores:
-            os.kill(pid, signal.SIGKILL)
+    with paused(supervisors + stores):
+        kill_and_wait(stores)
         yield
-    finally:
-        for pid in supervisors:
-            os.kill(pid, signal.SIGCONT)
 
 
 def count_until_failure(client):
@@ -223,8 +227,10 @@ def count_until_failure(client):
 
 
 @pytest.mark.slow
-def test_an_unknown_outcome_closes_every_connection_in_the_commit(scene):
+@pytest.mark.real_timeouts
+def test_an_unknown_outcome_closes_every_connection_in_the_commit(own_scene):
     """The crash may come while no shared commit is in flight. The test then tries again."""
+    scene = own_scene
     for _ in range(12):
         assert scene.redis("SET", "k", 0) == "OK"
         with concurrent.futures.ThreadPoolExecutor(20) as pool:

@@ -5,7 +5,6 @@ All accounts are in one shard, and a load generator keeps reading them. Meanwhil
 money in transactions that also write to the other shard, and checks the total after each commit.
 """
 import os
-import signal
 import subprocess
 import time
 
@@ -104,12 +103,8 @@ def test_backup_reads_see_every_commit(cluster, cursor):
 def test_reads_return_to_the_primary_when_the_backup_stops(cluster, cursor, load):
     pay_until_the_backup_reads(cluster, cursor)
     reads = backup_reads(cluster)
-    pid = cluster.pid(max(reads, key=reads.get))
-    os.kill(pid, signal.SIGSTOP)
-    try:
+    with cluster.paused(max(reads, key=reads.get)):
         for _ in range(20):
             cursor.execute(COUNT)
             assert cursor.fetchone()[0] == 0, "money is missing"
-    finally:
-        os.kill(pid, signal.SIGCONT)
     assert load.poll() is None, "a reader got an error"

@@ -15,6 +15,8 @@ from directories import Directories
 from etcd import needs_etcd
 from live import TOOL, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 
 def commit_again(clients):
     start = time.monotonic()

@@ -127,6 +127,7 @@ def test_health_and_history_show_the_cluster_and_its_load(cluster, console):
     assert sorted(nodes["store1"]["primary_of"] + nodes["store2"]["primary_of"]) == [shard["shard"] for shard in health["shards"]]
 
 
+@pytest.mark.real_timeouts
 def test_health_works_through_a_failover_and_an_outage():
     with Cluster("--sql", "2") as cluster:
         console, stranger = Console(cluster.console_url()).log_in(), Console(cluster.console_url())
@@ -208,6 +209,7 @@ def test_health_has_the_last_backup_and_the_lag_of_a_channel():
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_a_first_visitor_sees_health_while_etcd_and_all_storage_are_down():
     with Machine("first") as first, Machine("second") as second, Machine("third") as third:
         invitation = first.found().invite()

@@ -10,9 +10,9 @@ import pytest
 import ledger
 from cluster.test_join import Machine
 from etcd import Etcd, needs_etcd
-from live import wait_until
+from live import pause_and_wait, wait_until
 
-pytestmark = needs_etcd
+pytestmark = [needs_etcd, pytest.mark.real_timeouts]
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +65,7 @@ def without_leader(machines, fault):
     if fault == "killed":
         machine.tool("kill", f"meta{leader}")
     else:
-        os.kill(pid, signal.SIGSTOP)
+        pause_and_wait([pid])
     try:
         yield machines[leader % 3]
     finally:

@@ -4,7 +4,6 @@ import http.server
 import json
 import os
 import pathlib
-import signal
 import socket
 import subprocess
 import threading
@@ -12,9 +11,9 @@ import threading
 import pytest
 
 from etcd import Etcd, make_certificates, needs_etcd
-from live import BUILD, TOOL, Cluster, free_port, wait_until
+from live import BUILD, TOOL, Cluster, free_port, paused, wait_until
 
-pytestmark = needs_etcd
+pytestmark = [needs_etcd, pytest.mark.real_timeouts]
 
 SUITE = os.path.join(BUILD, "tests", "unit", "server", "test_driver_config_store")
 
@@ -130,13 +129,10 @@ def test_a_cluster_fails_over_while_the_leader_of_etcd_is_silent(secure):
 
         assert wait_until(lambda: secure.leader() is not None)
         leader = secure.leader() or 0
-        secure.processes[leader].send_signal(signal.SIGSTOP)
-        try:
+        with paused([secure.processes[leader].pid]):
             cluster.tool("kill", "store1")
             assert wait_until(lambda: "ERROR" not in cluster.mysql("REPLACE INTO d.t VALUES (4), (5), (6), (7)", check=False))
             assert wait_until(lambda: f"meta1 cannot use etcd at {secure.urls[leader]}" in cluster.tool("status"))
-        finally:
-            secure.processes[leader].send_signal(signal.SIGCONT)
 
         cluster.tool("down")
         assert "cannot change" in cluster.tool("up", "--etcd-prefix=/other/", check=False)

@@ -12,9 +12,9 @@ import pytest
 
 from cluster.test_join import Machine
 from etcd import needs_etcd
-from live import wait_until
+from live import pause_and_wait, wait_until
 
-pytestmark = needs_etcd
+pytestmark = [needs_etcd, pytest.mark.real_timeouts]
 
 
 def shows(machine, text):
@@ -221,12 +221,11 @@ def test_a_second_member_joins_although_the_only_one_restarts_after_adding_it(ma
         machine.tool("kill", name)
         shutil.rmtree(f"{machine.data}/{name}/data")
     second.tool("start")
-    log, pid = pathlib.Path(second.data, "etcd2/tessera.log"), second.pid("etcd2")
-    earlier = log.read_text().count("added the member")
+    log, pid = second.log_mark("etcd2"), second.pid("etcd2")
     with ThreadPoolExecutor() as pool:
         pool.submit(first.tool, "recover", "--etcd", "--accept-loss")
-        assert wait_until(lambda: log.read_text().count("added the member") > earlier, 90)
-        os.kill(pid, signal.SIGSTOP)
+        assert wait_until(lambda: "added the member" in log.text(), 90)
+        pause_and_wait([pid])
     first.tool("kill", "etcd1")
     first.tool("start")
     assert wait_until(lambda: connection_to(first, 2, f"{second.data}/meta2/pinned-cert.pem", f"{second.data}/certificates/host-key.pem"), 90)

@@ -29,6 +29,7 @@ def test_a_foreground_process_is_alive_before_it_has_a_cluster(tmp_path):
 
 @pytest.mark.parametrize("options, node, reason", [
     (("--embedded",), "sql1", "sql1 is down"), (("--storage", "1", "--replicas", "1", "--sql", "1"), "store1", "cannot reach all rows")])
+@pytest.mark.real_timeouts
 def test_a_machine_is_ready_while_it_reaches_its_rows_and_is_never_stoppable(options, node, reason):
     with Cluster(*options) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         assert health(cluster.data, "ready", "--wait", "60") == "ready"

@@ -7,6 +7,8 @@ import pytest
 from live import REPLICATED, Cluster, cpu_seconds, resident_kb, wait_until_idle
 from timing import since
 
+pytestmark = pytest.mark.real_timeouts
+
 SECONDS = 10
 START_SECONDS = 1.5
 CPU_SHARE = 0.005

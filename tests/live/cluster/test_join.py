@@ -49,6 +49,7 @@ def first():
         yield machine.found()
 
 
+@pytest.mark.real_timeouts
 def test_a_cluster_gets_its_address_while_it_is_down():
     with Machine("laptop") as machine:
         machine.up()
@@ -115,6 +116,7 @@ def test_a_directory_with_another_cluster_cannot_join(first):
         assert "--embedded" in machine.tool("up", "--background", *machine.host, check=False)
 
 
+@pytest.mark.real_timeouts
 def test_a_joined_host_is_managed_like_the_first():
     with Machine("first") as first, Machine("second") as second:
         invitation = first.found().invite()
@@ -146,6 +148,7 @@ def starts_and_waits(machine):
     return wait_until(lambda: "tessera up --alone" in machine.tool("status"), 60) and machine.report()["health"] != "healthy"
 
 
+@pytest.mark.real_timeouts
 def test_the_first_of_two_hosts_starts_only_with_the_second_or_a_confirmation():
     with Machine("first") as first, Machine("second") as second:
         second.join(first.found().invite(), "--witness")
@@ -165,6 +168,7 @@ def test_the_first_of_two_hosts_starts_only_with_the_second_or_a_confirmation():
         first.tool("health", "ready", "--wait=60")
 
 
+@pytest.mark.real_timeouts
 def test_a_copy_of_a_host_that_could_admit_others_needs_one_confirmation():
     with Machine("first") as first:
         first.found().invite()
@@ -189,6 +193,7 @@ def test_an_interrupted_join_continues_as_the_same_host():
         assert "store3" in second.nodes()
 
 
+@pytest.mark.real_timeouts
 def test_commands_on_a_host_that_has_left_say_so():
     with Machine("first") as first, Machine("second") as second:
         second.join(first.found().invite(), "--witness")

@@ -1,14 +1,15 @@
 """Tests that replicas spread over joined hosts, and that hosts leave, with their keys, controllers and members of etcd."""
 import contextlib
 import os
-import signal
+
+import pytest
 
 import ledger
 from cluster.test_join import Machine
 from etcd import needs_etcd
-from live import wait_until
+from live import kill_and_wait, pause_and_wait, wait_until
 
-pytestmark = needs_etcd
+pytestmark = [needs_etcd, pytest.mark.real_timeouts]
 
 
 def hosts_with_rows(machine):
@@ -63,10 +64,8 @@ def test_the_first_host_leaves_and_a_dead_one_is_replaced(check):
         fourth.join(invitation, "--sql", "1")
         assert "meta1" in fourth.nodes()
         assert wait_until(lambda: is_calm(third), 120), third.tool("status")
-        for pid in processes(second):
-            os.kill(pid, signal.SIGSTOP)
-        for pid in processes(second):
-            os.kill(pid, signal.SIGKILL)
+        pause_and_wait(processes(second))
+        kill_and_wait(processes(second))
         assert "second has left" in third.tool("leave", "second")
         assert hosts_with_rows(third) == ["fourth", "third"]
         fifth.join(third.invite(), "--sql", "1")

@@ -6,8 +6,12 @@ import re
 import socket
 import subprocess
 
+import pytest
+
 from commands import sql
 from live import ROOT, Cluster, free_port, wait_until
+
+pytestmark = pytest.mark.real_timeouts
 
 
 def test_haproxy_sends_clients_only_to_ready_daemons(tmp_path_factory):

@@ -41,7 +41,7 @@ def test_a_full_log_is_rotated_and_three_old_ones_are_kept(cluster):
     log = pathlib.Path(cluster.data, "store2/tessera.log")
     for turn in range(4):
         fill(log, f"turn {turn}")
-        os.kill(cluster.pid("store2"), signal.SIGKILL)
+        cluster.crash("store2")
         assert wait_until(lambda: log.exists() and log.stat().st_size < FULL_BYTES and "ready to serve" in log.read_text())
         assert "killed by signal 9" in log.read_text()
     assert sorted(path.name for path in log.parent.glob("tessera.log*")) == ["tessera.log", *(f"tessera.log.{i}" for i in (1, 2, 3))]

@@ -1,6 +1,4 @@
 """Tests a cluster that is large enough for its daemons to open most links on demand (N6)."""
-import os
-import signal
 
 import pymysql
 import pytest
@@ -46,5 +44,5 @@ def test_sql_daemons_reach_each_other_also_after_one_has_restarted(cluster, port
             return False
 
     assert wait_until(lambda: is_shared(3))
-    os.kill(cluster.pid(f"sql{SQL_DAEMONS}"), signal.SIGKILL)
+    cluster.crash(f"sql{SQL_DAEMONS}")
     assert wait_until(lambda: is_shared(4))

@@ -86,6 +86,7 @@ def test_the_number_of_replicas_changes_online(check, durability):
         assert cluster.tool("replicas") == "2\n" and len(holders(cluster)) == 2
 
 
+@pytest.mark.real_timeouts
 def test_a_running_and_a_dead_host_leave(check):
     with Cluster("--storage", "4", "--replicas", "4", "--sql", "2", "--hosts", "4", "--memory", "1G") as cluster:
         cluster.tool("scale", "--pause")
@@ -126,6 +127,7 @@ def test_replicas_spread_to_a_new_host_with_less_memory_than_the_rows():
             assert daemon.poll() is None
 
 
+@pytest.mark.real_timeouts
 def test_the_last_copy_does_not_leave():
     with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "512M") as cluster:
         cluster.tool("scale", "--pause")

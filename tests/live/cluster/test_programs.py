@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import re
-import signal
 import subprocess
 
 import pytest
@@ -43,8 +42,8 @@ def log_of(cluster, node):
     return parse_log(pathlib.Path(cluster.data, node, "tessera.log").read_text())
 
 
-def has_logged(cluster, node, level, name, text):
-    return any(line[1:3] == (level, name) and text in line[3] for line in log_of(cluster, node))
+def has_logged(log, level, name, text):
+    return any(line[1:3] == (level, name) and text in line[3] for line in parse_log(log.text()))
 
 
 @pytest.mark.parametrize("program", PROGRAMS, ids=os.path.basename)
@@ -80,9 +79,10 @@ def test_a_daemon_logs_its_version_first_and_the_time_in_utc(cluster, node, prog
 
 
 def test_a_crash_is_a_warning_of_the_supervisor_and_of_the_controller(cluster):
-    os.kill(cluster.pid("store2"), signal.SIGKILL)
-    assert wait_until(lambda: has_logged(cluster, "store2", "WARNING", "store2-supervisor", "killed by signal 9"))
-    assert wait_until(lambda: has_logged(cluster, "meta1", "WARNING", "meta1", "store2 is declared dead"))
+    own, controllers = cluster.log_mark("store2"), cluster.log_mark("meta1")
+    cluster.crash("store2")
+    assert wait_until(lambda: has_logged(own, "WARNING", "store2-supervisor", "killed by signal 9"))
+    assert wait_until(lambda: has_logged(controllers, "WARNING", "meta1", "store2 is declared dead"))
     assert wait_until(lambda: all(node["state"] == "serving" for node in cluster.status()))
 
 

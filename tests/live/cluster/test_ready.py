@@ -61,6 +61,7 @@ def test_a_failure_that_clients_survive_leaves_the_daemon_ready(cluster):
     becomes(cluster, "200")
 
 
+@pytest.mark.real_timeouts
 def test_a_lost_shard_makes_the_daemon_unready_until_it_returns(cluster):
     for node in shard_nodes(cluster, 2):
         cluster.tool("kill", node)
@@ -71,6 +72,7 @@ def test_a_lost_shard_makes_the_daemon_unready_until_it_returns(cluster):
 
 
 @pytest.mark.parametrize("command, place", [("pause", 0), ("kill", 1)], ids=["hung primary", "dead backup"])
+@pytest.mark.real_timeouts
 def test_a_failure_that_no_controller_records_is_noticed(cluster, command, place):
     """The configuration still describes a healthy shard."""
     node = shard_nodes(cluster, 2)[place]
@@ -97,6 +99,7 @@ def test_other_requests_are_refused(cluster):
 
 
 @pytest.mark.parametrize("request_bytes", [b"GET /rea", b"GET /ready HTTP/1.0\r\n\r\n"], ids=["unfinished", "waiting"])
+@pytest.mark.real_timeouts
 def test_a_flood_takes_bounded_descriptors_and_locks_no_check_out(cluster, request_bytes):
     paused = ["meta1", shard_nodes(cluster, 2)[0]]  # Complete requests then wait for the probe's timeout.
     for node in paused:

@@ -4,8 +4,12 @@ import os
 import re
 import shutil
 
+import pytest
+
 from commands import succeeds
 from live import TOOL, Cluster
+
+pytestmark = pytest.mark.real_timeouts
 
 TIMEOUT_SECONDS = 6
 

@@ -9,7 +9,7 @@ import tarfile
 
 import pytest
 
-from live import Cluster, import_from, wait_until
+from live import Cluster, import_from, timeout_options, wait_until
 from queries import run
 from releases import FORMAT_LEVEL
 from replica import connect
@@ -45,7 +45,7 @@ def start(cluster, archive, stack):
     unpack(archive, cluster.directory)
     level = int(pathlib.Path(cluster.data, "sql1/format-level").read_text().split()[0])
     cluster.tool("up", "--background", "--no-console", "--port", str(cluster.port), "--redis-port", str(fixtures.redis_port(cluster)),
-                 *fixtures.key_options(cluster.directory))
+                 *timeout_options(), *fixtures.key_options(cluster.directory))
     return level
 
 

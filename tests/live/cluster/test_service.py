@@ -94,6 +94,7 @@ def test_a_single_daemon_notifies_and_logs_to_the_journal(cluster):
         assert wait_until(lambda: has_line(journal, "^<6>sql1: ready to serve$"))
 
 
+@pytest.mark.real_timeouts
 def test_a_witness_and_a_host_that_waits_for_the_others_are_ready():
     with Machine("first") as first, Machine("witness") as witness, Machine("late") as late:
         invitation = first.found().invite()

@@ -1,7 +1,5 @@
 """Tests that persisted variables, roles and grants are the same on two SQL daemons, both
 immediately and after a daemon restarts."""
-import os
-import signal
 import subprocess
 import time
 
@@ -63,7 +61,7 @@ def test_a_restarted_daemon_loads_the_persisted_values(cluster, ports):
     first, second = ports
     same(first, "SET PERSIST long_query_time = 5", "")
     same(second, "SET PERSIST_ONLY wait_timeout = 1234; SET GLOBAL long_query_time = 77; SELECT @@GLOBAL.wait_timeout", "28800")
-    os.kill(cluster.pid("sql2"), signal.SIGKILL)
+    cluster.crash("sql2")
     end = time.monotonic() + PATIENCE
     while run_sql(second, "SELECT @@GLOBAL.wait_timeout, @@GLOBAL.long_query_time") != "1234\t5.000000":
         assert time.monotonic() < end, "the new daemon has other values"

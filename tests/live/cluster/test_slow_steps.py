@@ -29,6 +29,7 @@ def test_slow_steps_are_named_in_the_status_the_log_and_the_metrics(preload):
         assert wait_until(lambda: scrape(target_of(cluster)).sum("tessera_daemon_slow_steps_total", cause="statement") > 0)
 
 
+@pytest.mark.real_timeouts
 def test_start_waits_for_a_silent_daemon_only_while_it_works(preload):
     with Cluster() as cluster:
         for work_ms, cpu_s, phrases in (("20", "0", ("store2 is recovering, and is too busy", "store2 is ready")),

@@ -5,7 +5,6 @@ import os
 import re
 import shlex
 import shutil
-import signal
 import socket
 import subprocess
 import tempfile
@@ -15,7 +14,7 @@ import pytest
 from commands import attempt, fails, sql, succeeds
 from console import Console
 from hosts import DISK, Hosts, needs_hosts
-from live import DEGRADED, HEALTHY, TOOL, UNAVAILABLE, UNKNOWN, Cluster, free_port, wait_until
+from live import DEGRADED, HEALTHY, TOOL, UNAVAILABLE, UNKNOWN, Cluster, free_port, pause_and_wait, wait_until
 
 
 def becomes(options, status, pattern, tool=(TOOL,)):
@@ -54,6 +53,7 @@ def cluster():
     ("kill", "store2", "store2 is down, and rows have only 1 of 2 copies"),
     ("pause", "store1", "store1 is paused, and rows have only 1 of 2 copies"),
     ("kill", "meta1", "meta1 is down, but all rows have 2 copies")])
+@pytest.mark.real_timeouts
 def test_the_suggested_command_repairs_a_degraded_cluster(cluster, command, node, verdict):
     cluster.tool(command, node)
     run_next(becomes(cluster.at, DEGRADED, f"The cluster is degraded: {verdict}"))
@@ -72,6 +72,7 @@ def test_the_suggested_command_repairs_an_unavailable_cluster(cluster, killed, v
     assert json.loads(becomes((*cluster.at, "--json"), HEALTHY, "{"))["health"] == "healthy"
 
 
+@pytest.mark.real_timeouts
 def test_daemons_that_serve_but_do_not_answer_leave_the_health_unknown(cluster):
     visitor = Console(cluster.console_url())
     cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); SELECT * FROM d.t")
@@ -134,6 +135,7 @@ def remote(tmp_path_factory):
         yield at, daemons, port + 9
 
 
+@pytest.mark.real_timeouts
 def test_the_controllers_address_and_the_secret_are_enough(remote):
     at, daemons, port = remote
     becomes(at, HEALTHY, "The cluster is healthy: all rows have 2 copies")
@@ -141,13 +143,14 @@ def test_the_controllers_address_and_the_secret_are_enough(remote):
     becomes(at, HEALTHY, rf"(?s).*\nsql1 +sql +{daemons['sql1'].pid} +serving .* 127.0.0.1:{port} on host-of-sql1\n.*\nstore2 +3 +0 ")
     daemons["store2"].kill()
     becomes(at, DEGRADED, "The cluster is degraded: store2 is down, and rows have only 1 of 2 copies.\nNext: start store2\n")
-    os.kill(daemons["store1"].pid, signal.SIGSTOP)
+    pause_and_wait([daemons["store1"].pid])
     becomes(at, UNAVAILABLE, "The cluster is unavailable: .*no shard serves")
     daemons["meta1"].kill()
     becomes(at, 1, ".*does not answer, so the cluster's health is unknown")
 
 
 @needs_hosts
+@pytest.mark.real_timeouts
 def test_a_host_without_daemons_sees_another_lose_power():
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=[1, 2], sql=[1])
@@ -158,6 +161,7 @@ def test_a_host_without_daemons_sees_another_lose_power():
 
 
 @needs_hosts
+@pytest.mark.real_timeouts
 def test_a_sql_daemon_that_is_cut_off_does_not_count_as_serving():
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=[1], sql=[2])

@@ -15,7 +15,7 @@ import time
 import pymysql
 import pytest
 
-from live import TOOL, Cluster, wait_until
+from live import TOOL, Cluster, kill_and_wait, wait_until
 
 NODES = ["meta1", "store1", "store2", "sql1"]
 
@@ -42,11 +42,6 @@ def serves(cluster, node, not_pid=0):
 
 def all_serve(cluster):
     return all(node["state"] == "serving" for node in cluster.status())
-
-
-def log_of(cluster, node):
-    with open(os.path.join(cluster.data, node, "tessera.log"), encoding="utf8") as log:
-        return log.read()
 
 
 def run(cluster, *arguments):
@@ -81,11 +76,12 @@ def test_each_killed_daemon_returns_without_losing_rows(cluster):
     writer.start()
     for node in NODES:
         pid, before = cluster.pid(node), len(writer.acknowledged)
-        os.kill(pid, signal.SIGKILL)
+        log = cluster.log_mark(node)
+        kill_and_wait([pid])
         within(20, lambda: serves(cluster, node, pid), lambda: f"{node} is back: {cluster.tool('status')}")
         within(20, lambda: all_serve(cluster), lambda: f"all serve: {cluster.tool('status')}")
         within(40, lambda: len(writer.acknowledged) > before + 25, f"writes after the end of {node}")
-        assert "was killed by signal 9 (Killed)" in log_of(cluster, node), f"the log of {node} says why it ended"
+        assert "was killed by signal 9 (Killed)" in log.text(), f"the log of {node} says why it ended"
     writer.stops = True
     writer.join(40)
     found = {int(line) for line in cluster.mysql("SELECT id FROM d.t").split()[1:]}
@@ -112,7 +108,7 @@ def test_restarts_back_off_when_a_daemon_keeps_failing(cluster):
     place, pid = os.path.join(cluster.data, "store2", "peer.sock"), cluster.pid("store2")
     os.unlink(place)
     os.mkdir(place, 0o700)
-    os.kill(pid, signal.SIGKILL)
+    kill_and_wait([pid])
     within(20, lambda: re.search(r"([4-9]|\d\d) times in a row", cluster.tool("status")), lambda: cluster.tool("status"))
     status = cluster.tool("status")
     pause = re.search(r"store2 exited with status 2, \d+ times in a row\. It restarts after ([\d.]+) s", status)
@@ -131,12 +127,12 @@ def test_a_daemon_outlives_its_supervisor_and_gets_a_new_one(cluster):
         supervisor = int(file.readline())
     second = run(cluster, "supervise", "store2")
     assert second.returncode == 1 and "already has a supervisor" in second.stderr, f"a second supervisor: {second.stderr}"
-    os.kill(supervisor, signal.SIGKILL)
+    kill_and_wait([supervisor])
     within(20, lambda: "has no supervisor" in cluster.tool("status"), lambda: cluster.tool("status"))
     assert cluster.pid("store2") == pid, "the daemon goes on without its supervisor"
     cluster.tool("start")
     assert cluster.pid("store2") == pid, "a new supervisor takes it as it is"
-    os.kill(pid, signal.SIGKILL)
+    kill_and_wait([pid])
     within(20, lambda: serves(cluster, "store2", pid), lambda: cluster.tool("status"))
     within(20, lambda: all_serve(cluster), "all serve")
 
@@ -191,7 +187,7 @@ def test_up_in_the_foreground_runs_until_ctrl_c(cluster):
             assert line, f"it ended and said: {said}"
             said += line
         pid = cluster.pid("store1")
-        os.kill(pid, signal.SIGKILL)
+        kill_and_wait([pid])
         while "store1 was killed by signal 9" not in said:
             said += up.stdout.readline()
         within(20, lambda: serves(cluster, "store1", pid), lambda: cluster.tool("status"))

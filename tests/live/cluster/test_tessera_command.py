@@ -5,14 +5,13 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import time
 
 import pytest
 
 from commands import attempt, fails, sql, succeeds
-from live import TOOL, wait_until
+from live import TOOL, LogMark, kill_and_wait, pause_and_wait, timeout_options, wait_until
 from timing import since
 
 NODES = ("meta1", "store1", "store2", "sql1")
@@ -25,7 +24,7 @@ class Directory:
 
     def __init__(self, path, *options):
         self.path, start = path, time.monotonic()
-        self.tool("up", "--port", "0", "--background", *options)
+        self.tool("up", "--port", "0", "--background", *timeout_options(), *options)
         self.start_span = since(start)
 
     def tool(self, *arguments, saying=""):
@@ -60,6 +59,7 @@ def running(tmp_path_factory):
 
 
 @pytest.mark.alone
+@pytest.mark.real_timeouts
 def test_a_new_cluster_serves_within_three_seconds(timing, tmp_path_factory):
     new = Directory(tmp_path_factory.mktemp("new") / "data", "--storage", "2", "--shards", "2", "--sql", "1")
     try:
@@ -110,6 +110,7 @@ def test_the_shell_speaks_utf8mb4_in_any_locale(running):
     succeeds("env", "LC_ALL=C", TOOL, "sql", "--no-defaults", "--data", running.path, "-Ne", "SELECT @@character_set_client", saying="utf8mb4")
 
 
+@pytest.mark.real_timeouts
 def test_pause_and_resume(running):
     running.tool("pause", "store1")
     assert running.state("store1") == "paused"
@@ -216,18 +217,17 @@ def test_an_interrupted_up_keeps_all_replicas_in_sync(running):
 
     def interrupt_up():
         """Returns whether the controller's last decision about each shard has both replicas in sync."""
-        log_path = running.path / "meta1/tessera.log"
         running.tool("up", "--background")
         assert wait_until(all_are_in_sync)
         running.tool("down")
         with interrupted("start", "sql1"):
             assert wait_until(lambda: attempt(TOOL, "pid", "sql1", "--data", running.path).returncode == 0)
-            os.kill(int(running.tool("pid", "sql1")), signal.SIGSTOP)
+            pause_and_wait([int(running.tool("pid", "sql1"))])
             with interrupted("up", "--background"):
                 assert wait_until(all_are_in_sync)
-                start_size = len(log_path.read_text())  # During a start, the controller may notice the exit of an earlier process.
-        log = log_path.read_text()
-        assert not re.search(r"store\d is declared dead: its process has exited", log[start_size:])
+                since_start = LogMark(running.path, "meta1")  # During a start, the controller may notice the exit of an earlier process.
+        log = (running.path / "meta1/tessera.log").read_text()
+        assert not re.search(r"store\d is declared dead: its process has exited", since_start.text())
         assert not running.processes()
         return all(len(nodes.split()) == 2 for nodes in dict(re.findall(r"shard (\d+), term .*in sync:(.*)", log)).values())
 
@@ -246,10 +246,7 @@ def test_an_unusable_tls_key_is_named_in_the_log(running):
 
 
 def test_up_starts_after_all_daemons_were_killed(running):
-    pids = [int(running.tool("pid", node)) for node in NODES]
-    for pid in pids:
-        os.kill(pid, signal.SIGKILL)
-    assert wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids))
+    kill_and_wait([int(running.tool("pid", node)) for node in NODES])
     running.tool("up", "--background")
     assert running.serves_clients()
 

@@ -11,7 +11,7 @@ from cluster.test_join import Machine
 from etcd import needs_etcd
 from live import wait_until
 
-pytestmark = needs_etcd
+pytestmark = [needs_etcd, pytest.mark.real_timeouts]
 
 
 def report(machine):

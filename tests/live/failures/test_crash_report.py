@@ -1,7 +1,6 @@
 """A daemon that crashes logs a stack trace and the kind of the running statement, and is started again."""
 import concurrent.futures
 import os
-import pathlib
 import re
 import signal
 
@@ -18,11 +17,10 @@ def cluster():
 
 def crash(cluster, node, number):
     """Returns the lines that the node has logged since the signal."""
-    log, pid = pathlib.Path(cluster.data, node, "tessera.log"), cluster.pid(node)
-    size = log.stat().st_size
-    os.kill(pid, number)
-    assert wait_until(lambda: b"is starting" in log.read_bytes()[size:], 60)
-    return log.read_bytes()[size:].decode()
+    log = cluster.log_mark(node)
+    os.kill(cluster.pid(node), number)
+    assert wait_until(lambda: "is starting" in log.text(), 60)
+    return log.text()
 
 
 def test_each_daemon_logs_a_stack_trace(cluster):

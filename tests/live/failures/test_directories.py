@@ -1,13 +1,14 @@
 """Tests that a stale, foreign, cloned or damaged directory never replaces good data (N4)."""
 import os
 import shutil
-import signal
 import subprocess
 
 import pytest
 
 from directories import Directories
-from live import TOOL, wait_until
+from live import TOOL, kill_and_wait, wait_until
+
+pytestmark = pytest.mark.real_timeouts
 
 
 @pytest.fixture
@@ -184,7 +185,7 @@ def test_no_process_outlives_its_directory():
         # A daemon needs no supervisor to notice that its lock file is another one.
         assert wait_until(cluster.are_all_in_sync)
         supervisor, daemon = holders("store1/supervisor", "store1/pid")
-        os.kill(supervisor, signal.SIGKILL)
+        kill_and_wait([supervisor])
         shutil.copy(cluster.path("store1/pid"), cluster.path("store1/copy")).rename(cluster.path("store1/pid"))
         assert wait_until(lambda: has_exited(daemon)) and "was deleted, moved or replaced" in cluster.log("store1")
         cluster.tool("start")

@@ -16,6 +16,8 @@ import pytest
 import ledger
 from live import Cluster, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 CLIENTS = 8
 STALL_SECONDS = 1.0
 SECONDS = 20

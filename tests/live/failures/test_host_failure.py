@@ -6,7 +6,6 @@ is on the first host. No acknowledged commit may be lost (lib/ledger.py).
 """
 import os
 import re
-import signal
 import time
 
 import pytest
@@ -14,16 +13,14 @@ import pytest
 import ledger
 from live import Cluster, kill_and_wait, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 CLIENTS = 4
 STALL_SECONDS = 1.0
 STORES = 4
 
 
 class Hosts(Cluster):
-    def log(self):
-        with open(os.path.join(self.data, "meta1", "tessera.log")) as file:
-            return file.read()
-
     def end_host(self, host):
         """Kills all processes of the host at once, and returns the names of its nodes."""
         nodes = [node for node in self.status() if node["host"] == host]
@@ -34,11 +31,8 @@ class Hosts(Cluster):
                     pids.append(int(file.read().split()[0]))
         # On a busy machine, much time can pass between two kills. The controller is paused meanwhile, so that
         # it sees them as simultaneous.
-        with open(os.path.join(self.data, "meta1", "pid")) as file:
-            controller = int(file.read().split()[0])
-        os.kill(controller, signal.SIGSTOP)
-        kill_and_wait(pids)
-        os.kill(controller, signal.SIGCONT)
+        with self.paused("meta1"):
+            kill_and_wait(pids)
         return [node["name"] for node in nodes]
 
 
@@ -50,12 +44,12 @@ def are_apart(cluster):
 
 
 def lose_host(cluster, clients, check, timing):
-    before = len(cluster.log())
+    log = cluster.log_mark("meta1")
     names = cluster.end_host("host2")
     timing.expect("writes go on after a host has ended", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
-    wait_until(lambda: "is down" in cluster.log()[before:])
+    wait_until(lambda: "is down" in log.text())
     time.sleep(1)
-    news = cluster.log()[before:]
+    news = log.text()
     gone = re.findall(r"host host2 is down: its last (\d+) storage nodes", news)
     check("its storage nodes are dead by one decision", gone == [str(STORES // 2)], news)
     moved = re.findall(r"shard (\d+), term", news)

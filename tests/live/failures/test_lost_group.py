@@ -15,6 +15,8 @@ from directories import Directories
 from hosts import DISK, Hosts, needs_hosts
 from live import EMBEDDED, Cluster, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 SCHEMA = """USE d;
 CREATE TABLE parent (id INT PRIMARY KEY, code INT UNIQUE, team INT, KEY (team) GLOBAL);
 CREATE TABLE parts (id INT PRIMARY KEY, code INT, UNIQUE (code, id)) PARTITION BY HASH (id) PARTITIONS 2;

@@ -10,6 +10,8 @@ import pytest
 from directories import Directories
 from live import TOOL, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 DEFINITIONS = """CREATE USER ann IDENTIFIED BY 'secret'; GRANT SELECT, EXECUTE ON d.* TO ann;
 CREATE TABLE d.u (id INT AUTO_INCREMENT PRIMARY KEY, name CHAR(3) UNIQUE); INSERT INTO d.u (name) VALUES ('one');
 CREATE VIEW d.v AS SELECT name FROM d.u; CREATE FUNCTION d.f() RETURNS INT DETERMINISTIC RETURN 7"""

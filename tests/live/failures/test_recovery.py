@@ -4,7 +4,6 @@ import contextlib
 import glob
 import os
 import re
-import signal
 import socket
 import threading
 
@@ -128,7 +127,7 @@ def test_safe_mode_starts_without_events_and_persisted_variables(embedded):
     settings = "SELECT @@sql_select_limit > 0, @@event_scheduler, @@persisted_globals_load LIMIT 1"
     assert run_sql(embedded, settings) == ((1, "DISABLED", 0),), str(run_sql(embedded, settings))
     assert run_sql(embedded, "SELECT * FROM mysql.event_attempt") == (), "a clean stop has left an attempt"
-    os.kill(embedded.pid("sql1"), signal.SIGKILL)
+    embedded.crash("sql1")
     await_rows(embedded, settings, ((1, "DISABLED", 0),))  # The automatic restart keeps safe mode.
     assert error_of(embedded, "SET GLOBAL event_scheduler = ON") == 1290, "events can be turned on"
     run_sql(embedded, "DROP EVENT d.slow", "SET PERSIST event_scheduler = OFF")
@@ -244,7 +243,7 @@ def test_status_names_a_replaced_or_missing_secret(cluster):
     with open(path, "a", encoding="utf8") as secret:
         secret.write("0")
     assert "meta1 runs with another secret" in cluster.tool("status"), cluster.tool("status")
-    os.kill(cluster.pid("sql1"), signal.SIGKILL)
+    cluster.crash("sql1")
     assert wait_until(lambda: "because it has another secret" in log_of(cluster)), log_of(cluster)[-1000:]
     assert "sql1 cannot join meta1" in cluster.tool("status"), cluster.tool("status")
     os.remove(path)

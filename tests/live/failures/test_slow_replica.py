@@ -8,10 +8,13 @@ import threading
 import time
 
 import pymysql
+import pytest
 
 from console import Console
 from live import Cluster, wait_until
 from queries import run
+
+pytestmark = pytest.mark.real_timeouts
 
 
 def starve(pid, is_over):

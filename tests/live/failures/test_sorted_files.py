@@ -11,6 +11,8 @@ from directories import Directories
 from live import wait_until
 from queries import run
 
+pytestmark = pytest.mark.real_timeouts
+
 ROWS = 2000
 ALONE = ("--replicas", "1", "--storage", "1", "--shards", "1")
 

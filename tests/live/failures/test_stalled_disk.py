@@ -2,16 +2,16 @@
 may be lost (lib/ledger.py)."""
 import concurrent.futures
 import contextlib
-import os
-import signal
 import time
 
 import pymysql
 import pytest
 
 import ledger
-from live import REPLICATED, Cluster, wait_until
-from small_disk import SmallDisk, are_in_sync, log_of, on_disks, stores_of
+from live import REPLICATED, Cluster, paused, wait_until
+from small_disk import SmallDisk, are_in_sync, on_disks, stores_of
+
+pytestmark = pytest.mark.real_timeouts
 
 STALL_SECONDS = 2
 CLIENTS = 3
@@ -30,18 +30,6 @@ def under_load(check, disks, *options):
             ledger.verify(cluster.port, clients, check)
 
 
-@contextlib.contextmanager
-def paused(pids):
-    """Makes what happens meanwhile simultaneous for these processes, however busy the machine is."""
-    for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for pid in reversed(pids):
-            os.kill(pid, signal.SIGCONT)
-
-
 def primary_of(nodes):
     return {11: "store1", 12: "store2"}[nodes[0]["detail"]["shards"][0]["primary"]]
 
@@ -51,17 +39,16 @@ def primary_of(nodes):
 def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability, timing):
     disks = {"store1": SmallDisk("ext4", 128), "store2": SmallDisk("ext4", 128)}
     with under_load(check, disks, "--shards", "1", "--durability", durability) as (cluster, clients):
-        start_size = len(log_of(cluster, "meta1"))  # During a start, the controller may notice the exit of an earlier process.
+        decisions = cluster.log_mark("meta1")  # During a start, the controller may notice the exit of an earlier process.
         for role in ("backup", "primary"):
             victim = next(name for name in disks if (name == primary_of(cluster.status())) == (role == "primary"))
-            pid = cluster.pid(victim)
+            pid, log = cluster.pid(victim), cluster.log_mark(victim)
             with disks[victim].stalled():
                 timing.expect(f"writes go on after the disk of a {role} has stalled", STALL_SECONDS, ledger.waits(clients, time.monotonic()))
                 if durability == "sync":
                     # The daemon has logged the stall by now, and its event loop must still answer.
                     check("status explains", wait_until(lambda: "stalled disk" in stores_of(cluster)[victim]["note"], 10))
-                    decisions = log_of(cluster, "meta1")[start_size:]
-                    check("its event loop has not stopped", f"{victim} is declared dead" not in decisions, decisions)
+                    check("its event loop has not stopped", f"{victim} is declared dead" not in decisions.text(), decisions.text())
                 time.sleep(1)
                 nodes = cluster.status()  # This takes three seconds if the stall blocks the victim's event loop.
                 primary = next(node for node in nodes if node["name"] == primary_of(nodes))
@@ -69,7 +56,7 @@ def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability, tim
                 check("it stays out of sync", victim not in primary["in_sync"])
             check("it rejoins", wait_until(lambda: are_in_sync(cluster)) and cluster.pid(victim) == pid)
             if durability == "sync":
-                check("its log explains", "has not completed a write" in log_of(cluster, victim))
+                check("its log explains", "has not completed a write" in log.text())
 
 
 def test_only_statements_that_spill_wait_for_the_disk_of_a_sql_daemon(check):
@@ -98,7 +85,8 @@ def test_nothing_is_given_up_when_all_disks_stall(check, is_shared):
     first = SmallDisk("ext4", 128)
     disks = {"store1": first, "store2": first if is_shared else SmallDisk("ext4", 128)}
     with under_load(check, disks) as (cluster, clients):
-        pids = [cluster.pid(name) for name in ("meta1", *disks)]
+        logs = cluster.log_mark("store*")
+        pids = [cluster.pid(name) for name in ("meta1", *disks)]  # The pauses make the stalls simultaneous for them.
         with contextlib.ExitStack() as stalls:
             with paused(pids):
                 for disk in set(disks.values()):
@@ -107,4 +95,4 @@ def test_nothing_is_given_up_when_all_disks_stall(check, is_shared):
             with paused(pids):
                 stalls.close()
         ledger.await_commits(clients)
-        check("no disk is blamed", not any("has stalled" in log_of(cluster, name) for name in disks))
+        check("no disk is blamed", "has stalled" not in logs.text())

@@ -11,7 +11,7 @@ import pytest
 from hosts import Hosts, needs_hosts
 from live import wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,7 @@ from declared import Declared
 from hosts import DISK, SQL_PORT, HostLoad, needs_hosts
 from live import wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 STOP_ERRORS = {1053, 1105, 3032}  # ER_SERVER_SHUTDOWN, ER_UNKNOWN_ERROR, ER_SERVER_OFFLINE_MODE
 LOCK_FILES = {"foreground", "waiting"}
 

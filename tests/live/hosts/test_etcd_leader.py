@@ -7,7 +7,7 @@ from etcd import needs_etcd
 from hosts import HostLoad, Hosts, needs_hosts
 from live import wait_until
 
-pytestmark = [needs_hosts, needs_etcd]
+pytestmark = [needs_hosts, needs_etcd, pytest.mark.real_timeouts]
 
 
 def etcd_leader(hosts):

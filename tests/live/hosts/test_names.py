@@ -12,7 +12,7 @@ from hosts import HostLoad, Hosts, needs_hosts
 from live import ROOT, wait_until
 from name_server import NameServer
 
-pytestmark = [needs_hosts, needs_etcd]
+pytestmark = [needs_hosts, needs_etcd, pytest.mark.real_timeouts]
 
 
 def name_of(number):

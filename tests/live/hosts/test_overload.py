@@ -13,7 +13,7 @@ from declared import Declared
 from etcd import Etcd, needs_etcd
 from hosts import HostLoad, children_of, needs_hosts
 
-pytestmark = [needs_hosts, needs_etcd]
+pytestmark = [needs_hosts, needs_etcd, pytest.mark.real_timeouts]
 
 
 def pids_of(host, program):

@@ -1,16 +1,14 @@
 """Tests partial and one-way partitions, a path that drops large packets, and a SQL daemon that is cut
 off (N5)."""
-import os
-import signal
 import time
 
 import pymysql
 import pytest
 
 from hosts import HostLoad, Hosts, needs_hosts
-from live import wait_until
+from live import paused, wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 BALANCE_SECONDS = 3
 
 
@@ -24,13 +22,14 @@ def test_primaries_move_to_the_host_that_all_others_reach(fault, check, timing):
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=(1, 2, 3), sql=(1, 2, 3))
         with HostLoad(hosts, (1, 2, 3), check) as load:
+            log = hosts[3].log_mark("sql3")
             getattr(hosts, fault)(2, 3)
             assert wait_until(lambda: primaries(hosts) == {"store1"}), hosts.shards()
             load.expect_progress(timing, "when the fault begins", seconds=2, observe=0.5)
             terms = [term for term, _, _ in hosts.shards().values()]
             load.expect_progress(timing, "while the fault lasts", seconds=0.5, observe=BALANCE_SECONDS + 1)
             hosts.heal()
-            assert wait_until(lambda: "connected to store2" in hosts[3].log("sql3"))
+            assert wait_until(lambda: "connected to store2" in log.text())
             load.expect_progress(timing, "when the fault ends", seconds=0.5)
             check("no primary moves again", terms == [term for term, _, _ in hosts.shards().values()], hosts.shards())
         assert "cannot reach store2, although the controller reaches both" in hosts[1].log("meta1")
@@ -51,13 +50,11 @@ def test_an_isolated_primary_is_replaced_instead_of_dropping_its_only_backup(che
 def test_a_stopped_process_keeps_its_connections():
     with Hosts(2) as hosts:
         hosts.start_cluster(stores=(1, 2), sql=(1, 2))
-        for name in ("meta1", "sql1"):
-            os.kill(hosts[1].pid(name), signal.SIGSTOP)
-        time.sleep(2)
-        for name in ("sql1", "meta1"):
-            os.kill(hosts[1].pid(name), signal.SIGCONT)
+        logs = [host.log_mark("*") for host in hosts]
+        with paused([hosts[1].pid("meta1"), hosts[1].pid("sql1")]):
+            time.sleep(2)
         hosts[1].query("CREATE DATABASE d")
-        assert "closed the connection" not in hosts.log_tails(1000)
+        assert not any("closed the connection" in log.text() for log in logs)
 
 
 def error_of(function, *arguments, **options):

@@ -7,7 +7,7 @@ import pytest
 from hosts import SQL_PORT, Hosts, HostLoad, needs_hosts
 from live import wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 STORES = ["store1", "store2", "store3"]
 # The kernel repeats a lost packet at doubling intervals, so after this long the next one is seconds away.
 AWAY_SECONDS = 7
@@ -18,6 +18,7 @@ def test_clients_wait_under_a_second_and_the_returning_host_stalls_nobody(check,
     with Hosts(3) as hosts:
         hosts.start_cluster(stores=(1, 2, 3), sql=(1, 2, 3))
         with HostLoad(hosts, (1, 3), check) as load:
+            log = hosts[3].log_mark("sql3")
             hosts[2].power_off()
             load.expect_progress(timing, "after the power failure", seconds=1, observe=AWAY_SECONDS)
             hosts[2].power_on()
@@ -25,8 +26,8 @@ def test_clients_wait_under_a_second_and_the_returning_host_stalls_nobody(check,
             check("store2 is a primary again", is_back, hosts.shards())
             load.expect_progress(timing, "while the host returns", seconds=1)
             check("its SQL daemon serves", hosts[2].query("SELECT COUNT(*) > 0 FROM ledger.pair") == ((1,),))
-        assert "closed the connection to store2 at 10.0.2.1" in hosts[3].log("sql3")
-        assert "connected to store2" in hosts[3].log("sql3")
+        assert "closed the connection to store2 at 10.0.2.1" in log.text()
+        assert "connected to store2" in log.text()
 
 
 def lock_all_rows(hosts, number):
@@ -70,15 +71,16 @@ def test_sql_daemons_find_the_controller_again_after_its_host_is_power_cycled():
         hosts.start_cluster(stores=(2, 3), sql=(1, 2, 3))
         hosts[2].query("CREATE USER app IDENTIFIED BY 'secret'")
         time.sleep(0.3)  # A packet in flight would draw a reset, and hide the half-open connection.
+        log = hosts[3].log_mark("sql3")
         hosts[1].power_off()
-        assert wait_until(lambda: "closed the connection to meta1" in hosts[3].log("sql3"))
+        assert wait_until(lambda: "closed the connection to meta1" in log.text())
         time.sleep(1)
         assert can_log_in(hosts[3], "app"), "no account can change while the controller is down"
         hosts[1].power_on()
         hosts[2].query("DROP USER app")
         hosts[3].query("CREATE DATABASE d")
         assert not can_log_in(hosts[2], "app") and not can_log_in(hosts[3], "app")
-        assert "cut off" not in hosts[3].log("sql3")
+        assert "cut off" not in log.text()
 
 
 def test_a_client_connection_has_keep_alive():

@@ -12,7 +12,7 @@ from hosts import DISK, SQL_PORT, HostLoad, needs_hosts
 from live import ROOT, wait_until
 from small_disk import SmallDisk
 
-pytestmark = [needs_hosts, needs_etcd]
+pytestmark = [needs_hosts, needs_etcd, pytest.mark.real_timeouts]
 
 
 @pytest.fixture

@@ -1,8 +1,10 @@
 """Grows a cluster from one host to three with `tessera up`, `invite` and `join`, under load."""
+import pytest
+
 import ledger
 from hosts import SQL_PORT, HostLoad, Hosts, needs_hosts
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 
 
 def hosts_with_rows(host):
@@ -68,6 +70,7 @@ def test_a_witness_votes_and_a_replaced_host_stays_out():
         assert "meta1" in hosts[4].join(hosts[3].invite())
 
         hosts[1].power_on()
+        log = hosts[1].log_mark("data/meta1")
         assert "has left the cluster" in hosts[1].tool("up", "--background", "--timeout=5", check=False)
-        assert "this controller leads" not in hosts[1].log("data/meta1")
+        assert "this controller leads" not in log.text()
         assert hosts.settle(4), hosts[4].tool("status", check=False)

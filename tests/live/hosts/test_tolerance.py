@@ -7,7 +7,7 @@ from declared import Declared
 from hosts import HostLoad, Hosts, needs_hosts
 from live import wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 
 
 def shows(host, text):

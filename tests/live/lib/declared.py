@@ -7,7 +7,7 @@ import subprocess
 import pymysql
 
 from hosts import DISK, Hosts, children_of
-from live import TOOL, wait_until
+from live import TOOL, timeout_options, wait_until
 
 SIZE = ("--storage", "1", "--sql", "1", "--memory", "256M", "--no-console")
 
@@ -36,7 +36,7 @@ class Declared(Hosts):
             if host.namespaces is None:
                 host.power_on()
             command = [TOOL, "run", "--data", f"{DISK}/data", "--peers", ",".join(self.peers), "--secret-file", f"{DISK}/secret",
-                       *SIZE, *self.options, *options]
+                       *SIZE, *timeout_options(), *self.options, *options]
             with open(os.path.join(host.directory, "output"), "w") as output:
                 self.runs[number] = subprocess.Popen(host.namespaces.command(*command), stdin=subprocess.DEVNULL, stdout=output)
 

@@ -69,11 +69,11 @@ class Directories(Cluster):
         """Stops the cluster with all replicas in sync. On a busy machine one can drop out just before."""
         for _ in range(5):
             assert wait_until(self.are_all_in_sync)
-            decisions = self.log("meta1").count("WARNING meta1: shard")
+            log = self.log_mark("meta1")
             if not self.are_all_in_sync():
                 continue
             self.tool("down")
-            if self.log("meta1").count("WARNING meta1: shard") == decisions:
+            if "WARNING meta1: shard" not in log.text():
                 return
             self.up()
         raise AssertionError("the replicas do not stay in sync")

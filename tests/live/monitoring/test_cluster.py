@@ -1,6 +1,4 @@
 """The schemas sys and tessera themselves, and the tables about hosts, nodes, shards, operations and events."""
-import os
-import signal
 import subprocess
 import threading
 
@@ -176,15 +174,14 @@ def test_a_restore_is_listed_and_can_be_cancelled(scene, tmp_path):
     run(root, "DROP DATABASE copied")
 
 
+@pytest.mark.real_timeouts
 def test_silent_shards_give_unknown_values_and_warnings():
     with Cluster("--storage", "1", "--replicas", "1") as alone:
         root = pymysql.connect(host="127.0.0.1", port=alone.port, user="root")
         run(root, "CREATE DATABASE d")
         run(root, "CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY)")
         pool = dict(run(root, "SHOW STATUS LIKE 'Innodb_buffer_pool_pages_total'"))
-        pid = alone.pid("store1")
-        os.kill(pid, signal.SIGSTOP)
-        try:
+        with alone.paused("store1"):
             assert run(root, "SELECT table_rows, index_length FROM information_schema.tables WHERE table_schema = 'd'") == ((None, None),)
             assert [warning[2] for warning in run(root, "SHOW WARNINGS")] == ["Some sizes are unknown, because a shard has not answered"]
             assert run(root, "SELECT state, row_count FROM tessera.shards") == (("unavailable", None),)
@@ -194,8 +191,6 @@ def test_silent_shards_give_unknown_values_and_warnings():
                 "The figures of the buffer pool are old, because a storage daemon has not answered"]
             assert warnings_of(root, "SELECT /*+ MAX_EXECUTION_TIME(9000) */ auto_increment FROM information_schema.tables "
                                      "WHERE table_schema = 'd'") == ["Some AUTO_INCREMENT values are unknown, because a shard has not answered"]
-        finally:
-            os.kill(pid, signal.SIGCONT)
         run(root, "INSERT INTO d.t VALUES ()")
         assert run(root, "SELECT id FROM d.t") == ((1,),)
         alone.tool("kill", "store1")
@@ -217,30 +212,19 @@ def test_the_counters_warn_when_they_lack_a_sql_daemon():
     with Cluster("--storage", "1", "--replicas", "1", "--sql", "2") as cluster:
         root = pymysql.connect(host="127.0.0.1", port=cluster.sql_ports()[0], user="root")
         assert wait_until(lambda: run(root, "SELECT COUNT(*) FROM tessera.nodes WHERE role = 'sql'") == ((2,),))
-#Without the controller, nobody declares the SQL daemon dead.
-        pids = [cluster.pid("meta1"), cluster.pid("sql2")]
-        try:
-            for pid in pids:
-                os.kill(pid, signal.SIGSTOP)
+        with cluster.paused("meta1", "sql2"):  # Without the controller, nobody declares the SQL daemon dead.
             assert "1 of 2 SQL daemons did not answer" in warnings_of(root, "SHOW GLOBAL STATUS LIKE 'Questions'")[0]
-        finally:
-            for pid in pids:
-                os.kill(pid, signal.SIGCONT)
 
 
 def test_a_failover_shows_in_nodes_shards_and_events(scene):
     root = scene.connect()
     led = ", ".join(map(str, column(root, "SELECT shard FROM tessera.shards WHERE primary_node = 'store2'")))
-    pid = scene.cluster.pid("store2")
-    os.kill(pid, signal.SIGSTOP)
-    try:
+    with scene.cluster.paused("store2"):
         assert wait_until(lambda: run(root, "SELECT state, pid FROM tessera.nodes WHERE node = 'store2'") == (("down", None),))
         assert wait_until(lambda: run(root, "SELECT DISTINCT state, primary_node FROM tessera.shards") == (("degraded", "store1"),))
         assert run(root, "SELECT DISTINCT is_in_sync, lag_records FROM tessera.replicas WHERE node = 'store2'") == ((0, None),)
         assert run(root, "SELECT state, live_nodes FROM tessera.hosts") == (("degraded", 4),)
         assert run(root, "SELECT severity, message FROM tessera.events WHERE kind = 'failover' AND time > NOW() - INTERVAL 5 MINUTE") == (
             ("warning", f"shards {led}: store1 becomes the primary after the failure of store2"),)
-    finally:
-        os.kill(pid, signal.SIGCONT)
     assert wait_until(lambda: run(root, "SELECT DISTINCT state FROM tessera.shards") == (("serving",),))
     assert any(message.endswith("store2 is in sync") for message in column(root, "SELECT message FROM tessera.events")[-8:])

@@ -74,6 +74,7 @@ def test_the_archive_has_no_planted_value_or_secret(tmp_path):
         assert "File exists" in cluster.tool("diagnose", "--output", str(tmp_path / "a.tar.gz"), check=False)
 
 
+@pytest.mark.real_timeouts
 def test_a_cluster_that_is_down_or_hangs_gives_a_bounded_archive(tmp_path):
     with Cluster("--embedded") as cluster:
         cluster.tool("down")

@@ -3,7 +3,6 @@ import concurrent.futures
 import os
 import re
 import shutil
-import signal
 import subprocess
 
 import pytest
@@ -385,11 +384,7 @@ def test_the_locks_of_a_silent_daemon_are_shown_with_a_warning(connect, scene, t
     holder, watcher = connect(1), connect(0)
     watcher.sees("SELECT trx_id FROM information_schema.innodb_trx", [])
     holder.do("BEGIN", "UPDATE t SET v = 1 WHERE id = 10")
-    pid = scene.cluster.pid("sql2")
-    os.kill(pid, signal.SIGSTOP)
-    try:
+    with scene.cluster.paused("sql2"):
         threads = watcher.do("SELECT trx_mysql_thread_id FROM information_schema.innodb_trx")
         warnings = watcher.do("SHOW WARNINGS")
-    finally:
-        os.kill(pid, signal.SIGCONT)
     assert threads == [] or (threads == [(0,)] and "did not answer" in warnings[0][2]), "the controller may have declared the daemon dead"

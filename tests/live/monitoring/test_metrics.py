@@ -106,6 +106,7 @@ def test_reads_of_evicted_rows_show_as_misses():
         assert re.search(r"is healthy.* HITS .* \d?\d\.\d% ", cluster.tool("status"), re.S)
 
 
+@pytest.mark.real_timeouts
 def test_scrapes_go_on_while_storage_is_down_and_a_daemon_hangs():
     with Cluster() as cluster:
         target = target_of(cluster)

@@ -186,6 +186,7 @@ def alerts_of(prometheus, state):
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_killing_a_host_fires_its_alert_and_no_wrong_one():
     with Machine("first") as first, Machine("second") as second, Machine("third") as third:
         first.found()

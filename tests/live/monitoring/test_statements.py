@@ -198,7 +198,7 @@ def test_a_waiting_statement_is_current_and_gets_its_lock_time(scene, pair):
     ("DO 0", "DELETE FROM t WHERE v < 5", 1317),
     ("DO 0", "INSERT INTO t (id) VALUES (1)", 1317),
     ("BEGIN", "SELECT * FROM t FOR UPDATE", 1317),
-    ("DO 0", "SELECT /*+ MAX_EXECUTION_TIME(300) */ * FROM t WHERE id = 1 FOR UPDATE", 3024),
+    ("DO 0", "SELECT /*+ MAX_EXECUTION_TIME(1000) */ * FROM t WHERE id = 1 FOR UPDATE", 3024),
 ])
 def test_an_interrupted_lock_wait_is_lock_time(scene, pair, start, sql, error):
     def status():

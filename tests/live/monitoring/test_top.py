@@ -81,6 +81,7 @@ def test_keys_sort_and_quit_and_the_terminal_is_restored(scene):
     os.close(inner)
 
 
+@pytest.mark.real_timeouts
 def test_an_outage_still_has_a_verdict():
     with Cluster() as cluster:
         cluster.tool("kill", "store1")

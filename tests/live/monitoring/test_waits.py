@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import os
 import re
-import signal
 import time
 
 import pymysql
@@ -151,20 +150,6 @@ def test_the_client_does_not_send(watch, tmp_path):
 # ---- Waits for other daemons. Shard 1 and shard 2 have their primaries on different storage daemons. ----
 
 
-@contextlib.contextmanager
-def stopped(cluster, *nodes):
-    """Stops the daemons. The controller comes first and resumes last, so that it declares none of the others dead."""
-    pids = [cluster.pid(node) for node in nodes]
-    try:
-        for pid in pids:
-            os.kill(pid, signal.SIGSTOP)
-        yield
-    finally:
-        for pid in reversed(pids):
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGCONT)
-
-
 def primary_of(cluster, shard):
     return next(node["name"] for node in cluster.status() if node["role"] == "storage" and
                 any(own["id"] == shard and own["role"] == "primary" for own in node["detail"]["store"]["shards"]))
@@ -191,7 +176,7 @@ def one_shard(tessera_only):
 
 def test_a_backup_does_not_confirm(one_shard):
     watch = one_shard
-    with stopped(watch.cluster, "meta1", other_store(primary_of(watch.cluster, 1))):
+    with watch.cluster.paused("meta1", other_store(primary_of(watch.cluster, 1))):
         watch.start("UPDATE t SET v = 1 WHERE id = 1", "Waiting for backup replica confirmation")
     watch.finish("Backup_confirmation_wait")
 
@@ -199,18 +184,19 @@ def test_a_backup_does_not_confirm(one_shard):
 def test_a_backup_dies_before_it_confirms(one_shard):
     watch = one_shard
     backup = other_store(primary_of(watch.cluster, 1))
-    with stopped(watch.cluster, "meta1", backup):
+    with watch.cluster.paused("meta1", backup):
         watch.start("UPDATE t SET v = 2 WHERE id = 1", "Waiting for backup replica confirmation")
-        os.kill(watch.cluster.pid(backup), signal.SIGKILL)
+        watch.cluster.crash(backup)
     watch.finish("Backup_confirmation_wait")
 
 
+@pytest.mark.real_timeouts
 def test_a_primary_fails(one_shard):
     watch = one_shard
     primary = primary_of(watch.cluster, 1)
-    with stopped(watch.cluster, "meta1", primary):
+    with watch.cluster.paused("meta1", primary):
         watch.start("SELECT v FROM t WHERE id = 1", UNRESPONSIVE)
-        os.kill(watch.cluster.pid(primary), signal.SIGKILL)
+        watch.cluster.crash(primary)
         watch.expect("Waiting for failover")
     assert watch.finish("Failover_wait")["Failover_wait"] >= 1.6 * HOLD_S
 
@@ -221,7 +207,7 @@ def test_a_primary_fails(one_shard):
     (["meta1", "store1", "store2"], "INSERT INTO counted VALUES ()", "Waiting for auto-increment values", "Auto_increment_wait"),
     (["meta1", "store1", "store2"], "START TRANSACTION WITH CONSISTENT SNAPSHOT", "Waiting for timestamp", "Timestamp_wait")])
 def test_a_daemon_does_not_answer(one_shard, nodes, sql, state, wait):
-    with stopped(one_shard.cluster, *nodes):
+    with one_shard.cluster.paused(*nodes):
         one_shard.start(sql, state)
     one_shard.finish(wait)
 
@@ -230,7 +216,7 @@ def test_a_daemon_does_not_answer(one_shard, nodes, sql, state, wait):
 def test_a_commit_waits_for_its_timestamp(tessera_only):
     with Cluster("--replicas", "1", "--shards", "2", "--sql", "2") as cluster, watched(cluster) as watch:
         counter = primary_of(cluster, 1)
-        with stopped(cluster, "meta1", counter):
+        with cluster.paused("meta1", counter):
             # A read of a row in the other shard still succeeds.
             key = next(key for key in range(40) if
                        error_of(watch.app, f"SELECT /*+ MAX_EXECUTION_TIME(100) */ v FROM t WHERE id = {key}") is None)
@@ -253,7 +239,7 @@ def test_the_disk_does_not_sync(tessera_only):
 
 @pytest.mark.slow
 def test_another_sql_daemon_does_not_answer(watch, scene):
-    with stopped(scene.cluster, "meta1", "sql2"):
+    with scene.cluster.paused("meta1", "sql2"):
         watch.running = watch.pool.submit(error_of, watch.app, "SHOW GLOBAL STATUS")
         watch.running.result()
     watch.finish("Sql_daemons_wait")

@@ -117,6 +117,7 @@ DEPLOYMENTS = {
 
 
 @pytest.mark.parametrize("deployment", DEPLOYMENTS)
+@pytest.mark.real_timeouts
 def test_no_child_loses_its_parent(deployment, seconds, seed):
     options, more, has_kills = DEPLOYMENTS[deployment]
     with Cluster(*options) as cluster:

@@ -7,6 +7,8 @@ import pytest
 from live import Cluster, wait_until
 from test_metadata_locks import WAITING, Session, pool
 
+pytestmark = pytest.mark.real_timeouts
+
 DUPLICATE, TIMEOUT, INTERRUPTED, NO_PARENT, NAMED_LOCK_DEADLOCK, CHECK_VIOLATED = 1062, 1205, 1317, 1452, 3058, 3819
 ROWS = 20000
 OUTAGE_S = 12  # Longer than the 10 s for which an ordinary request waits for the controller.

@@ -13,7 +13,7 @@ from queries import run
 @pytest.mark.parametrize("change", ["ALTER TABLE parted EXCHANGE PARTITION p0 WITH TABLE plain",
                                     "ALTER TABLE plain MODIFY n BIGINT, ALGORITHM=COPY"], ids=["exchange", "copy"])
 def test_a_row_in_the_new_table_is_seen_through_both_daemons(change):
-    with Cluster("--sql", "2", "--timeout-scale", "10") as cluster:
+    with Cluster("--sql", "2") as cluster:
         cluster.mysql("CREATE DATABASE x; CREATE TABLE x.plain (id INT PRIMARY KEY, n INT);"
                       "CREATE TABLE x.parted (id INT PRIMARY KEY, n INT) PARTITION BY HASH (id + 2) PARTITIONS 2")
         ports, ids = cluster.sql_ports(), itertools.count(0, 2)

@@ -1,9 +1,7 @@
 """Tests metadata locks across two SQL daemons (V4), a SQL daemon that is paused until it is
 declared dead (V5), and KILL racing with commits (X7)."""
 import concurrent.futures
-import os
 import random
-import signal
 import time
 
 import pymysql
@@ -236,8 +234,17 @@ def test_errors_mean_not_committed(ports):
     assert not wrong, f"answers that are not true: {wrong}"
 
 
-def test_a_dead_daemon_commits_nothing(cluster, ports):
+@pytest.fixture
+def own_cluster():
+    with Cluster("--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        yield cluster
+
+
+@pytest.mark.real_timeouts
+def test_a_dead_daemon_commits_nothing(own_cluster):
     """Each statement sleeps between its plan and its write, and the daemon is stopped meanwhile."""
+    ports = own_cluster.sql_ports()
     changer = Session(ports[1])
     changer.do("CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE idle (id INT)", "CREATE TABLE locked (id INT)",
                *(f"CREATE TABLE {name} (id INT PRIMARY KEY, v INT)" for name in ("checked", "child", "once", "fired")))
@@ -248,16 +255,12 @@ def test_a_dead_daemon_commits_nothing(cluster, ports):
     outcomes = {name: writer.start(f"INSERT INTO {name} VALUES (1, SLEEP(1) - 1)") for name, writer in writers.items()}
     for writer in writers.values():
         wait_until(lambda: changer.state_of(writer) != "", 0.5)
-    pid = cluster.pid("sql1")
-    os.kill(pid, signal.SIGSTOP)
-    try:
+    with own_cluster.paused("sql1"):
         changer.do("DELETE FROM checked", "ALTER TABLE checked ADD CHECK (v > 0)",
                    "DELETE FROM child", "ALTER TABLE child ADD FOREIGN KEY (v) REFERENCES parent (id)",
                    "DELETE FROM once", "ALTER TABLE once ADD UNIQUE (v)", "INSERT INTO once VALUES (2, -1)",
                    "CREATE TRIGGER mend BEFORE INSERT ON fired FOR EACH ROW SET NEW.v = 1", "DELETE FROM fired",
                    "TRUNCATE idle", "INSERT INTO locked VALUES (1)")
-    finally:
-        os.kill(pid, signal.SIGCONT)
     for name, outcome in outcomes.items():
         error = outcome.result()
         broken = changer.rows(f"SELECT * FROM {name} WHERE id = 1 AND v + 0 < 0")

@@ -201,6 +201,7 @@ def test_a_host_joins_only_with_the_key(key):
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_the_group_of_the_system_shard_is_given_up(key):
     with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--binlog", "--master-key", str(key)) as cluster:
         load(cluster, 1)
@@ -218,6 +219,7 @@ def test_the_group_of_the_system_shard_is_given_up(key):
 
 
 @pytest.mark.slow
+@pytest.mark.real_timeouts
 def test_a_group_that_only_lacks_its_key_is_not_given_up(key):
     with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--master-key", str(key)) as cluster:
         cluster.tool("kill", "store2")

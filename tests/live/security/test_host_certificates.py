@@ -10,6 +10,8 @@ import pytest
 from cluster.test_join import Machine
 from live import TOOL, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 
 @pytest.fixture(scope="module")
 def machines():
@@ -63,9 +65,10 @@ def test_a_removed_host_is_locked_out_although_it_has_all_its_files(machines):
         stolen.join(first.invite(), "--sql", "1")
         stolen.tool("down")
         first.tool("leave", "stolen", timeout=300)
+        log = stolen.log_mark("sql3")
         stolen.tool("up", "--background", "--timeout", "3", check=False)
-        assert wait_until(lambda: "This host may have been removed" in log_of(stolen, "sql3"))
-        assert "ready to serve" not in log_of(stolen, "sql3").rsplit("is starting", 1)[1]
+        assert wait_until(lambda: "This host may have been removed" in log.text())
+        assert "ready to serve" not in log.text()
         status = [TOOL, "status", "--meta", f"127.0.0.1:{first.cluster_port}", "--secret-file", f"{stolen.data}/secret"]
         assert "refuses this host's certificate" in subprocess.run(status, capture_output=True, text=True).stderr
     assert wait_until(lambda: "its host has been removed from the cluster" in log_of(first, "meta1"))

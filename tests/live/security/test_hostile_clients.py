@@ -3,7 +3,6 @@ MySQL would or close the connection, and it must keep serving other clients."""
 import os
 import random
 import resource
-import signal
 import socket
 import ssl
 import subprocess
@@ -11,7 +10,7 @@ import time
 
 import pytest
 
-from live import CLIENT_OPTIONS, EMBEDDED, Cluster, cpu_seconds, resident_kb, wait_until, wait_until_idle
+from live import CLIENT_OPTIONS, EMBEDDED, Cluster, cpu_seconds, paused, resident_kb, wait_until, wait_until_idle
 
 IDLE_CONNECTIONS = 5000
 RESERVED_CONNECTIONS = 8  # Administrators may exceed max_connections by this many.
@@ -224,12 +223,11 @@ def test_tls_starts_while_the_daemon_is_overloaded(address, pid):
     idle, clients = ([connect(address) for _ in range(count)] for count in (IDLE_CONNECTIONS, 40))
     for sock in clients:
         sock.recv(65536)
-    os.kill(pid, signal.SIGSTOP)
-    for sock in idle:
-        sock.close()
-    for sock in clients:
-        sock.sendall(b"\x20\0\0\x01" + 0x000FAE85.to_bytes(4, "little") + bytes(4) + b"\xff" + bytes(23))  # SSLRequest
-    os.kill(pid, signal.SIGCONT)
+    with paused([pid]):
+        for sock in idle:
+            sock.close()
+        for sock in clients:
+            sock.sendall(b"\x20\0\0\x01" + 0x000FAE85.to_bytes(4, "little") + bytes(4) + b"\xff" + bytes(23))  # SSLRequest
     for sock in clients:
         time.sleep(0.01)
         sock.sendall(hello)
@@ -263,9 +261,9 @@ def test_thousands_of_idle_connections(cluster, port, address, pid, check):
 
 def test_a_client_waits_while_the_daemon_has_no_descriptors(cluster, address, pid):
     def complaints():
-        with open(os.path.join(cluster.data, "sql1", "tessera.log"), errors="replace") as log:
-            return log.read().count("cannot accept a client")
+        return log.text().count("cannot accept a client")
 
+    log = cluster.log_mark("sql1")
     wait_until_idle([pid])  # A new daemon generates its keys first.
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (1, limits[1]))  # With 0, poll() would fail too.

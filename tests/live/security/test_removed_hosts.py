@@ -9,6 +9,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
+import pytest
 
 from cluster.test_etcd_members import connection_to, has_whole_etcd
 from cluster.test_join import Machine
@@ -17,6 +18,8 @@ from frames import WIRE_VERSION, crc32c, sized
 from live import TOOL, wait_until
 from security.test_guests import ADMIN_REPLY, ask
 from security.test_host_certificates import make_certificate
+
+pytestmark = pytest.mark.real_timeouts
 
 
 def steal(machine, folder):

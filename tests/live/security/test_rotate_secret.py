@@ -47,7 +47,7 @@ def test_one_machine_refuses_its_old_secret():
 
 
 def test_a_rotation_waits_for_a_daemon_that_restarts():
-    with Cluster("--timeout-scale", "10") as cluster:
+    with Cluster() as cluster:
         old, pid = file(cluster, "secret").read_text(), cluster.pid("store2")
         with subprocess.Popen([TOOL, "rotate-secret", "--data", cluster.data], stdout=subprocess.DEVNULL) as rotation:
             while rotation.poll() is None and file(cluster, "secret").read_text() == old:
@@ -58,9 +58,7 @@ def test_a_rotation_waits_for_a_daemon_that_restarts():
 
 def test_an_interrupted_rotation_works_and_is_finished_from_another_host():
     with Machine("first") as first, Machine("second") as second:
-        patient = ("--timeout-scale", "5")  # On a busy machine, a late answer would interrupt an earlier step.
-        first.options += patient
-        second.join(first.found().invite(), *patient)
+        second.join(first.found().invite())
         old = credentials(first)
         file(first, "certificates/ca-next.pem").mkdir()
         output = first.tool("rotate-secret", "--ca", check=False)

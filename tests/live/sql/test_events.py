@@ -1,8 +1,6 @@
 """Tests scheduled events on two SQL daemons: each run happens once, and events continue when the
 daemon that ran them crashes."""
 import glob
-import os
-import signal
 import subprocess
 import time
 
@@ -71,7 +69,7 @@ def test_events_continue_after_their_daemon_crashes(cluster):
     who = run_sql(first, "SELECT who FROM runs WHERE what = 'late'")[0][0]
     servers = {run_sql(port, "SELECT CONNECTION_ID() >> 24")[0][0]: (port, f"sql{i + 1}") for i, port in enumerate((first, second))}
     other = next(port for server, (port, _) in servers.items() if server != who)
-    os.kill(cluster.pid(servers[who][1]), signal.SIGKILL)
+    cluster.crash(servers[who][1])
     killed, before = time.monotonic(), run_sql(other, "SELECT MAX(id) FROM runs")[0][0]
     while run_sql(other, "SELECT MAX(id) FROM runs")[0][0] < before + 3:
         assert time.monotonic() < killed + PATIENCE, "it does not go on"

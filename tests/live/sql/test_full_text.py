@@ -3,9 +3,7 @@
 Writers insert, update and delete short texts while daemons are killed. For each word, MATCH must
 find exactly the rows that contain it, and CHECK TABLE must find no damage.
 """
-import os
 import random
-import signal
 import subprocess
 import threading
 import time
@@ -112,7 +110,7 @@ def test_the_index_survives_the_crash_of_each_daemon(cluster, seed):
         writer.start()
     for node in [name for name in cluster.nodes() if name.startswith(("stored", "sql", "store"))]:
         time.sleep(1.5)
-        os.kill(cluster.pid(node), signal.SIGKILL)
+        cluster.crash(node)
         time.sleep(0.5)
         compare(cluster)
     wait_until(lambda: all(writer.written > 0 for writer in writers))

@@ -1,7 +1,5 @@
 """Tests fully replicated tables (E9) in a cluster with eight shards and two SQL daemons."""
-import os
 import re
-import signal
 import threading
 
 import pymysql
@@ -226,7 +224,7 @@ def test_no_read_is_stale_across_a_failover_of_the_system_shard(cluster, session
     writer.start()
     try:
         read_until(20)
-        os.kill(cluster.pid(primary), signal.SIGKILL)
+        cluster.crash(primary)
         read_until(acknowledged[0] + 40)
         assert writer.is_alive()
     finally:

@@ -280,6 +280,7 @@ DEPLOYMENTS = {
 
 @pytest.mark.parametrize("killers", [0, 2], ids=["undisturbed", "statements-killed"])
 @pytest.mark.parametrize("deployment", DEPLOYMENTS)
+@pytest.mark.real_timeouts
 def test_invariants_hold(deployment, killers, seconds, seed):
     options, has_kills = DEPLOYMENTS[deployment]
     kinds = [Transfer] * 5 + [Reader] * 3 + [Counter] * 3 + [Doctor] * 2 + [Mover] * 2 + [Killer] * killers

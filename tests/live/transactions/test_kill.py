@@ -12,6 +12,8 @@ import pytest
 
 from live import EMBEDDED, Cluster, wait_until
 
+pytestmark = pytest.mark.real_timeouts
+
 INTERRUPTED, LOCK_TIMEOUT, DEADLOCK, NOWAIT, QUERY_TIMEOUT, USER_LOCK_DEADLOCK = 1317, 1205, 1213, 3572, 3024, 3058
 GONE = {2006, 2013, 2055, 0}
 IDLE = 4031

@@ -4,8 +4,6 @@ The tests count the requests that a session waits for, and check that nothing el
 """
 import concurrent.futures
 import contextlib
-import os
-import signal
 
 import pymysql
 import pytest
@@ -258,7 +256,7 @@ def test_a_lost_lock_aborts_the_transaction():
         ann("BEGIN", "SELECT v FROM t WHERE id <= 20 FOR UPDATE")
         keys = ",".join(map(str, range(1, 21)))
         assert ann.counted(f"UPDATE t SET v = 1 WHERE id IN ({keys})") == (20, 0)
-        os.kill(pool.pid("store2"), signal.SIGKILL)
+        pool.crash("store2")
         wait_until(lambda: bob("SELECT id FROM t WHERE id <= 20 FOR UPDATE SKIP LOCKED"))
         assert ann.error_of("COMMIT") == ER_LOCK_DEADLOCK
         assert bob("SELECT SUM(v) FROM t") == [0]

@@ -1,13 +1,13 @@
 """Tests that a GET_LOCK lock has only one holder while daemons are killed and paused (X14)."""
 import contextlib
-import os
-import signal
 
 import pymysql
 import pytest
 
 from live import EMBEDDED, REPLICATED, Cluster, wait_until
 from queries import error_of, run
+
+pytestmark = pytest.mark.real_timeouts
 
 LOCK_WAIT_TIMEOUT = 1205
 
@@ -36,28 +36,19 @@ def system_shard(cluster):
 
 
 @contextlib.contextmanager
-def paused(pid):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
-
-
-@contextlib.contextmanager
-def killed(pid):
-    os.kill(pid, signal.SIGKILL)
+def killed(cluster, node):
+    cluster.crash(node)
     yield
 
 
-@pytest.mark.parametrize("fault", [killed, paused])
+@pytest.mark.parametrize("fault", [killed, Cluster.paused])
 def test_a_holder_outlasts_the_system_primary(cluster, fault):
     wait_until(lambda: system_shard(cluster)[1] == 2)
     holder, table_holder, other = (connect(port) for port in (cluster.sql_ports()[0], *cluster.sql_ports()))
     assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
     run(table_holder, "LOCK TABLES t WRITE")
     run(other, "SET lock_wait_timeout = 1")
-    with fault(cluster.pid(system_shard(cluster)[0])):
+    with fault(cluster, system_shard(cluster)[0]):
         assert value(other, "GET_LOCK('job', 0)") == 0, "the lock has two holders"
         assert value(other, "IS_USED_LOCK('job')") == value(holder, "CONNECTION_ID()"), "the holder has changed"
         assert error_of(other, "SELECT * FROM t") == LOCK_WAIT_TIMEOUT, "the table lock is gone"
@@ -72,7 +63,7 @@ def test_a_global_read_lock_outlasts_the_system_primary(cluster):
     holder, other = (connect(port) for port in cluster.sql_ports())
     run(holder, "FLUSH TABLES WITH READ LOCK")
     run(other, "SET lock_wait_timeout = 1")
-    with killed(cluster.pid(system_shard(cluster)[0])):
+    with killed(cluster, system_shard(cluster)[0]):
         assert run(other, "SELECT * FROM t") == (), "readers are kept out"
         assert error_of(other, "INSERT INTO t VALUES (3)") == LOCK_WAIT_TIMEOUT, "the read lock is gone"
     run(holder, "UNLOCK TABLES")
@@ -81,7 +72,7 @@ def test_a_global_read_lock_outlasts_the_system_primary(cluster):
 def test_a_holder_that_was_declared_dead_writes_nothing(cluster):
     holder, other = (connect(port) for port in cluster.sql_ports())
     assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
-    with paused(cluster.pid("sql1")):
+    with cluster.paused("sql1"):
         assert value(other, "GET_LOCK('job', 50)") == 1, "a dead daemon keeps its lock"
         holder._execute_command(pymysql.constants.COMMAND.COM_QUERY, "INSERT INTO t VALUES (1)")
     with contextlib.suppress(pymysql.err.MySQLError):

@@ -16,7 +16,7 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 import bank  # noqa: E402
 from hosts import Hosts, has_namespaces  # noqa: E402
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from live import Cases, Cluster, expect, use_real_timeouts, wait_until  # noqa: E402
 from timing import Timing  # noqa: E402
 
 DELAY_SECONDS_MAX = 0.1
@@ -200,6 +200,7 @@ SCENARIOS = {function.__name__: function for function in (grow_and_shrink, power
 
 
 def main():
+    use_real_timeouts()
     names = [argument for argument in sys.argv[1:] if not argument.isdigit()] or list(SCENARIOS)
     if not set(names) <= SCENARIOS.keys():
         sys.exit("The scenarios are: " + " ".join(SCENARIOS))

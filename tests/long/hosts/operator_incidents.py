@@ -26,7 +26,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import ledger  # noqa: E402
 import releases  # noqa: E402
 from hosts import DISK, SQL_PORT, Hosts, has_namespaces  # noqa: E402
-from live import TOOL, Cases, expect, output_of, wait_until  # noqa: E402
+from live import TOOL, Cases, expect, output_of, use_real_timeouts, wait_until  # noqa: E402
 from open_work import OpenWork  # noqa: E402
 from small_disk import SmallDisk  # noqa: E402
 from timing import Timing, longest, since  # noqa: E402
@@ -965,10 +965,10 @@ def interrupted_replicas(day):
 @situation(0.1)
 def interrupted_rolling_restart(day):
     host, store = day.primary()
-    size = len(host.log(f"data/{store}"))
+    log = host.log_mark(f"data/{store}")
     day.tolerate(SHUTDOWN)
     with day.no_aborts():
-        day.interrupt(host, lambda: "handed over" in host.log(f"data/{store}")[size:], "restart", "--rolling")
+        day.interrupt(host, lambda: "handed over" in log.text(), "restart", "--rolling")
         day.settle()
         host.tool("restart", "--rolling")
 
@@ -1014,6 +1014,7 @@ def play(day, name, timing):
 
 
 def main():
+    use_real_timeouts()
     names = [argument for argument in sys.argv[1:] if not argument.isdigit()] or list(SITUATIONS)
     if not set(names) <= SITUATIONS.keys():
         sys.exit("The situations are: " + " ".join(SITUATIONS))

@@ -21,7 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 import ledger  # noqa: E402
 import pymysql  # noqa: E402
-from live import Cases, Cluster, expect, import_from, wait_until  # noqa: E402
+from live import Cases, Cluster, expect, import_from, pause_and_wait, wait_until  # noqa: E402
 from queries import run  # noqa: E402
 from small_disk import SmallDisk, are_in_sync, stores_of  # noqa: E402
 
@@ -160,8 +160,7 @@ class Stages:
         stores, end = stores_of(self.cluster), time.monotonic() + 300
         while time.monotonic() < end:
             for name in filter(is_compacting, stores):
-                os.kill(stores[name]["pid"], signal.SIGSTOP)
-                time.sleep(0.02)
+                pause_and_wait([stores[name]["pid"]])
                 if is_compacting(name):
                     return
                 os.kill(stores[name]["pid"], signal.SIGCONT)

@@ -13,7 +13,6 @@ import contextlib
 import os
 import random
 import shutil
-import signal
 import sys
 import threading
 import time
@@ -23,7 +22,7 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from browser import ENTER, IS_INSTALLED, TAB, Browser  # noqa: E402
 from etcd import Etcd  # noqa: E402
-from live import Cases, Cluster, expect, free_port, wait_until  # noqa: E402
+from live import Cases, Cluster, expect, free_port, use_real_timeouts, wait_until  # noqa: E402
 from timing import Timing  # noqa: E402
 from queries import error_of, run  # noqa: E402
 from replica import connect, run_all, value  # noqa: E402
@@ -401,15 +400,11 @@ def keeps_its_figures_and_one_request_while_the_server_hangs(scene, browser):
     browser.await_text("[aria-label=Connections] tr", "app@")
     browser.script("""const send = fetch; let open = 0; window.mostOpen = 0;
                       window.fetch = (...all) => { mostOpen = Math.max(mostOpen, ++open); return send(...all).finally(() => open--); };""")
-    pid = scene.cluster.pid("console")
-    os.kill(pid, signal.SIGSTOP)
-    try:
+    with scene.cluster.paused("console"):
         browser.await_text(".top", "unknown")
         browser.await_text("[aria-label=Connections]", "as of", "app@")
         browser.await_text(".banner", "These figures are from", "does not answer")
         browser.screenshot("stale")
-    finally:
-        os.kill(pid, signal.SIGCONT)
     expect_no_trouble(browser, "now")
     expect(browser.script("return mostOpen") == 2, "requests have piled up")  # One is for the verdict, and one for SQL.
 
@@ -492,6 +487,7 @@ def stays_quick_with_many_statements_tables_and_connections(scene, browser):
 
 
 def main():
+    use_real_timeouts()
     if not IS_INSTALLED or shutil.which("etcd") is None:
         print("skipped: install chromium, chromium-driver, python3-selenium and etcd-server")
         return
