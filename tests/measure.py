@@ -10,7 +10,6 @@ import collections
 import concurrent.futures
 import contextlib
 import importlib.machinery
-import itertools
 import os
 import shlex
 import signal
@@ -24,6 +23,7 @@ import types
 
 TESTS = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(TESTS, "live", "lib"), os.path.join(TESTS, "..", "bench")]
+from backlog import grows  # noqa: E402
 from expiring import fill, is_purged, stored_count  # noqa: E402
 from live import BUILD, ROOT, Cases, Cluster, expect, output_of, wait_until  # noqa: E402
 from queries import run  # noqa: E402
@@ -36,18 +36,6 @@ importlib.machinery.SourceFileLoader("mixed", f"{ROOT}/bench/mixed").exec_module
 REPEATED = ("rest", "scan", "sort", "result", "lua", "ingest", "update", "delete", "value", "index", "rebuild", "checkpoint")
 ONCE = ("backup", "replica", "failover")
 SMALL = ("read", "write", "transaction", "get")
-GROWTH_SHARE_MAX = 0.02
-
-
-def grows(samples):
-    """Takes at least three pairs in the order of time: how much has arrived so far, and how much of that still waits.
-
-    A backlog grows if its lowest point rises from each third of the samples to the next, by more than GROWTH_SHARE_MAX
-    of what has arrived in between. A backlog that is large but level does not, nor does one that is worked off in bursts.
-    """
-    thirds = [samples[len(samples) * third // 3:len(samples) * (third + 1) // 3] for third in range(3)]
-    lows = [(third[0][0], min(waiting for _, waiting in third)) for third in thirds]
-    return all(later - earlier > GROWTH_SHARE_MAX * (end - start) for (start, earlier), (end, later) in itertools.pairwise(lows))
 
 
 # ---- small requests ----

@@ -1,14 +1,16 @@
-# Every test is registered with `meson test`, whose list tests/run.py reads. A test's first suite names its
+# Every test is registered with `meson test`, whose list tests/builds.py reads. A test's first suite names its
 # kind: lint, unit, sql-suite, simulator, live, fuzz or long. These further suites decide when it runs:
-#   extended     Only with `./runtests --all` or `--full`.
-#   full         Only with `./runtests --full`.
-#   sanitized    Only in the build with ASan and UBSan.
-#   threads      Also in the build with TSan.
-#   cold         With `--full`, a second time with cold rows.
-#   needs-asan   After build-asan/ is built. needs-clang does the same for build-clang/.
-#   timeboxed    After the other live tests, because it generates cases for a fixed time.
-#   disk         With its temporary files on a disk. Other live tests may have them in memory.
-# docs/internals/testing.md describes the kinds and the tiers.
+#   extended      Only with `./runtests --all`, and for a live test with `--release`.
+#   search        Only with `./runtests --search`, which also runs the long tests that lack the suite `release`.
+#   release       A long test with fixed inputs, for `./runtests --release`.
+#   unreleased    A live test that `--release` leaves out, because it tests the documents or the test runner.
+#   sanitized     Only in the build with ASan and UBSan.
+#   threads       Also in the build with TSan.
+#   cold          With `--release`, again with cold rows.
+#   spills        With `--release`, again with cold rows and with small transactions that spill.
+#   needs-asan    After build-asan/ is built.
+#   disk          With its temporary files on a disk. Other live tests may have them in memory.
+# tests/long/meson.build has further suites, and docs/internals/testing.md describes the kinds and the commands.
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
 # libtessera with a model server in place of its transport, and with allocations that can fail.
@@ -21,8 +23,8 @@ if criterion_dep.found()
     # The tests' own code is not optimised, because that would take longer than running it.
     criterion_dep = declare_dependency(dependencies: criterion_dep, compile_args: ['-O0', '-Wp,-U_FORTIFY_SOURCE'])
 
-    add_test_setup('core', exclude_suites: ['extended', 'full', 'sanitized', 'long'], is_default: true)
-    add_test_setup('all', exclude_suites: ['full', 'sanitized', 'long'])
+    add_test_setup('core', exclude_suites: ['extended', 'search', 'sanitized', 'long'], is_default: true)
+    add_test_setup('all', exclude_suites: ['search', 'sanitized', 'long'])
 
     # Debian's interpreter comes first, because only it sees the python3-* packages.
     python = find_program('/usr/bin/python3', 'python3')

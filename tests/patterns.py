@@ -53,6 +53,14 @@ def names_job(pattern, job):
     return any(pattern in name for name in (job.name, *paths))
 
 
+def matching(jobs, texts):
+    """Returns the jobs that one of the texts names, or all if there is no text. Ends the program if a text names no job."""
+    for text in texts:
+        if not any(names_job(text, job) for job in jobs):
+            sys.exit(f"No entry of this command has a name that contains {text}. Use the names that a run prints, such as live/sql/spatial.")
+    return [job for job in jobs if not texts or any(names_job(text, job) for text in texts)]
+
+
 def find_tests(build, pattern):
     tests, whole_files = build.select(without=("long", "sanitized")), set()
     for test in tests:
@@ -70,7 +78,7 @@ def find_jobs(build, patterns):
     tests = {}
     for pattern in patterns:
         if not (found := {build.job(test).name: test for test in find_tests(build, pattern)}):
-            sys.exit(f"No test has a name that contains {pattern}. Add --all for a sanitizer's tests, or --full for long and slow ones.")
+            sys.exit(f"No test has a name that contains {pattern}. Add --all for a sanitizer's tests, or --release or --search MINUTES for long ones.")
         tests.update(found)
     watched = {"queue": Queue.ALONE, "has_low_priority": False, "shows_output": True} if len(tests) <= SHOWN_JOBS_MAX else {}
     return [build.compile_job("build.ninja", *build.files_of(tests.values())),

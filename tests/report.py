@@ -1,4 +1,4 @@
-"""Counts, prints and remembers the results of ./runtests.
+"""Counts and prints the results of ./runtests.
 
 One job can stand for many tests: a Criterion program, a pytest file and a script that prints "N passed, M failed" count as
 the tests that they report. A job that repeats another one under other conditions has them after its name, as in
@@ -6,8 +6,6 @@ the tests that they report. A job that repeats another one under other condition
 execution instead. A skipped test never counts as passed.
 """
 import collections
-import contextlib
-import json
 import re
 import shlex
 import time
@@ -22,7 +20,9 @@ NINJA_PROGRESS = re.compile(r"\[\d+/\d+\] ")
 FAILURE_LINES_MAX, DEAREST_COUNT = 150, 20
 
 Counts = collections.namedtuple("Counts", "passed failed skipped checks")
-Result = collections.namedtuple("Result", "job counts skips log cpu_seconds wall_seconds")
+# If the job was repeated, `earlier_log` is the output of its first run.
+Result = collections.namedtuple("Result", "job counts skips log cpu_seconds wall_seconds earlier_log", defaults=[None])
+PASSING_VERDICTS = ("passed", "flaky")
 
 
 def counts_of(output, succeeded):
@@ -41,8 +41,12 @@ def counts_of(output, succeeded):
     return counts if succeeded or counts.failed else counts._replace(failed=1)
 
 
+def output_of(result):
+    return result.log.read_text(errors="replace")
+
+
 def result_of(outcome):
-    output = outcome.log.read_text(errors="replace")
+    output = output_of(outcome)
     is_build = outcome.job.kind == "build"
     counts = Counts(0, int(not outcome.succeeded), 0, 0) if is_build else counts_of(output, outcome.succeeded)
     return Result(outcome.job, counts, SKIP.findall(output), outcome.log, outcome.cpu_seconds, outcome.wall_seconds)
@@ -51,7 +55,9 @@ def result_of(outcome):
 def verdict_of(result):
     """A job whose measurement of time was disturbed has not passed, even if its other tests have."""
     counts, was_disturbed = result.counts, any("was disturbed" in line for line in result.skips)
-    return "FAILED" if counts.failed else "skipped" if was_disturbed or (counts.skipped and not counts.passed) else "passed"
+    if counts.failed:
+        return "FAILED"
+    return "skipped" if was_disturbed or (counts.skipped and not counts.passed) else "flaky" if result.earlier_log else "passed"
 
 
 def how_to_repeat(job):
@@ -59,14 +65,24 @@ def how_to_repeat(job):
     return f"To repeat it in {job.directory}:\n    {variables}{shlex.join(job.command)}\n"
 
 
-def print_result(result, progress):
-    job = result.job
-    print(f"{progress} {verdict_of(result):<7} {result.wall_seconds:6.1f} s  {job.name}")
-    if result.counts.failed and not job.shows_output:
-        lines = [line for line in result.log.read_text(errors="replace").splitlines() if not NINJA_PROGRESS.match(line)]
-        if len(lines) > FAILURE_LINES_MAX:
-            lines[FAILURE_LINES_MAX // 2:-FAILURE_LINES_MAX // 2] = [f"[The whole output is in {result.log}.]"]
-        print(*lines, how_to_repeat(job), sep="\n")
+class Progress:
+    """Prints a line for each result, with the time since the start and the number of ended jobs."""
+
+    def __init__(self, job_count):
+        self.job_count, self.start = job_count, time.monotonic()
+
+    def print_line(self, verdict, result, ended_count):
+        minutes, seconds = divmod(int(time.monotonic() - self.start), 60)
+        print(f"{minutes:3}:{seconds:02} {ended_count:4}/{self.job_count} {verdict:<7} {result.wall_seconds:6.1f} s  {result.job.name}")
+
+    def print(self, result, ended_count):
+        """Adds the output of a failed job."""
+        self.print_line(verdict_of(result), result, ended_count)
+        if result.counts.failed and not result.job.shows_output:
+            lines = [line for line in output_of(result).splitlines() if not NINJA_PROGRESS.match(line)]
+            if len(lines) > FAILURE_LINES_MAX:
+                lines[FAILURE_LINES_MAX // 2:-FAILURE_LINES_MAX // 2] = [f"[The whole output is in {result.log}.]"]
+            print(*lines, how_to_repeat(result.job), sep="\n")
 
 
 def total(results):
@@ -88,7 +104,7 @@ def print_dearest(results):
         print(f" {result.cpu_seconds:8.1f} {result.wall_seconds:8.1f}  {result.job.name}")
 
 
-def print_summary(results, unfinished_count, earlier_failures=()):
+def print_summary(results, unfinished_count, may_be_empty=False):
     """Returns whether the run has succeeded."""
     if len(results) > DEAREST_COUNT:
         print_dearest(results)
@@ -105,77 +121,11 @@ def print_summary(results, unfinished_count, earlier_failures=()):
     for result in results:
         if result.counts.failed:
             print(f"FAILED: {result.job.name}, see {result.log}")
-    for log in earlier_failures:
-        print(f"FAILED: an earlier seed on this commit. Read {log}, and delete it if it shows no fault.")
+        elif result.earlier_log:
+            print(f"FLAKY: {result.job.name} has failed once, but not when it was repeated alone, see {result.earlier_log}")
     if unfinished_count:
         print(f"INCOMPLETE: {unfinished_count} entries have not run, because a build has failed or the run was stopped.")
     passed, failed, skipped, checks = total(results)
-    failed += len(earlier_failures)
     print(f"{checks} checks were executed, counting each build, protocol and step of a scenario")
     print(f"{passed} passed, {failed} failed")
-    return passed + skipped > 0 and failed == 0 and unfinished_count == 0
-
-
-class Journal:
-    """The latest result of each job, with the commit that it tested. `./runtests --full` continues from it.
-
-    The file has one JSON object on each line. A line is appended when its job ends, so a killed run loses only its running jobs.
-    """
-
-    def __init__(self, path, commit):
-        self.path, self.commit, self.records = path, commit, {}
-        for line in path.read_text().splitlines() if path.exists() else []:
-            with contextlib.suppress(json.JSONDecodeError):  # A power failure may have torn the line.
-                record = json.loads(line)
-                self.records[record["name"]] = record
-
-    def compact(self):
-        new = self.path.with_suffix(".new")
-        new.write_text("".join(json.dumps(record) + "\n" for record in self.records.values()))
-        new.replace(self.path)
-
-    def add(self, result):
-        record = {"name": result.job.name, "verdict": verdict_of(result), "commit": self.commit, "command": result.job.command,
-                  "ended": time.time(), "cpu_seconds": round(result.cpu_seconds, 2), "wall_seconds": round(result.wall_seconds, 2)}
-        self.records[result.job.name] = record
-        with self.path.open("a") as file:
-            print(json.dumps(record), file=file)
-        if result.counts.failed and result.job.has_new_seed:
-            kept = self.failure_directory() / f"{result.log.stem}.{record['ended']:.0f}.log"
-            kept.parent.mkdir(parents=True, exist_ok=True)
-            kept.write_bytes(result.log.read_bytes() + how_to_repeat(result.job).encode())
-
-    def failure_directory(self):
-        return self.path.with_name("test-failures") / self.commit
-
-    def failures(self):
-        """Returns the logs of the new seeds that have failed on this commit. Another run of their jobs may well pass."""
-        return sorted(self.failure_directory().glob("*.log"))
-
-    def verdict(self, job):
-        """Returns the job's verdict on this commit, or None. The command must be equal too, because it has a long test's duration."""
-        record = self.records.get(job.name, {})
-        return record["verdict"] if (record.get("commit"), record.get("command")) == (self.commit, job.command) else None
-
-    def last_run(self, job):
-        return self.records.get(job.name, {}).get("ended", 0)
-
-    def remaining(self, jobs):
-        """Returns the jobs that have not passed on this commit. If all have run, the long tests begin again with new seeds."""
-        if all(map(self.verdict, jobs)):
-            for job in [job for job in jobs if job.kind == "long"] or jobs:
-                self.records[job.name]["command"] = None
-        return [job for job in jobs if self.verdict(job) != "passed"]
-
-    def print_parts(self, jobs):
-        """A part is one long test, or all other jobs of one kind under the same conditions."""
-        parts = collections.defaultdict(collections.Counter)
-        for job in jobs:
-            part = job.name if job.kind == "long" else job.kind + "".join(job.name.partition(" (")[1:])
-            record = self.records.get(job.name)
-            parts[part][f"{record['verdict']} on {record['commit']}" if record else "not run"] += 1
-        print(f"The parts of --full. This tree is {self.commit}.")
-        for part, states in sorted(parts.items()):
-            print(f"   {part:<42}", ", ".join(state if len(states) == 1 else f"{count} {state}" for state, count in states.items()))
-        for log in self.failures():
-            print(f"   A new seed has failed on this tree: {log}")
+    return (passed + skipped > 0 or may_be_empty) and failed == 0 and unfinished_count == 0

@@ -24,7 +24,7 @@ import time
 import traceback
 
 Queue = enum.Enum("Queue", "LIVE COMPUTE ALONE")
-Outcome = collections.namedtuple("Outcome", "job succeeded log cpu_seconds wall_seconds")
+Outcome = collections.namedtuple("Outcome", "job succeeded was_stopped log cpu_seconds wall_seconds")
 
 LIBC = ctypes.CDLL(None)
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
@@ -46,7 +46,7 @@ class Job:
     timeout_seconds: float = float("inf")
     needs: tuple = ()  # The names of the jobs that must succeed first.
     has_low_priority: bool = False
-    is_timeboxed: bool = False  # It works for a fixed time, and would do less beside live tests. So it waits for their end.
+    slot_count: int = 1  # It counts as that many jobs of its queue.
     has_new_seed: bool = False
     shows_output: bool = False
 
@@ -107,11 +107,13 @@ def supervise(job, log):
                           setsigdef=(signal.SIGPIPE, signal.SIGXFSZ, signal.SIGQUIT, *STOP_SIGNALS),
                           file_actions=[(os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
                                         (os.POSIX_SPAWN_DUP2, log.fileno(), 1), (os.POSIX_SPAWN_DUP2, log.fileno(), 2)])
+    start = time.monotonic()
     status = wait_for(pid, job.timeout_seconds)
     if status is None:
+        is_late = time.monotonic() - start >= job.timeout_seconds
         os.killpg(pid, signal.SIGTERM)
         wait_for(pid, CLEANUP_SECONDS)
-        print(f"\nThe command was interrupted, or has exceeded its timeout of {job.timeout_seconds:g} s.", file=log)
+        print(f"\nThe command has exceeded its timeout of {job.timeout_seconds:g} s." if is_late else "\nThe command was stopped.", file=log)
     elif status < 0:
         print(f"\nThe command was killed by a signal: {signal.strsignal(-status)}.", file=log)
     kill_descendants()
@@ -145,9 +147,9 @@ class RunningJob:
         self.task_clock = open_task_clock(self.pid)
         os.kill(self.pid, START_SIGNAL)
 
-    def poll(self):
+    def poll(self, options=os.WNOHANG):
         """Returns the outcome, or None while the job runs."""
-        ended, status, usage = os.wait4(self.pid, os.WNOHANG)
+        ended, status, usage = os.wait4(self.pid, options)
         if self.job.shows_output:
             with self.log.open("rb") as log:
                 log.seek(self.shown_bytes)
@@ -159,51 +161,60 @@ class RunningJob:
         if self.task_clock:
             with self.task_clock:
                 cpu_seconds = max(cpu_seconds, struct.unpack("Q", self.task_clock.read(8))[0] / 1e9)
-        return Outcome(self.job, status == 0, self.log, cpu_seconds, time.monotonic() - self.start)
+        return Outcome(self.job, status == 0, False, self.log, cpu_seconds, time.monotonic() - self.start)
 
 
 def next_job(waiting, running, succeeded, slots):
     """Returns the first of the waiting jobs that may start beside the running ones, or None."""
-    used = collections.Counter(job.queue for job in running)
+    used = collections.Counter(job.queue for job in running for _ in range(job.slot_count))
     if used[Queue.ALONE]:
         return None
     ready = [job for job in waiting if succeeded.issuperset(job.needs)]
-    has_live_jobs = any(job.queue is Queue.LIVE for job in (*ready, *running))
     for job in ready:
-        if job.queue is not Queue.ALONE and used[job.queue] < slots[job.queue] and not (job.is_timeboxed and has_live_jobs):
+        if job.queue is not Queue.ALONE and used[job.queue] < slots[job.queue]:
             return job
     return ready[0] if ready and not running else None
 
 
-def run(jobs, slots, log_directory):
-    """Starts the jobs of each queue in their order, and yields their outcomes. `slots` gives the number of concurrent jobs
-    for LIVE and for COMPUTE. A job has no outcome if one that it needs has failed, or if a signal stops the run."""
-    waiting, running, succeeded = list(jobs), [], set()
-    log_directory.mkdir(parents=True, exist_ok=True)
-    stop_signals = {number for number in STOP_SIGNALS if signal.getsignal(number) != signal.SIG_IGN}  # This respects nohup.
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED_SIGNALS)
-    try:
+class Run:
+    """Iterating over a Run starts the jobs of each queue in their order, and yields their outcomes. `slots` gives the number of
+    concurrent jobs for LIVE and for COMPUTE. A signal or the end of the `seconds` stops the run and its running jobs.
+    A job has no outcome if it has not started by then, or if a job that it needs has failed."""
+
+    def __init__(self, jobs, slots, log_directory, seconds=float("inf")):
+        self.waiting, self.running, self.succeeded = list(jobs), [], set()
+        self.slots, self.log_directory, self.deadline, self.was_stopped = slots, log_directory, time.monotonic() + seconds, False
+
+    def __iter__(self):
+        self.log_directory.mkdir(parents=True, exist_ok=True)
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED_SIGNALS)
+        try:
+            yield from self.run_jobs()
+        finally:
+            for each in self.running:
+                os.kill(each.pid, signal.SIGTERM)
+            stopped = [each.poll(options=0)._replace(was_stopped=True) for each in self.running]
+            while signal.sigtimedwait(STOP_SIGNALS, 0):  # A pending signal would end the program before its report.
+                pass
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        yield from stopped
+
+    def run_jobs(self):
+        stop_signals = {number for number in STOP_SIGNALS if signal.getsignal(number) != signal.SIG_IGN}  # This respects nohup.
         while True:
-            while job := next_job(waiting, [each.job for each in running], succeeded, slots):
-                waiting.remove(job)
-                running.append(RunningJob(job, log_directory))
-            if not running:
+            while job := next_job(self.waiting, [each.job for each in self.running], self.succeeded, self.slots):
+                self.waiting.remove(job)
+                self.running.append(RunningJob(job, self.log_directory))
+            if not self.running:
                 return
             signal.sigtimedwait({signal.SIGCHLD}, 0.2)
-            if stop_signals & signal.sigpending():
+            if stop_signals & signal.sigpending() or time.monotonic() >= self.deadline:
                 print("\n== stopping the running tests", flush=True)
+                self.was_stopped = True
                 return
-            for each in list(running):
+            for each in list(self.running):
                 if outcome := each.poll():
-                    running.remove(each)
+                    self.running.remove(each)
                     if outcome.succeeded:
-                        succeeded.add(each.job.name)
+                        self.succeeded.add(each.job.name)
                     yield outcome
-    finally:
-        for each in running:
-            os.kill(each.pid, signal.SIGTERM)
-        for each in running:
-            os.waitpid(each.pid, 0)
-        while signal.sigtimedwait(STOP_SIGNALS, 0):  # A pending signal would end the program before its report.
-            pass
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)

@@ -28,5 +28,5 @@ fuzzers = {
 foreach name, library : fuzzers
     fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c',
         dependencies: library, link_args: ['-fsanitize=fuzzer'])
-    test('fuzz_' + name, find_program('run.sh'), args: [fuzzer, '5'], suite: 'fuzz', timeout: 120)
+    test('fuzz_' + name, find_program('run.sh'), args: fuzzer, suite: 'fuzz', timeout: 120)
 endforeach

@@ -23,4 +23,4 @@ test('planted-faults', python,
     suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
 
 test('clang-tidy', python, args: [files('clang_tidy.py'), meson.project_build_root()],
-    depends: installed_executables, suite: ['lint', 'full'], priority: 100, workdir: source_root, timeout: 600)
+    depends: installed_executables, suite: ['lint', 'search'], priority: 100, workdir: source_root, timeout: 600)

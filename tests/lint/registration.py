@@ -11,7 +11,8 @@ import sys
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 CI_SEED_COUNT_MIN = 538
-STARTED_BY_HAND = {"foreign_key_migrations.py"}  # It needs the port of a running MySQL.
+# The first needs the port of a running MySQL, and tests/search.py starts the second.
+STARTED_OTHERWISE = {"foreign_key_migrations.py", "simulator_sweep.sh"}
 
 
 def worlds():
@@ -23,7 +24,7 @@ def check_seeds(tests):
     seeds = {world: set() for world in worlds()}
     for test in tests:
         suites = {suite.split(":")[-1] for suite in test["suite"]}
-        if test["name"].startswith("seeds/") and suites.isdisjoint(("full", "sanitized", "long")):
+        if test["name"].startswith("seeds/") and suites.isdisjoint(("search", "sanitized", "long")):
             world, first, count = (test["cmd"][test["cmd"].index(option) + 1] for option in ("--world", "--from", "--seeds"))
             seeds[world].update(range(int(first), int(first) + int(count)))
     yield from (f"tests/unit/sim/meson.build gives CI no seed of the world {world}" for world in seeds if not seeds[world])
@@ -35,7 +36,7 @@ def long_tests():
     """Returns the scripts of tests/long, without the modules that only serve other scripts."""
     texts = {path: path.read_text() for path in TESTS.glob("long/*/*") if path.suffix in (".py", ".sh")}
     imported = {name for text in texts.values() for name in re.findall(r"^(?:from|import) (\w+)", text, re.MULTILINE)}
-    return [path for path, text in texts.items() if (path.stem not in imported or "__main__" in text) and path.name not in STARTED_BY_HAND]
+    return [path for path, text in texts.items() if (path.stem not in imported or "__main__" in text) and path.name not in STARTED_OTHERWISE]
 
 
 def main(build):

@@ -9,7 +9,8 @@ import signal
 
 import pytest
 
-from live import EMBEDDED, Cluster, Skipped
+import live
+from live import EMBEDDED, FORCES_SPILLS, Cluster, Skipped
 from timing import Timing
 
 
@@ -28,16 +29,12 @@ def pytest_collection_modifyitems(config, items):
         is_sql_file = item.path.name == "test_suite.py"
         return pattern in f"tests/live/{item.nodeid}" or (is_sql_file and pattern in f"tests/sql/{item.callspec.id}")
 
+    if FORCES_SPILLS:
+        items[:] = [item for item in items if not item.get_closest_marker("unspilled")]
     if patterns := config.getoption("matching"):
         items[:] = [item for item in items if any(matches(item, pattern) for pattern in patterns)]
     elif not config.getoption("keyword"):
         items[:] = [item for item in items if bool(item.get_closest_marker("slow")) == config.getoption("slow")]
-
-
-def pytest_sessionfinish(session, exitstatus):
-    """tests/run.py asks for a file's slow tests with and without the marker `alone`, and one of the two sets may be empty."""
-    if session.config.getoption("slow") and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
-        session.exitstatus = pytest.ExitCode.OK
 
 
 def pytest_configure():
@@ -47,6 +44,21 @@ def pytest_configure():
     # meson ends a test that exceeds its timeout with SIGTERM. Treating that like Ctrl-C lets the
     # fixtures stop their daemons, which are not in the test's process group.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def timeouts_of_file(request):
+    """The clusters that the tests of a file share follow only the file's marker, whichever test starts them."""
+    live.timeout_scale = 1 if request.node.get_closest_marker("real_timeouts") else live.LONG_TIMEOUT_SCALE
+    return live.timeout_scale
+
+
+@pytest.fixture(autouse=True)
+def timeouts_of_test(request, timeouts_of_file):
+    if request.node.get_closest_marker("real_timeouts"):
+        live.use_real_timeouts()
+    yield
+    live.timeout_scale = timeouts_of_file
 
 
 @pytest.fixture(scope="module")
@@ -81,7 +93,7 @@ def check(request):
     results = request.node.check_results = []
 
     def record(claim, holds, detail=""):
-        results.append(None if holds else f"{claim}: {detail}")
+        results.append(None if holds else f"E   {claim}: {detail}")  # tests/triage.py reads pytest's prefix.
 
     return record
 

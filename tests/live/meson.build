@@ -1,6 +1,6 @@
 # Each file of live tests is one test for meson, which runs it with pytest. A file may have these flags:
-#   extended  It is slow or needs etc/build/packages-test-all.txt, so only `./runtests --all` runs it.
-#   full      It is so slow that only `./runtests --full` runs it.
+#   extended  It is slow or needs etc/build/packages-test-all.txt, so plain `./runtests` leaves it out.
+#   search    It is so slow that only `./runtests --search` runs it.
 #   alone     Some of its tests, other than the slow ones, have @pytest.mark.alone. They become the test NAME/alone,
 #             beside which no other test runs. The file fails if this flag is missing or needless.
 #   all-alone All of its tests have that marker, so only NAME/alone exists.
@@ -96,6 +96,9 @@ live_tests = {
     'failures/slow_replica': ['extended', 'all-alone'],
     'failures/sorted_files': ['extended'],
     'failures/stalled_disk': ['extended', 'alone'],
+    'harness/measure': [],
+    'harness/quiescence': ['extended'],
+    'harness/processes': [],
     'harness/runtests': [],
     'harness/timing': ['extended', 'alone'],
     'hosts/addresses': ['extended'],
@@ -103,7 +106,7 @@ live_tests = {
     'hosts/encryption': ['extended'],
     'hosts/etcd_leader': ['extended', 'all-alone'],
     'hosts/names': ['extended'],
-    'hosts/overload': ['full', 'all-alone'],
+    'hosts/overload': ['search', 'all-alone'],
     'hosts/partitions': ['extended', 'alone'],
     'hosts/power': ['extended', 'alone'],
     'hosts/tolerance': ['extended'],
@@ -113,7 +116,7 @@ live_tests = {
     'limits/database_quotas': [],
     'limits/full_memory': ['extended', 'early'],
     'limits/spilled_transactions': ['extended', 'all-alone'],
-    'limits/large_data': ['full', 'all-alone'],
+    'limits/large_data': ['search', 'all-alone'],
     'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],
     'limits/values_apart': ['extended'],
@@ -155,7 +158,7 @@ live_tests = {
     'security/client_certificates': ['extended'],
     'security/console_access': [],
     'security/encryption_at_rest': ['extended'],
-    'security/fuzz': ['extended', 'needs-asan', 'timeboxed'],
+    'security/fuzz': ['extended', 'needs-asan'],
     'security/guests': ['extended'],
     'security/hardening': [],
     'security/host_certificates': ['extended'],
@@ -175,7 +178,7 @@ live_tests = {
     'sql/access': [],
     'sql/backup_locks': [],
     'sql/conversions': [],
-    'sql/differential': ['extended', 'timeboxed'],
+    'sql/differential': ['extended'],
     'sql/events': ['extended', 'alone'],
     'sql/cold_plans': [],
     'sql/eviction': [],
@@ -222,12 +225,13 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     file = files(fs.parent(name) / 'test_' + fs.name(name) + '.py')
-    # `./runtests --full` repeats the tests about data with cold rows.
-    repeats_cold = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions']
+    # `./runtests --release` repeats the tests about data with cold rows, and those about transactions with forced spills.
+    variants = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions'] ? ['cold'] : []
+    variants += fs.parent(name) == 'transactions' ? ['spills'] : []
     # The tests of durability and recovery must see a real file system.
-    suites = ['live', fs.parent(name) == 'failures' ? ['disk'] : []]
+    suites = ['live', fs.parent(name) == 'failures' ? ['disk'] : [], fs.parent(name) in ['docs', 'harness'] ? ['unreleased'] : []]
     foreach flag : flags
-        suites += flag in ['extended', 'full', 'needs-asan', 'timeboxed'] ? [flag] : []
+        suites += flag in ['extended', 'search', 'needs-asan', 'timeboxed'] ? [flag] : []
     endforeach
     common = {
         'depends': [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay],
@@ -235,7 +239,7 @@ foreach name, flags : live_tests
     }
     if 'all-alone' not in flags
         test(name, python, args: [pytest, file, '--parallel', 'alone' in flags ? ['-m', 'not alone'] : []],
-            suite: [suites, repeats_cold ? ['cold'] : []], priority: 'early' in flags ? 70 : 20, kwargs: common)
+            suite: [suites, variants], priority: 'early' in flags ? 70 : 20, kwargs: common)
     endif
     if 'alone' in flags or 'all-alone' in flags
         test(name / 'alone', python, args: [pytest, file, 'alone' in flags ? ['-m', 'alone'] : []],
@@ -252,5 +256,5 @@ endforeach
 foreach folder : ['queries', 'tables', 'changes', 'functions', 'sessions', 'programs', 'accounts']
     test('suite/' + folder, python, args: [pytest, files('sql/test_suite.py'), '--matching', '[' + folder + '/'],
         depends: installed_executables, env: live_env, workdir: source_root,
-        suite: 'sql-suite', priority: 60, timeout: 600)
+        suite: ['sql-suite', 'cold', 'spills'], priority: 60, timeout: 600)
 endforeach

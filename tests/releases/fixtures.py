@@ -1,8 +1,7 @@
-#!/usr/bin/python3
-"""Writes the fixtures of the version that this tree builds, into tests/releases/VERSION/.
+"""Writes the fixtures of a release, which are kept in tests/releases/VERSION/.
 
-tests/live/cluster/test_releases.py opens those of all releases. Run this script again whenever the code changes
-before a release. It refuses once the file VERSION/commit exists, which names the commit of the release.
+tests/long/cluster/new_fixtures.py calls this module, and tests/live/cluster/test_releases.py opens the fixtures of all releases.
+They must not change once the file VERSION/commit exists, which names the commit of the release.
 Each archive has a data directory as SIGKILL has left it, and a backup store with the binlog. The cluster has run
 first.txt, second.txt and third.txt, and must then give answers.txt.
 
@@ -15,7 +14,6 @@ import os
 import pathlib
 import re
 import shlex
-import shutil
 import sys
 import tarfile
 
@@ -24,7 +22,7 @@ import pymysql
 FOLDER = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(FOLDER.parent / "live" / "lib"))
 import resp  # noqa: E402
-from live import TOOL, Cluster, expect, output_of, wait_until  # noqa: E402
+from live import Cluster, expect, wait_until  # noqa: E402
 
 DEPLOYMENTS = {"replicated": ("--storage", "2", "--shards", "2", "--memory", "256M"), "encrypted": ("--embedded", "--memory", "128M")}
 # The redo log and the placement name the daemons' sockets, so the directory must not tell where it was written.
@@ -161,18 +159,3 @@ def write(name, path):
     with cluster:
         fill(cluster)
         pack(path)
-
-
-def main():
-    release = FOLDER / output_of([TOOL, "--version"]).split()[1]
-    if (release / "commit").exists():
-        sys.exit(f"Version {release.name} is released, so its fixtures must not change. Raise the version first.")
-    release.mkdir(exist_ok=True)
-    shutil.copy(FOLDER / "answers.txt", release)
-    for name in DEPLOYMENTS:
-        write(name, release / f"{name}.tar.xz")
-        print(f"{release / name}.tar.xz has {(release / f'{name}.tar.xz').stat().st_size} bytes")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,13 +1,17 @@
-"""Tests the scheduler, the report and the journal of ./runtests, mostly with small shell commands as jobs."""
+"""Tests the scheduler, the report and the commands of ./runtests, mostly with small shell commands as jobs."""
 import os
+import pathlib
+import subprocess
 import sys
 
 import pytest
 
 from live import ROOT, import_from, output_of
 
-report, scheduler = import_from(".", "report", "scheduler")
+builds, gate, journal, release, report, scheduler, search, trees, triage = import_from(
+    ".", "builds", "gate", "journal", "release", "report", "scheduler", "search", "trees", "triage")
 Queue = scheduler.Queue
+SLOTS = {Queue.LIVE: 2, Queue.COMPUTE: 2}
 
 
 @pytest.fixture
@@ -17,7 +21,7 @@ def job(tmp_path):
 
 @pytest.fixture
 def run(tmp_path):
-    return lambda *jobs: [*map(report.result_of, scheduler.run(jobs, {Queue.LIVE: 2, Queue.COMPUTE: 2}, tmp_path / "logs"))]
+    return lambda *jobs: gate.run(jobs, SLOTS, tmp_path / "logs", lambda _: None)
 
 
 @pytest.mark.parametrize("script, verdict", [
@@ -64,39 +68,145 @@ def test_no_job_runs_beside_one_that_runs_alone(job, run):
     assert report.total(run(job("a", script, queue=Queue.ALONE), job("b", script), job("c", script, queue=Queue.ALONE)))[:2] == (3, 0)
 
 
-def test_a_stopped_run_fails_and_is_continued_only_on_the_same_commit(job, run, tmp_path):
-    jobs = [job("a", "true"), job("b", "false"), job("c", f"kill -TERM {os.getpid()}; sleep 100", queue=Queue.ALONE)]
-    path = tmp_path / "journal"
-    results = run(*jobs)
-    assert len(results) == 2
-    assert not report.print_summary([result for result in results if result.job.name == "a"], 1)
-    for result in results:
-        report.Journal(path, "one").add(result)
+def test_a_stopped_run_fails_and_has_no_result_for_its_running_job(job, run):
+    results = run(job("a", "true"), job("b", f"kill -TERM {os.getpid()}; sleep 100", queue=Queue.ALONE))
+    assert [result.job.name for result in results] == ["a"]
+    assert not report.print_summary(results, 1)
+
+
+def test_the_journal_survives_a_torn_line_and_keeps_the_result_of_each_digest(job, run, tmp_path):
+    [result], path = run(job("a", "true")), tmp_path / "journal"
+    journal.Journal(path).add(result, "passed", "one")
     path.write_text(path.read_text() + '{"name": "torn')
-    assert report.Journal(path, "one").remaining(jobs) == jobs[1:]
-    assert report.Journal(path, "two").remaining(jobs) == jobs
+    journal.Journal(path).add(result, "FAILED", "two")
+    assert [journal.Journal(path).latest(result.job, digest).get("verdict") for digest in ("one", "two", "three")] == ["passed", "FAILED", None]
 
 
-def test_a_complete_run_is_followed_by_a_new_round_of_the_long_tests(job, run, tmp_path):
-    jobs = [job("a", "true"), job("b", "true", kind="long"), job("c", "true", kind="long")]
-    journal = report.Journal(tmp_path / "journal", "one")
-    for result in run(*jobs):
-        journal.add(result)
-    assert journal.remaining(jobs) == jobs[1:]
-    journal.compact()
-    journal.add(*run(jobs[1]))
-    assert report.Journal(tmp_path / "journal", "one").remaining(jobs) == jobs[2:]
+@pytest.fixture
+def failing_file(tmp_path):
+    """Returns a job whose pytest file runs the statement in its first `count` runs."""
+    def make(statement, name="live/cluster/a", count=1):
+        (tmp_path / "test_a.py").write_text(f"import os, signal\ndef test_a():\n    with open('runs', 'a') as runs:\n        runs.write('x')\n"
+                                            f"    if os.path.getsize('runs') <= {count}:\n        {statement}\n")
+        return scheduler.Job(name, "live", [sys.executable, "-m", "pytest", "-q", "--tb=short", "test_a.py"], str(tmp_path), Queue.LIVE,
+                             {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
+
+    return make
 
 
-def test_a_later_seed_does_not_hide_one_that_has_failed(job, run, tmp_path):
-    journal = report.Journal(tmp_path / "journal", "one")
-    for script in ("echo seed 7; false", "echo seed 8"):
-        results = run(job("a", script, has_new_seed=True))
-        journal.add(*results)
-    [log] = journal.failures()
-    assert log.read_text().startswith("seed 7")
-    assert not report.print_summary(results, 0, [log])
-    assert not report.Journal(tmp_path / "journal", "two").failures()
+def test_a_file_that_passes_alone_is_flaky_and_keeps_its_log(failing_file, run, capsys):
+    results = run(failing_file("raise OSError('Lost connection to MySQL server')"))
+    assert report.print_summary(results, 0)
+    assert "\nFLAKY: live/cluster/a" in capsys.readouterr().out
+    assert "Lost connection" in pathlib.Path(results[0].earlier_log).read_text()
+
+
+@pytest.mark.parametrize("statement, options, run_count", [
+    ("assert False", {"count": 2}, 2),
+    ("assert False", {"name": "live/security/a"}, 1),
+    ("assert 99 == 100, 'the balances do not match'", {}, 1),
+    ("assert str('SELECT SUM(n) FROM t') == 7", {}, 1),
+    ("print('FINDING wrong data: two answers'); assert False", {}, 1),
+    ("print('FATAL Tessera has crashed with SIGSEGV'); assert False", {}, 1),
+    ("print('==7==ERROR: AddressSanitizer: heap-use-after-free'); assert False", {}, 1),
+    ("os.kill(os.getpid(), signal.SIGKILL)", {}, 1),
+])
+def test_a_fault_of_the_product_is_never_flaky(failing_file, run, tmp_path, statement, options, run_count):
+    assert not report.print_summary(run(failing_file(statement, **options)), 0)
+    assert len((tmp_path / "runs").read_text()) == run_count
+
+
+def test_a_crash_is_reported_although_its_cluster_is_gone():
+    script = ("import os, signal, live\nwith live.Cluster('--embedded') as cluster:\n    pid = cluster.pid('sql1')\n"
+              "    os.kill(pid, signal.SIGSEGV)\n    live.wait_until(lambda: not os.path.exists(f'/proc/{pid}'))")
+    output = output_of([sys.executable, "-c", script], cwd=f"{ROOT}/tests/live/lib")
+    assert [finding.class_name for finding in triage.of_output(output)] == ["crash"]
+
+
+@pytest.fixture(scope="module")
+def entries():
+    if not os.path.exists(f"{ROOT}/.git"):
+        pytest.skip("the digests need a clone of the repository")
+    return release.entries(builds.Build("build"))
+
+
+@pytest.fixture(scope="module")
+def digests(entries):
+    return release.digests(entries)
+
+
+@pytest.fixture
+def voided_by(entries, digests, monkeypatch):
+    """Returns the names of the entries whose results a change of the file would void."""
+    def voided(name):
+        changed, real = pathlib.Path(ROOT, name), trees.file_digest
+        assert changed.is_file()
+        monkeypatch.setattr(trees, "file_digest", lambda path, *status: b"changed" if path == changed else real(path, *status))
+        return {name for name, digest in release.digests(entries).items() if digest != digests[name]}
+
+    return voided
+
+
+@pytest.mark.parametrize("name", ["CHANGELOG.md", "docs/internals/testing.md", "storage/README.md", "tests/releases/0.9.0/replicated.tar.xz",
+                                  "tests/releases/0.9.0/commit", "sim/main.c"])
+def test_a_document_or_a_fixture_voids_no_result(voided_by, name):
+    assert not voided_by(name)
+
+
+def test_a_change_of_sql_spares_only_the_soak_and_the_upgrade(voided_by, digests):
+    assert set(digests) - voided_by("sql/plan/plan.c") == {"long/release/soak", "long/release/upgrade"}
+
+
+def test_a_change_of_the_storage_voids_every_result(voided_by, digests):
+    assert voided_by("storage/storage.h") == set(digests)
+
+
+@pytest.mark.parametrize("name, voided, spared", [
+    ("tests/live/cluster/test_join.py", "live/cluster/leave", "live/cluster/status"),
+    ("tests/long/hosts/soak_events.py", "long/release/soak", "long/release/upgrade"),
+    ("tests/releases/mixed.txt", "long/release/upgrade", "long/release/soak"),
+    ("tests/differential/mysql.known", "long/release/mysql_access", "live/sql/writes"),
+    ("tests/sql/queries/window.test", "sql-suite/suite/queries (cold rows)", "long/release/soak"),
+    ("etc/build/tarball/launcher", "long/release/install_tarball", "live/sql/writes"),
+])
+def test_a_file_of_tests_voids_the_entries_that_read_it(voided_by, name, voided, spared):
+    assert voided_by(name) & {voided, spared} == {voided}
+
+
+def test_the_product_has_every_source_of_the_installed_programs(entries):
+    product, main = trees.files(trees.PRODUCT), builds.Build("build")
+    linked = [target for target in main.targets.values() if target["installed"] or target["name"].startswith("tessera_")]
+    sources = {pathlib.Path(os.path.normpath(source)) for target in linked for part in target["target_sources"] for source in part.get("sources", [])}
+    assert not {source for source in sources - product if not source.is_relative_to(main.path.resolve()) and "/sim/" not in str(source)}
+
+
+def test_a_search_takes_the_oldest_result_first_and_classifies_its_findings(job, tmp_path):
+    def search_once(*jobs):
+        found = search.search(jobs, 100, history, tmp_path / "logs")
+        return {result.job.name: [finding.class_name for finding in findings] for result, findings, _ in found}
+
+    history = journal.Journal(tmp_path / "journal")
+    fixed, drawn, new = job("fixed", "[ ! -e broken ]"), job("drawn", "[ ! -e broken ]", has_new_seed=True), job("new", "true")
+    assert not search_once(drawn, fixed)
+    assert search.in_turn([fixed, drawn, new], history) == [new, drawn, fixed]
+    (tmp_path / "broken").touch()
+    others = job("locks", "echo FINDING difference: other locks"), job("late", "sleep 100", timeout_seconds=0.1)
+    assert search_once(fixed, drawn, *others) == {"fixed": ["regression"], "drawn": ["unclassified"], "locks": ["difference"], "late": ["hang"]}
+
+
+def test_the_end_of_a_search_is_no_finding_but_keeps_those_so_far(job, tmp_path):
+    jobs = [job("a", f"echo FINDING crash: seed 7; kill -TERM {os.getpid()}; sleep 100"), job("b", "sleep 100", queue=Queue.LIVE)]
+    history = journal.Journal(tmp_path / "journal")
+    [(_, findings, log)] = search.search(jobs, 100, history, tmp_path / "logs")
+    assert findings == [("crash", "seed 7")] and "seed 7" in pathlib.Path(log).read_text()
+    assert not history.records
+    assert not search.search(jobs[1:], 0.1, history, tmp_path / "logs")
+    assert history.latest(jobs[1])["verdict"] == "stopped"
+
+
+@pytest.mark.parametrize("arguments", ["--search", "--search 0", "--release --search 5"])
+def test_wrong_arguments_are_refused(arguments):
+    assert subprocess.run([f"{ROOT}/runtests", *arguments.split()], capture_output=True, timeout=60).stderr.startswith(b"runtests: --")
 
 
 def test_the_live_tests_can_be_listed_before_anything_is_built(tmp_path):

@@ -19,7 +19,6 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -29,7 +28,7 @@ import pymysql
 import pytest
 
 import ledger
-from live import BUILD, TOOL, Cluster, output_of, wait_until
+from live import BUILD, TOOL, Cluster, LogMark, kill_and_wait, note_crashes, output_of, timeout_options, wait_until, wait_until_quiescent
 from small_disk import SmallDisk
 
 SQL_PORT = 3306
@@ -123,7 +122,7 @@ class Host:
         """Creates a cluster with two storage daemons and one SQL daemon, which other hosts can join.
         Unless it `rebalances`, it keeps its one node group, and further storage daemons stay spares."""
         output = self.tool("up", "--background", "--address", self.address, "--storage", "2", "--sql", "1", "--memory", "384M",
-                           *options)
+                           *timeout_options(), *options)
         if not rebalances:
             self.tool("scale", "--pause")
         return output
@@ -134,7 +133,7 @@ class Host:
 
     def join(self, invitation, *options, check=True):
         size = () if "--witness" in options else ("--storage", "1", "--sql", "1", "--memory", "192M")
-        return self.tool("join", *invitation, "--address", self.address, *size, *options, check=check)
+        return self.tool("join", *invitation, "--address", self.address, *size, *timeout_options(), *options, check=check)
 
     def status(self):
         return json.loads(self.tool("status", "--json", check=False))
@@ -149,7 +148,7 @@ class Host:
         os.makedirs(os.path.join(self.directory, name), mode=0o700, exist_ok=True)
         command = [os.path.join(BUILD, "bin", program), "--data", f"{DISK}/{name}", "--name", name, "--host", self.name,
                    "--node", str(first_node + index), "--listen", f"{self.address}:{first_port + index}",
-                   "--secret-file", f"{DISK}/secret"]
+                   "--secret-file", f"{DISK}/secret", *timeout_options()]
         if kind != "meta":
             command += ["--meta", f"{self.hosts[1].address}:{DAEMONS['meta'][2]}"]
         if kind == "store":
@@ -175,8 +174,10 @@ class Host:
         return None
 
     def kill(self, name):
-        os.kill(self.pid(name), signal.SIGKILL)
-        assert wait_until(lambda: self.pid(name) is None)
+        kill_and_wait([self.pid(name)])
+
+    def log_mark(self, name):
+        return LogMark(self.directory, name)
 
     def log(self, name):
         with open(os.path.join(self.directory, name, "tessera.log"), errors="replace") as file:
@@ -248,6 +249,8 @@ class Hosts:
         Cluster.running.remove(self)
         for namespaces in filter(None, [*(host.namespaces for host in self), self.router]):
             namespaces.close()
+        for directory in {host.directory for host in self}:
+            note_crashes(directory)
         self.mounts.close()
         shutil.rmtree(self.directory, ignore_errors=True)
 
@@ -282,6 +285,10 @@ class Hosts:
             return status["health"] == "healthy" and len(set(replicas)) == len(replicas)
 
         return wait_until(is_settled, 120)
+
+    def wait_until_quiescent(self, seconds=120):
+        """Needs a cluster that `tessera` manages."""
+        wait_until_quiescent(lambda: self[1].status()["nodes"], seconds)
 
     def await_etcd(self):
         """Waits until the placement is in an etcd with three healthy members. Returns whether that happened."""

@@ -3,6 +3,7 @@
 The environment variable BUILD names the build directory (default: build). Every server listens on
 the loopback interface, and is stopped by the test that started it.
 """
+import atexit
 import collections
 import concurrent.futures
 import contextlib
@@ -25,6 +26,8 @@ import threading
 import time
 from resource import RUSAGE_CHILDREN, getrusage
 
+import quiescence
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
 PROGRAMS = os.path.join(ROOT, "tests", "live", "programs")
@@ -34,6 +37,8 @@ CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.
 DOWNLOAD_ENVIRONMENT = dict(os.environ)
 # Every SQL daemon that a test starts verifies its plans (sql/plan/verify.c).
 os.environ["TESSERA_TEST_VERIFY_PLANS"] = "1"
+# In this variant, conftest.py leaves out the tests that are marked as unspilled.
+FORCES_SPILLS = os.environ.get("TESSERA_TEST_SPILLS") == "1"
 
 # The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster, and for unknown health.
 HEALTHY, DEGRADED, UNAVAILABLE, UNKNOWN = VERDICTS = (0, 5, 6, 11)
@@ -46,6 +51,22 @@ CRASH = re.compile(r"It restarts after|\bFATAL\b|broken invariant|runtime error|
 
 EMBEDDED = ("--embedded",)
 REPLICATED = ("--storage", "2", "--replicas", "2")
+
+# A busy machine can starve a daemon for longer than the product's timeouts, which would cause a failover. The scale does
+# not delay the detection of a killed process. conftest.py sets it to 1 for a test with the marker real_timeouts.
+LONG_TIMEOUT_SCALE = 5
+timeout_scale = LONG_TIMEOUT_SCALE
+
+
+def use_real_timeouts():
+    """Gives the product's own timeouts to the clusters that a script creates from now on."""
+    global timeout_scale
+    timeout_scale = 1
+
+
+def timeout_options():
+    """Returns the options for a new host or daemon. They go first, so that a test's own options override them."""
+    return ("--timeout-scale", str(timeout_scale)) if timeout_scale != 1 else ()
 
 
 def is_free(port):
@@ -116,6 +137,66 @@ def kill_and_wait(pids):
             expect(select.select([process], [], [], 120)[0], "a killed process does not exit")
 
 
+def state_of(pid):
+    """Returns the letter for the state of the process's main thread, such as T for stopped."""
+    with open(f"/proc/{pid}/stat") as stat:
+        return stat.read().rsplit(")", 1)[1].split()[0]
+
+
+def pause_and_wait(pids):
+    """Stops the processes with SIGSTOP, one after the other. A process stops only when it next runs, which can be well
+    after kill() has returned. One that waits for a disk (D) counts as stopped, because it runs no more code."""
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+        expect(wait_until(lambda: state_of(pid) in "TtD", 120), "a process does not stop")
+
+
+@contextlib.contextmanager
+def paused(pids):
+    """Keeps the processes stopped, and then resumes those that still exist, in reverse order."""
+    try:
+        pause_and_wait(pids)
+        yield
+    finally:
+        for pid in reversed(pids):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
+
+
+class LogMark:
+    """The present end of the logs of some nodes, whose name may be a glob pattern. Reading from a mark keeps the lines
+    of the setup and of earlier tests out of an assertion. A mark does not follow the rotation of a log."""
+
+    def __init__(self, data, node):
+        self.data, self.pattern = pathlib.Path(data), f"{node}/tessera.log"
+        self.sizes = {path: path.stat().st_size for path in self.data.glob(self.pattern)}
+
+    def text(self):
+        """Returns the lines that were logged after the mark."""
+        logs = sorted(self.data.glob(self.pattern))
+        return "".join(path.read_bytes()[self.sizes.get(path, 0):].decode(errors="replace") for path in logs)
+
+
+CRASH_REPORT = re.compile(rb"^.*(has crashed with SIG|broken invariant|: runtime error: |ERROR: \w+Sanitizer).*(\n.*){0,30}", re.MULTILINE)
+crash_reports = []
+
+
+def note_crashes(directory):
+    """Collects the crash reports from the logs in a directory that is about to be deleted. They are printed when the process exits,
+    so that a failure after a crash is never taken for a flaky test. A supervisor restarts the daemon, so the test may see only a lost connection."""
+    for path in pathlib.Path(directory).rglob("tessera.log"):
+        with contextlib.suppress(OSError):
+            log = path.read_bytes() if path.is_file() else b""
+            if any(word in log for word in (b"crashed", b"invariant", b"runtime error", b"Sanitizer")) and (found := CRASH_REPORT.search(log)):
+                crash_reports.append(f"{path}:\n{found[0].decode(errors='replace')}")
+
+
+@atexit.register
+def print_crashes():
+    for text in crash_reports:
+        print(f"A daemon has crashed. The report is from {text}")
+
+
 class Cluster:
     """A private cluster in a temporary directory. `with Cluster(*options) as cluster:` starts it
     with these options of `tessera up`, and clients connect to cluster.port.
@@ -123,14 +204,14 @@ class Cluster:
     The defaults do not depend on the machine: two storage daemons, one SQL daemon, and one shard
     for each replica of a group, so that every storage daemon is a primary.
 
-    With eviction="always" or "random", rows leave memory although it is not short. Small transactions then spill too,
-    unless spills_only_large is set.
+    With eviction="always" or "random", rows leave memory although it is not short.
+    With forces_spills=True, small transactions spill too. The eviction is then "always" by default.
     With own_rsa_pair=True, the cluster generates its RSA key pair, as that of a user does.
     """
 
     running = []  # conftest.py shows the logs of these clusters when a test fails.
 
-    def __init__(self, *options, build=None, eviction=None, spills_only_large=False, own_rsa_pair=False):
+    def __init__(self, *options, build=None, eviction=None, forces_spills=False, own_rsa_pair=False):
         if "--embedded" not in options:
             replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
             options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
@@ -138,8 +219,9 @@ class Cluster:
         self.data = os.path.join(self.directory, "data")
         self.build, self.own_rsa_pair = build or BUILD, own_rsa_pair
         self.environment = {"TESSERA_TEST_EVICTION": eviction} if eviction else {}
-        if spills_only_large:
-            self.environment["TESSERA_TEST_SPILLS_ONLY_LARGE"] = "1"
+        self.environment["TESSERA_TEST_PAUSE_POINTS"] = self.directory  # Only the test build reads it (pause_points.py).
+        if forces_spills:
+            self.environment["TESSERA_TEST_SPILLS"] = "1"
 
     def tool(self, *arguments, check=True, timeout=120):
         """Runs a `tessera` command on this cluster and returns its output. No verdict of `status` is a failure."""
@@ -152,9 +234,10 @@ class Cluster:
             raise error
         return run.stdout
 
-    def create(self, *arguments, check=True):
+    def create(self, command, *options, check=True):
         """Runs an `up` or a `join` that creates the data directory, and gives the new host the cached RSA key pair.
         Generating a pair takes more processor time than all the rest of a start."""
+        arguments = (command, *timeout_options(), *options)
         if self.own_rsa_pair:
             return self.tool(*arguments, check=check)
         has_ended = threading.Event()
@@ -193,6 +276,9 @@ class Cluster:
         status = json.loads(self.tool("status", "--json"))
         return status["nodes"] if isinstance(status, dict) else status
 
+    def wait_until_quiescent(self, seconds=120):
+        wait_until_quiescent(self.status, seconds)
+
     def sql_ports(self):
         return [int(node["address"].rsplit(":", 1)[1]) for node in self.status() if node["name"].startswith("sql")]
 
@@ -204,12 +290,26 @@ class Cluster:
         paths = (path for name in ("supervisor", "pid") for path in pathlib.Path(self.data).glob(f"*/{name}"))
         kill_and_wait(int(path.read_text().split()[0]) for path in paths)
 
+    def crash(self, *nodes):
+        """Kills these daemons, and returns when they have exited. Unlike after `tessera kill`, their supervisors restart them."""
+        kill_and_wait([self.pid(node) for node in nodes])
+
+    def paused(self, *nodes):
+        """`with cluster.paused("meta1", "store1"):` keeps these daemons stopped. A controller that is named first declares
+        none of the others dead."""
+        return paused([self.pid(node) for node in nodes])
+
+    def log_mark(self, node):
+        return LogMark(self.data, node)
+
     def restart(self):
         """Kills every daemon with SIGKILL, whatever its state, and starts the cluster again from
         its data."""
+        pids = []
         for node in self.nodes():
-            with contextlib.suppress(subprocess.CalledProcessError, ValueError, ProcessLookupError):
-                os.kill(self.pid(node), signal.SIGKILL)
+            with contextlib.suppress(subprocess.CalledProcessError, ValueError):
+                pids.append(self.pid(node))
+        kill_and_wait(pids)
         self.up()
 
     def nodes(self):
@@ -239,6 +339,7 @@ class Cluster:
         if self in Cluster.running:
             Cluster.running.remove(self)
         self.tool("down", "--force", check=False)
+        note_crashes(self.directory)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def mysql(self, sql, *options, check=True):
@@ -335,9 +436,11 @@ def tmp_table_size(number):
     return f"SET tmp_table_size = {1024 if number % 3 == 2 else 'DEFAULT'}"
 
 
-def eviction_of(seed):
-    """Returns the eviction mode for a run of generated tests. Half of the seeds have one."""
-    return os.environ.get("TESSERA_TEST_EVICTION") or (None, None, "always", "random")[seed % 4]
+def variant_of(seed):
+    """Returns the options of Cluster for a run of generated tests, unless the environment has chosen the variant.
+    Half of the seeds evict rows, and half of those also force spills."""
+    eviction = None if os.environ.get("TESSERA_TEST_EVICTION") else (None, None, "always", "random")[seed % 4]
+    return {"eviction": eviction, "forces_spills": seed % 8 < 4} if eviction else {}
 
 
 def own_cpu_seconds():
@@ -362,6 +465,27 @@ def wait_until(condition, seconds=30):
         if waited >= seconds:
             return False
         time.sleep(min(0.01 + waited / 3, max(0.1, 20 * cost), 1, seconds - waited))
+
+
+def wait_until_quiescent(nodes_of_status, seconds):
+    """Returns when all replicas have applied all commits, and no background job is queued or running. A transaction that
+    has locks or writes counts as work, and so does the garbage that a backup keeps. An open snapshot does not.
+
+    Two looks in a row must find no work, because work passes between the daemons while they answer."""
+    work, quiet_since = [], None
+
+    def is_quiescent():
+        nonlocal work, quiet_since
+        nodes = nodes_of_status()
+        if work := quiescence.unfinished_work(nodes):
+            quiet_since = None
+        elif quiet_since is None:
+            quiet_since = time.monotonic()
+        else:
+            return not (work := quiescence.uncounted_quotas(nodes, quiet_since))
+        return False
+
+    expect(wait_until(is_quiescent, seconds), "the cluster is not quiescent:\n" + "\n".join(work))
 
 
 def cpu_seconds(pid):

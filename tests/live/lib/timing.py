@@ -15,6 +15,8 @@ import time
 
 from live import Skipped
 
+# `./runtests --release` and `--search` only print the times, because their verdicts must not depend on the machine.
+JUDGES_TIMES = os.environ.get("TESSERA_TEST_TIMES") != "print"
 SAMPLE_SECONDS = 0.05
 RUN_QUEUE, STEAL, LATE_WAKE_UP, DISK = "run queues", "steal time", "late wake-ups", "disk syncs"
 # Daemons leave the test's process tree, so an inherited variable identifies them.
@@ -170,7 +172,8 @@ class Timing:
 
     def finish(self):
         self.monitor.stop()
-        judge(self.promises, self.monitor.delays)
+        if JUDGES_TIMES:
+            judge(self.promises, self.monitor.delays)
 
     def expect(self, claim, seconds, spans):
         """Promises that none of the spans is longer than `seconds`."""

@@ -4,11 +4,7 @@ tests/sql/tables/expiry.test has the writes and the definitions, test_expiry_tim
 and binlog/test_expiry_replica.py the copies.
 """
 import concurrent.futures
-import contextlib
-import os
-import signal
 
-import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
@@ -164,8 +160,8 @@ def test_a_live_child_restricts_without_a_wait(sessions):
 
 
 def test_an_insert_does_not_wait_for_a_spilled_live_duplicate():
-    """In this mode of eviction, every second transaction spills its rows (L11)."""
-    with Cluster(*EMBEDDED, eviction="always") as cluster, connect(cluster.port) as ann, connect(cluster.port) as bob:
+    """In this variant, every second transaction spills its rows (L11)."""
+    with Cluster(*EMBEDDED, forces_spills=True) as cluster, connect(cluster.port) as ann, connect(cluster.port) as bob:
         run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, n INT, t DATETIME) {TTL}\n"
                      "INSERT e (id, code) VALUES (0, 0), (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)")
         run(bob, "SET innodb_lock_wait_timeout = 3")
@@ -259,25 +255,18 @@ def test_the_purge_runs_beside_moving_buckets_and_rebuilds(cluster, sessions):
     assert run(ann, "CHECK TABLE e")[-1][-1] == "OK"
 
 
-def accepts_clients(port):
-    with contextlib.suppress(pymysql.MySQLError), connect(port):
-        return True
-    return False
-
-
-def test_another_daemon_takes_over_the_purge(cluster, sessions, ports):
+@pytest.mark.real_timeouts
+def test_another_daemon_takes_over_the_purge():
     """A stopped daemon is not restarted, so the other one must purge all shards."""
-    ann, _ = sessions
-    run(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME) {TTL}")
-    fill(ann, "e", f"id, {PAST}", 2000)
-    pid = cluster.pid("sql2")
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        release_purge(ann)
-        assert is_purged(ann, "e")
-    finally:
-        os.kill(pid, signal.SIGKILL)
-    assert wait_until(lambda: accepts_clients(ports[1]))
+    with Cluster("--shards", str(SHARD_COUNT), "--sql", "2", "--durability", "replicated") as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        ann = connect(cluster.sql_ports()[0], database="d")
+        hold_purge(ann)
+        run(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME) {TTL}")
+        fill(ann, "e", f"id, {PAST}", 2000)
+        with cluster.paused("sql2"):
+            release_purge(ann)
+            assert is_purged(ann, "e")
 
 
 @pytest.mark.slow

@@ -43,7 +43,7 @@ launch, = import_from("differential/isolation", "launch")
 SUITES = ("main", "ndb", "json", "innodb", "innodb_fts", "gcol", "parts", "funcs_1", "engines", "collations", "gis")
 MODES = ("text", "prepared", "cold")
 MYSQL_OPTIONS = ("--skip-log-bin", "--character-set-server=utf8mb4", "--performance-schema=OFF", "--innodb-stats-persistent=1")
-TESSERA_OPTIONS = ("--shards", "4", "--memory", "1G", "--timeout-scale", "10", "--no-console")
+TESSERA_OPTIONS = ("--shards", "4", "--memory", "1G", "--no-console")
 JUDGED_MIN = 5  # A file with fewer judged statements and no difference does not count, because it tests something else.
 
 
@@ -121,7 +121,7 @@ class Run:
         files = collections.deque(files)
         while files and seconds > 0:
             with launch.private_mysql(*MYSQL_OPTIONS) as port, \
-                    Cluster(*TESSERA_OPTIONS, eviction="always" if self.mode == "cold" else None) as cluster:
+                    Cluster(*TESSERA_OPTIONS, forces_spills=self.mode == "cold") as cluster:
                 servers, are_usable, until = (Server(port), Server(cluster.port)), True, time.monotonic() + seconds
                 while files and are_usable and seconds > 0:
                     are_usable = self.play(*files.popleft(), servers, cluster)

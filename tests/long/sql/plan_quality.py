@@ -14,7 +14,6 @@ import MySQLdb  # This driver is written in C, so it adds little to the measured
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "limits"))
 from large_statements import Cases, Cluster, expect, numbers  # noqa: E402
-from timing import JUDGES_TIMES  # noqa: E402
 
 FACTS, DIMENSION, JOINED_MAX = 200000, 100, 61
 RATIO_MAX = 1.25
@@ -50,14 +49,14 @@ def best_ms(cursor, statements):
 def within(cursor, statements, most_ms):
     took_ms = best_ms(cursor, statements)
     print(f"     {took_ms:.3f} ms, of {most_ms:.3f}")
-    expect(took_ms < most_ms or not JUDGES_TIMES, "too slow")
+    expect(took_ms < most_ms, "too slow")
 
 
 def as_fast_as(cursor, statement, reference):
     """The two take turns, because the time of a round trip changes when the kernel moves a thread to another processor."""
     ratio = statistics.median(best_ms(cursor, [statement] * 20) / best_ms(cursor, [reference] * 20) for _ in range(100))
     print(f"     {ratio:.2f} times as long, of {RATIO_MAX}")
-    expect(ratio < RATIO_MAX or not JUDGES_TIMES, "too slow")
+    expect(ratio < RATIO_MAX, "too slow")
 
 
 def planned(shape, count):
