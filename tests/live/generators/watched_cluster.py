@@ -123,8 +123,8 @@ def execution(statement, values):
 class WatchedCluster:
     """A cluster that can be replaced by a new one after a daemon has crashed."""
 
-    def __init__(self, *layout, build=SANITIZED, eviction=None):
-        self.layout, self.build, self.eviction, self.cluster, self.ends = layout, build, eviction, None, 0
+    def __init__(self, *layout, build=SANITIZED, **variant):
+        self.layout, self.build, self.variant, self.cluster, self.ends = layout, build, variant, None, 0
 
     def __enter__(self):
         if not os.path.exists(os.path.join(self.build, "bin", "tessera")):
@@ -137,7 +137,7 @@ class WatchedCluster:
         self.stop()
 
     def start(self):
-        self.cluster = live.Cluster(*self.layout, build=self.build, eviction=self.eviction).__enter__()
+        self.cluster = live.Cluster(*self.layout, build=self.build, **self.variant).__enter__()
         self.nodes = {node: self.cluster.pid(node) for node in self.cluster.nodes()}
 
     def stop(self):

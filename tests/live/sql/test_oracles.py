@@ -5,7 +5,7 @@ import pytest
 
 import differential
 from generators import oracles
-from live import BUILD, Cluster, eviction_of
+from live import BUILD, Cluster, variant_of
 
 SEEDS = {"in_memory": 1, "cold": 2}  # The seed determines the eviction.
 # The sanitizers make a case several times as expensive.
@@ -19,7 +19,7 @@ def options(request):
 
 @pytest.fixture(scope="module")
 def cluster(options):
-    with Cluster(*differential.SHARDED, eviction=eviction_of(options.seed)) as sharded:
+    with Cluster(*differential.SHARDED, **variant_of(options.seed)) as sharded:
         yield sharded
 
 

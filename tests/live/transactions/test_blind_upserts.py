@@ -3,8 +3,6 @@
 The tests count a statement's requests, and compare its results with those that it has when the
 rule blind_upsert is switched off.
 """
-import contextlib
-import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 
@@ -19,22 +17,10 @@ ER_LOCK_NOWAIT = 3572
 ASSIGN = "AS new ON DUPLICATE KEY UPDATE v = new.v, n = new.n"
 
 
-@contextlib.contextmanager
-def started(**options):
-    with Cluster("--storage", "2", "--shards", "4", "--sql", "2", **options) as pool:
-        pool.mysql("CREATE DATABASE d")
-        yield pool
-
-
 @pytest.fixture(scope="module")
 def cluster():
-    with started() as pool:
-        yield pool
-
-
-@pytest.fixture
-def cluster_without_spills(cluster):
-    with started(spills_only_large=True) if os.environ.get("TESSERA_TEST_EVICTION") else contextlib.nullcontext(cluster) as pool:
+    with Cluster("--storage", "2", "--shards", "4", "--sql", "2") as pool:
+        pool.mysql("CREATE DATABASE d")
         yield pool
 
 
@@ -116,7 +102,8 @@ def test_an_expired_row_counts_as_absent(sessions):
     assert ann.cursor().execute("REPLACE t VALUES (1, NULL)") == 1
 
 
-def test_sorted_batches_never_deadlock(cluster_without_spills):
+@pytest.mark.unspilled
+def test_sorted_batches_never_deadlock(ports):
     """A batch that has spilled can deadlock, because its undo may keep a range of later keys locked (L11)."""
     def work(number):
         rng = random.Random(number)
@@ -126,7 +113,6 @@ def test_sorted_batches_never_deadlock(cluster_without_spills):
                 for sql in ["BEGIN", f"REPLACE t VALUES {rows}", "COMMIT"] if turn % 2 else [f"INSERT t VALUES {rows} {ASSIGN}"]:
                     run(session, sql)
 
-    ports = cluster_without_spills.sql_ports()
     with connect(ports[0]) as session:
         create(session, "t")
     with ThreadPoolExecutor(4) as pool:

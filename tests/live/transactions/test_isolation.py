@@ -8,7 +8,7 @@ import os
 
 import pytest
 
-from live import ROOT, import_from, wait_until
+from live import FORCES_SPILLS, ROOT, import_from, wait_until
 
 launch, sample, case_format, compare, corrupt, player, rules, servers = import_from(
     "differential/isolation", "launch", "sample", "case", "compare", "corrupt", "player", "rules", "servers")
@@ -41,12 +41,6 @@ def deployment(request):
 @pytest.fixture(scope="module")
 def server(deployment):
     with launch.tessera(servers.Tessera, deployment) as server:
-        yield server
-
-
-@pytest.fixture(scope="module")
-def server_without_spills(deployment):
-    with launch.tessera(servers.Tessera, deployment, spills_only_large=True) as server:
         yield server
 
 
@@ -162,23 +156,23 @@ def test_every_rule_is_documented():
 
 
 @pytest.mark.parametrize("case, trace", RECORDED, ids=[case.name for case, _ in RECORDED])
-def test_recorded_case(request, server, case, trace):
-    if os.environ.get("TESSERA_TEST_EVICTION") and any("ROLLBACK TO" in step.sql for step in case.steps):
-        # Small transactions spill in this mode, and an undone spill keeps more locks than InnoDB does (L11). So the model
-        # checks the play with spills, and a play without them is compared with MySQL's.
+def test_recorded_case(server, case, trace):
+    if FORCES_SPILLS and any("ROLLBACK TO" in step.sql for step in case.steps):
+        # An undone spill keeps more locks than InnoDB does (L11), so only the model checks this play.
         spilled = player.play(server, case, trace)
         assert "stuck" not in spilled.outcomes.values(), spilled.text()
         assert not compare.History(case, spilled, trace).anomaly, spilled.text()
-        server = request.getfixturevalue("server_without_spills")
+        return
     verdict = sample.check(server, case, trace)
     assert not verdict.fault, verdict.report()
 
 
+@pytest.mark.unspilled
 def test_an_undone_insert_releases_its_key_among_cold_rows():
-    with launch.tessera(servers.Tessera, "embedded", eviction="always", spills_only_large=True) as server:
+    with launch.tessera(servers.Tessera, "embedded", eviction="always") as server:
         *holders, other = (server.connections[name] for name in "ABC")
         other.query("CREATE TABLE w (id INT PRIMARY KEY); SET innodb_lock_wait_timeout = 1")
-        for key, holder in enumerate(holders):  # Without spills_only_large, one of two consecutive transactions spills.
+        for key, holder in enumerate(holders):  # With forced spills, one of two consecutive transactions would spill.
             holder.query(f"BEGIN; INSERT INTO w VALUES ({key}0); SAVEPOINT s; INSERT INTO w VALUES ({key}1)")
         other.query("DO SLEEP(0.5)")  # A spill needs time for its flush.
         for key, holder in enumerate(holders):

@@ -4,8 +4,6 @@ The cluster has eight shards and two SQL daemons. Four clients run each pattern 
 InnoDB takes the locks of every pattern in one order, so any error, above all ER_LOCK_DEADLOCK
 (1213), is a failure. The cost of upserts is measured in requests, which the SQL daemons count.
 """
-import contextlib
-import os
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -93,17 +91,10 @@ PATTERNS = {
 }
 
 
-@pytest.fixture
-def cluster_for_pattern(cluster, columns):
-    """A batch by the primary key that is forced to spill can deadlock, because its undo may keep later keys locked (L11)."""
-    would_spill = columns == BY_PRIMARY and os.environ.get("TESSERA_TEST_EVICTION")
-    with Cluster(*LAYOUT, spills_only_large=True) if would_spill else contextlib.nullcontext(cluster) as chosen:
-        yield chosen
-
-
-@pytest.mark.parametrize("columns, keys_of, statements_of", PATTERNS.values(), ids=PATTERNS)
-def test_pattern_never_deadlocks(cluster_for_pattern, columns, keys_of, statements_of):
-    cluster, ports = cluster_for_pattern, cluster_for_pattern.sql_ports()
+# A batch by the primary key that is forced to spill can deadlock, because its undo may keep later keys locked (L11).
+@pytest.mark.parametrize("columns, keys_of, statements_of", [
+    pytest.param(*pattern, id=name, marks=pytest.mark.unspilled if pattern[0] == BY_PRIMARY else ()) for name, pattern in PATTERNS.items()])
+def test_pattern_never_deadlocks(cluster, ports, columns, keys_of, statements_of):
     fresh(cluster, columns)
     errors, counts = [], []
 
@@ -137,7 +128,9 @@ def test_pattern_never_deadlocks(cluster_for_pattern, columns, keys_of, statemen
 
 
 def requests_of(cluster, connection, statements):
+    """Unlike the counter of a session, that of a daemon includes the requests of commits."""
     def sent():
+        cluster.wait_until_quiescent()
         return sum(node["detail"]["cluster"]["requests"] for node in cluster.status() if node["name"].startswith("sql"))
 
     before = sent()
