@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that the simulator contains every planted fault, and that the installed programs contain none.
+"""Checks that the simulator contains every planted fault, and that the installed programs contain none
+and no pause point.
 
 It also checks that each rule of the protocol names exactly the faults that break it, or says why it has none.
 
@@ -19,6 +20,7 @@ RULES = "docs/internals/protocol"
 RULE_NAME = r"[A-Z]\d+[a-z]?"
 DEFINERS = {"base/planted.h", "sim/core/planted_fault.h"}
 SELECTOR = "planted_fault"  # Each compiled fault reads this variable.
+PAUSE_POINTS = "TESSERA_TEST_PAUSE_POINTS"  # Each compiled pause point reads this environment variable.
 
 
 def recompiled_files(build):
@@ -94,7 +96,7 @@ def check_programs(names, simulator, installed):
     if SELECTOR not in found or found.isdisjoint(names):
         yield f"{simulator}: the search finds no planted fault even in the simulator"
     for program in installed:
-        for string in sorted(strings_in(program, wanted)):
+        for string in sorted(strings_in(program, [*wanted, PAUSE_POINTS])):
             yield f"{program}: contains {string}"
 
 

@@ -11,6 +11,7 @@ import pymysql
 import pytest
 from cluster.test_join import Machine
 from live import EMBEDDED, TOOL, Cluster, wait_until
+from pause_points import holding, with_test_build
 from queries import run
 
 ROW_COUNT = 4096
@@ -82,15 +83,18 @@ def test_a_cluster_grows_and_shrinks_under_load(check):
 
 @pytest.mark.slow
 def test_an_interrupted_change_is_withdrawn_or_completed():
-    with Cluster("--replicas", "1", "--memory", "1G") as cluster:
-        cluster.mysql(TABLES + "; CREATE USER guest; GRANT SELECT ON s.* TO guest")
-        locker = guest(cluster, "BEGIN", "SELECT * FROM t FOR SHARE")  # Its locks keep the rows from moving.
-        with subprocess.Popen([TOOL, "scale", "--storage", "1", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as command:
-            assert "goes on if this command ends" in command.stdout.readline()
-            assert "another `tessera scale`" in cluster.tool("scale", "--sql", "2", check=False)
-            command.kill()
-        cluster.tool("scale", "--storage", "2", "--background")
-        locker.close()
+    with with_test_build(Cluster("--replicas", "1", "--memory", "1G")) as cluster:
+        cluster.mysql(TABLES)
+        with holding(cluster, "move-copy") as await_arrival:
+            scale = [f"{cluster.build}/bin/tessera", "scale", "--storage", "1", "--data", cluster.data]
+            with subprocess.Popen(scale, stdout=subprocess.PIPE, text=True) as command:
+                try:
+                    assert "goes on if this command ends" in command.stdout.readline()
+                    await_arrival()
+                    assert "another `tessera scale`" in cluster.tool("scale", "--sql", "2", check=False)
+                finally:
+                    command.kill()
+            cluster.tool("scale", "--storage", "2", "--background")
         assert "runs 2 storage daemons" in cluster.tool("scale", "--storage", "2")
         assert min(rows_by_daemon(cluster)) > 0
 

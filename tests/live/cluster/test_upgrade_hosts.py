@@ -1,5 +1,5 @@
 """Tests `tessera upgrade` on several hosts, and beside a second command."""
-import signal
+import os
 import subprocess
 
 from cluster.test_join import Machine
@@ -7,6 +7,7 @@ from cluster.test_orderly_restart import are_in_sync
 from cluster.test_upgrade import levels, programs, with_release
 from etcd import needs_etcd
 from live import Cluster, wait_until
+from pause_points import holding
 from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, OLD, install, outdated_commands
 
 
@@ -14,14 +15,11 @@ def test_one_command_at_a_time_restarts_daemons():
     with with_release(Cluster("--memory", "512M"), OLD) as cluster:
         install(NEW, programs(cluster))
         command = [f"{programs(cluster)}/tessera", "upgrade", "--data", cluster.data]
-        pid = cluster.pid("meta1")
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as first:
+        with holding(cluster, "rolling-restarted") as await_arrival, \
+                subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, **cluster.environment}) as first:
             try:
-                # The command pauses after a controller's restart, so the signal meets it between two daemons.
+                await_arrival()
                 assert "restarting meta1" in first.stdout.readline()
-                assert wait_until(lambda: cluster.tool("pid", "meta1", check=False).strip() not in ("", str(pid)) and
-                                  are_in_sync(cluster), 60)
-                first.send_signal(signal.SIGSTOP)
                 output = cluster.tool("restart", "--rolling", check=False)
                 assert f"nothing was restarted, because `tessera upgrade` (pid {first.pid})" in output
             finally:
