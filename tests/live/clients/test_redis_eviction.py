@@ -38,14 +38,9 @@ def write(client, prefix, count, expiry=lambda i: ()):
             for reply in client.pipeline([("SET", f"{prefix}{i}", VALUE, *expiry(i)) for i in range(first, first + 10)])}
 
 
-def await_counted(client, size):
-    """Waits until the quota counts this many bytes. The shards apply a commit after its client has had OK."""
-    assert wait_until(lambda: info(client, "used_memory") > size, 5)
-
-
-def fill_almost(client, expiry=lambda i: ()):
+def fill_almost(cluster, client, expiry=lambda i: ()):
     assert write(client, "k", 180, expiry) == {"OK"}
-    await_counted(client, 180 * len(VALUE))
+    cluster.wait_until_quiescent()
 
 
 def numbers(client, prefix):
@@ -53,9 +48,9 @@ def numbers(client, prefix):
 
 
 @pytest.mark.parametrize("policy", ["noeviction", "volatile-ttl", "volatile-random"])
-def test_a_full_cache_without_a_key_to_evict_refuses_only_growth(redis, policy):
+def test_a_full_cache_without_a_key_to_evict_refuses_only_growth(cluster, redis, policy):
     redis("CONFIG", "SET", "maxmemory-policy", policy)
-    fill_almost(redis)
+    fill_almost(cluster, redis)
     assert 180 * len(VALUE) < info(redis, "used_memory") < info(redis, "maxmemory") == QUOTA
     refusal, *others = redis.pipeline([("SET", "more", VALUE * 30), "STRLEN k0", "DEL k0", "DBSIZE"])
     assert refusal.startswith(OOM) and others == [5000, 1, 179]
@@ -90,7 +85,7 @@ def test_a_volatile_policy_keeps_the_keys_without_expiry(redis, policy):
 def test_an_evicted_large_hash_makes_its_room_before_other_keys_go(cluster, redis):
     redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
     assert redis.pipeline([("HSET", "h", *(word for i in range(2500) for word in (i, "v" * 200))), "EXPIRE h 500"]) == [2500, 1]
-    await_counted(redis, 2500 * 200)
+    cluster.wait_until_quiescent()
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis.pipeline(["EXISTS h", "DBSIZE"]) == [0, 150]
     assert wait_until(lambda: cluster.mysql("SELECT COUNT(*) FROM redis.keyspace_fields", "-N") == "0\n")
@@ -116,7 +111,7 @@ def test_evicting_a_forged_header_leaves_the_fields_to_their_key(cluster, redis)
     cluster.mysql("INSERT redis.keyspace (name, is_hash, value, expires_at) SELECT 'twin', 2, "
                   f"CONCAT(SUBSTRING_INDEX(value, ' ', 3), ' {check}'), UTC_TIMESTAMP() + INTERVAL 500 SECOND FROM redis.keyspace")
     assert "may lack fields" in redis("HLEN", "twin")
-    await_counted(redis, 100 * len(VALUE))
+    cluster.wait_until_quiescent()
     assert write(redis, "k", 150, lambda i: ("EX", 1000)) == {"OK"}
     assert redis("EXISTS", "twin") == 0 and len(redis("HKEYS", "h")) == 100
     assert redis("DEL", "h") == 1
@@ -134,7 +129,7 @@ def test_other_tables_cannot_displace_all_keys(cluster, redis):
         redis("FLUSHALL")
         add_rows(100)
         assert write(redis, "k", 40) == {"OK"}
-        await_counted(redis, 900000)
+        cluster.wait_until_quiescent()
         refusal, count = redis.pipeline([("SET", "more", VALUE * 40), "DBSIZE"])
         assert refusal.startswith(OOM) and "other tables take most of the quota" in refusal and count == 40
     finally:
@@ -142,7 +137,7 @@ def test_other_tables_cannot_displace_all_keys(cluster, redis):
 
 
 def test_a_read_only_cluster_evicts_nothing_for_an_administrator(cluster, redis):
-    fill_almost(redis)
+    fill_almost(cluster, redis)
     redis("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
     cluster.mysql("SET GLOBAL read_only = ON")
     replies = redis.pipeline([("SET", "more", VALUE * 30), "DBSIZE"])
@@ -170,12 +165,12 @@ def test_eviction_goes_on_after_a_failover(cluster, redis):
     cluster.tool("start", "store1")
 
 
-def test_a_script_is_atomic_in_a_full_cache(redis):
+def test_a_script_is_atomic_in_a_full_cache(cluster, redis):
     """DBSIZE sends the earlier writes, so the quota refuses the script in its middle."""
     script = """local count = redis.call('INCR', 'count')
         for i = 1, 20 do redis.pcall('HSET', KEYS[1], i, ARGV[1]) redis.pcall('DBSIZE') end
         return {count, redis.call('HLEN', KEYS[1])}"""
-    fill_almost(redis, lambda i: ("EX", 1000))
+    fill_almost(cluster, redis, lambda i: ("EX", 1000))
     assert redis("EVAL", script, 1, "h0", VALUE * 2).startswith(OOM)
     assert redis.pipeline(["EXISTS count h0", "DBSIZE"]) == [0, 180]
     redis("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")

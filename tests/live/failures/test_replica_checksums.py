@@ -43,7 +43,7 @@ def test_a_damaged_row_is_found_and_repaired():
                       ",".join(f"({i}, '{MARK.decode() if i == 1500 else i}')" for i in range(2000)))
         assert wait_until(lambda: are_in_sync(cluster))
         primary, damaged, third = sorted(stores_of(cluster), key=lambda name: shard_of(cluster, name)["role"] != "primary")
-        assert wait_until(lambda: shard_of(cluster, damaged)["applied"] == shard_of(cluster, primary)["appended"])
+        cluster.wait_until_quiescent()
         assert "differs" not in cluster.tool("status", check=False)
         try:
             assert damage(cluster.pid(damaged)) > 0

@@ -179,6 +179,7 @@ def test_old_versions_are_collected_despite_an_idle_transaction(cluster, isolati
     idle.stdin.write(f"SET SESSION TRANSACTION ISOLATION LEVEL {isolation}; BEGIN; SELECT COUNT(*) FROM sbtest1;\n".encode())
     idle.stdin.flush()
     output_of([*sysbench, "run"])
+    cluster.wait_until_quiescent()
     bytes_kept = garbage_bytes(cluster)
     idle.communicate()
     output_of([*sysbench, "cleanup"])

@@ -23,7 +23,7 @@ def store_of(cluster):
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--memory", "128M", eviction="always") as cluster:
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--memory", "128M", forces_spills=True) as cluster:
         cluster.mysql("CREATE DATABASE d")
         yield cluster
 
@@ -38,8 +38,7 @@ def ann(cluster):
 @pytest.mark.parametrize("kind, size", [("MEDIUMBLOB", 400000), ("MEDIUMTEXT", 100000), ("JSON", 20000)])
 def test_a_statement_pays_only_for_the_values_that_it_uses(cluster, ann, kind, size):
     def cost_of(sql):
-        # A commit that has spilled goes on reading its rows after the client has had OK (L11).
-        assert wait_until(lambda: not any(shard["transactions"] for shard in store_of(cluster)["shards"]))
+        cluster.wait_until_quiescent()
         before = store_of(cluster)
         run(ann, sql)
         after = store_of(cluster)

@@ -68,17 +68,15 @@ def test_a_long_range_is_read_through_an_index_only_if_that_needs_few_rows(conne
     ("k", "SELECT k, added FROM {} WHERE k < 600", False)])
 def test_integers_come_from_the_index_alone(cluster, connection, index, query, is_index_only):
     """A scan seeks in every sorted run, and their number varies. So the yardstick is a query that needs the rows of the same range."""
-    def uses_of(sql, expected):
+    def uses_of(sql):
+        expected = sorted(run(connection, sql.format("t USE INDEX ()")), key=str)
+        cluster.wait_until_quiescent()
         before = block_uses(cluster)
         assert sorted(run(connection, sql.format(f"t FORCE INDEX ({index})")), key=str) == expected
         return block_uses(cluster) - before
 
-    def least_uses_of(sql):  # The daemon's counter also includes its background work, which can only add to it.
-        expected = sorted(run(connection, sql.format("t USE INDEX ()")), key=str)
-        return min(uses_of(sql, expected) for _ in range(3))
-
     with_rows = query.replace(" FROM ", ", COUNT(pad) FROM " if "(" in query else ", pad FROM ")
-    assert (8 * least_uses_of(query) < least_uses_of(with_rows)) == is_index_only
+    assert (8 * uses_of(query) < uses_of(with_rows)) == is_index_only
 
 
 EXTREMES = {
@@ -109,6 +107,7 @@ def test_an_index_restores_the_extremes_of_each_integer_type(cluster, connection
 def test_the_search_for_expired_rows_reads_only_the_files_that_have_some(cluster, connection):
     """Each change of a TTL first deletes the rows that have expired by the old one."""
     def uses_of_change(ttl):
+        cluster.wait_until_quiescent()
         uses = block_uses(cluster)
         run(connection, f"ALTER TABLE e COMMENT 'NDB_TABLE=TTL={ttl}'")
         return block_uses(cluster) - uses
