@@ -1,12 +1,14 @@
 """Runs the cases of a seed on one server, and compares what two servers did."""
 import collections
 import os
+import re
 import sys
 import zlib
 
 from generate import LARGE, Table
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
+import findings  # noqa: E402
 from live import import_from  # noqa: E402
 
 client, launch = import_from("differential/isolation", "client", "launch")
@@ -97,6 +99,13 @@ def fault_of(table, case, mysql, tessera):
     if table.row_count == LARGE and tessera.examined > 2 * mysql.examined + EXAMINED_SLACK:
         return f"examines {tessera.examined} rows instead of {mysql.examined}"
     return None
+
+
+def kind_of(fault):
+    """Returns the kind of finding (lib/findings.py) for a text of fault_of()."""
+    if fault.startswith("result"):
+        return findings.ERROR_NUMBER if re.match(r"result E\d+ instead of E", fault) else findings.WRONG_DATA
+    return findings.LOCKS if fault.startswith("locks") else findings.DIFFERENCE
 
 
 def faults_of(table, cases, expected, actual):

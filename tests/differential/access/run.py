@@ -1,13 +1,11 @@
 #!/usr/bin/python3
 """Compares the rows that generated statements return, examine and lock with a live MySQL 8.4. The last line is "N passed, M failed"."""
 import argparse
-import itertools
 import random
 import sys
-import time
 
 import sample
-from observe import MySQL, Server, cases_of, expected_of, faults_of, launch
+from observe import MySQL, Server, cases_of, expected_of, faults_of, findings, kind_of, launch
 
 CASE_COUNT = 150
 
@@ -16,6 +14,7 @@ def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=60, help="how long to go on after the first seed")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30), help="the first seed")
+    parser.add_argument("--count", type=int, help="play this many seeds, however long that takes")
     parser.add_argument("--tessera", default="sharded", help=f"one of {', '.join(launch.DEPLOYMENTS)}, or the ports of a running cluster")
     parser.add_argument("--mysql-port", type=int, help="the port of a running MySQL")
     parser.add_argument("--record", action="store_true", help="only write sample.txt")
@@ -23,16 +22,16 @@ def arguments():
 
 
 def compare(options, mysql, tessera):
-    passed, failed, end = 0, 0, time.monotonic() + options.seconds
-    for seed in itertools.count(options.seed):
+    passed, failed, found = 0, 0, findings.Findings()
+    for seed in launch.seeds(options.seed, options.count, options.seconds):
+        found.play(name := f"access/{options.tessera}/{seed}")
         table, cases = cases_of(seed, CASE_COUNT)
         actual = tessera.play(table, cases)
-        if faults := faults_of(table, cases, expected_of(mysql, table, cases, actual), actual):
-            print(f"--seed {seed} --seconds 0: {table.definition}", *faults, sep="\n  ", flush=True)
+        faults = faults_of(table, cases, expected_of(mysql, table, cases, actual), actual)
+        if faults := [fault for fault in faults if found.is_new(name, kind_of(fault), fault)]:
+            print(f"  --seed {seed} --count 1: {table.definition}", flush=True)
         passed, failed = passed + len(cases) - len(faults), failed + len(faults)
-        if time.monotonic() >= end:
-            print(f"{passed} passed, {failed} failed")
-            return 1 if failed else 0
+    return found.finish(passed, failed)
 
 
 def main():

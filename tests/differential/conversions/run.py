@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Compares each type under each operator and function on MySQL 8.4 and on Tessera. See README.md in this folder."""
 import argparse
+import re
 import sys
 
 import matrix
 from answers import Server, faults, launch, save_recording
+from launch import findings
 
 
 def main():
@@ -19,7 +21,9 @@ def main():
         save_recording(expected)
     with launch.tessera(Server, options.tessera) as server:
         found = list(faults(expected, server.answers(matrix.STATEMENTS)))
-    print(*found, f"{len(expected) - len(found)} passed, {len(found)} failed", sep="\n")
+    for fault in found:
+        findings.report(findings.ERROR_NUMBER if re.search(r"MySQL !\d+, Tessera !", fault) else findings.WRONG_DATA, fault)
+    print(f"{len(expected) - len(found)} passed, {len(found)} failed")
     return not found
 
 

@@ -16,6 +16,7 @@ import time
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(TESTS / "live"), str(TESTS / "live" / "lib")]
 import batch  # noqa: E402
+import findings  # noqa: E402
 import scene  # noqa: E402
 import scripts  # noqa: E402
 import suite_files  # noqa: E402
@@ -87,6 +88,8 @@ def report(verdicts, arguments, totals):
         if texts and not excuse:
             totals["failed"] += 1
             print(f"FAIL {each.name} [{route}]\n{batch.describe(texts)}\n    repeat: {repeating_command(each, route, arguments)}")
+            crashes = [text for text in texts if " has crashed: " in text]
+            findings.report(findings.CRASH if crashes else findings.WRONG_DATA, f"{each.name} [{route}] {(crashes or texts)[0]:.200}")
         elif route != "control":
             totals["excused" if excuse else "passed"] += 1
             if excuse:

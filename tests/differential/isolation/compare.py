@@ -2,12 +2,14 @@
 import dataclasses
 
 from case import Case, Trace
+from launch import timing
 from model.history import History
 from player import play
 from rules import Divergence, rule_for, rule_for_final_rows
 
 MYSQL_TRIES = 3
 PATIENCE = 5  # The player's time-outs are multiplied by this in a second play on Tessera.
+FIRST_PATIENCE = 1 if timing.JUDGES_TIMES else PATIENCE  # The verdicts of a release must not depend on the machine's speed.
 
 
 @dataclasses.dataclass
@@ -70,10 +72,10 @@ def may_come_from_time_out(verdict):
 def with_patient_retry(verdict_with):
     """Returns verdict_with(patience), which plays a case on Tessera. If a time-out may have caused a fault, the verdict on
     a second play with longer time-outs counts instead."""
-    verdict = verdict_with(1)
+    verdict = verdict_with(FIRST_PATIENCE)
     if not may_come_from_time_out(verdict):
         return verdict
-    verdict = verdict_with(PATIENCE)
+    verdict = verdict_with(FIRST_PATIENCE * PATIENCE)
     return dataclasses.replace(verdict, was_retried=not verdict.fault)
 
 

@@ -1,16 +1,20 @@
 """Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments. tests/differential/privileges uses it too."""
 import contextlib
+import itertools
 import os
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 from client import Connection
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
+import findings  # noqa: E402
 import live  # noqa: E402
+import timing  # noqa: E402, F401
 import variants  # noqa: E402, F401
 
 MYSQL_PACKAGES = ("mysql-server=8.4.2", "mysql-client=8.4.2")
@@ -26,6 +30,15 @@ DEPLOYMENTS = {
     "small-batches": (*SHARDED, "--batch-rows", "2"),
     "embedded": ("--embedded", "--durability", "replicated"),
 }
+
+
+def seeds(first, count, seconds):
+    """Yields `count` seeds. Without a count, it yields the first seed, and then further ones until the time is over."""
+    end = time.monotonic() + seconds
+    for seed in itertools.islice(itertools.count(first), count):
+        yield seed
+        if count is None and time.monotonic() >= end:
+            return
 
 
 def mysql_directory():
@@ -76,11 +89,15 @@ def mysql(server_type, port):
 
 
 def print_crashes(cluster):
-    """Prints the reports of failed checks and of sanitizers, because the logs are deleted with the cluster."""
+    """Prints the reports of failed checks and of sanitizers, because the logs are deleted with the cluster. Returns the crashed nodes."""
+    crashed = []
     for node in cluster.nodes():
         with open(os.path.join(cluster.data, node, "tessera.log"), errors="replace") as log:
-            if report := re.search(r"(broken invariant|runtime error|ERROR: AddressSanitizer)(.*\n){1,30}", log.read()):
+            if report := re.search(r"(broken invariant|has crashed with|runtime error|ERROR: AddressSanitizer)(.*\n){1,30}", log.read()):
                 print("".join(f"# {node}: {line}\n" for line in report[0].splitlines()), flush=True)
+                findings.report(findings.CRASH, f"{node}: {report[0].splitlines()[0]}")
+                crashed.append(node)
+    return crashed
 
 
 @contextlib.contextmanager
@@ -89,7 +106,7 @@ def tessera(server_type, deployment, **cluster_options):
     with contextlib.ExitStack() as stack:
         if deployment in DEPLOYMENTS:
             cluster = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment], **cluster_options))
-            stack.callback(print_crashes, cluster)
+            stack.callback(lambda: live.expect(not print_crashes(cluster), "a daemon has crashed"))  # A failover may have hidden it.
             ports = cluster.sql_ports()
         else:
             ports = [int(port) for port in deployment.split(",")]

@@ -2,7 +2,6 @@
 """Plays concurrent transactions on MySQL 8.4 and on Tessera, and reports the differences. See README.md in this folder."""
 import argparse
 import collections
-import itertools
 import sys
 import time
 
@@ -11,6 +10,7 @@ from case import parse
 from client import SqlError
 from compare import compare, compare_all
 from generate import DDL_SHARE, generate
+from launch import findings
 from servers import MySQL, Tessera
 from shrink import shrink
 
@@ -38,16 +38,25 @@ def cases_for(options, deployment, first_seed, seconds):
         with open(options.replay) as file:
             yield from (case for case, _ in parse(file.read()))
         return
-    deadline = time.monotonic() + seconds
-    for seed in itertools.islice(itertools.count(first_seed), options.count):
-        if options.count is None and time.monotonic() > deadline:
-            return
+    for seed in launch.seeds(first_seed, options.count, seconds):
         yield generate(seed, has_large_tables=deployment != "small-batches" and not options.small_tables,
                        ddl_share=1 if options.ddl else DDL_SHARE)
 
 
-def run_deployment(options, mysql, tessera, cases):
-    """Plays the cases and prints the differences. Returns a count of the cases for each result: equal, failed, or
+def kind_of(verdict):
+    """Returns the kind of finding (lib/findings.py) for a fault. The model has allowed the trace if only waits or errors differ."""
+    if verdict.fault == "a statement never ends":
+        return findings.HANG
+    if verdict.fault.startswith(("blocks only", "deadlock only")):
+        return findings.LOCKS
+    pairs = [(outcome, verdict.tessera.outcomes.get(number, "")) for number, outcome in verdict.mysql.outcomes.items()]
+    differs_in_errors = all(theirs == ours or theirs.startswith("error") and ours.startswith("error") for theirs, ours in pairs)
+    is_harmless = verdict.fault == "other outcome" and differs_in_errors and verdict.mysql.final_rows == verdict.tessera.final_rows
+    return findings.ERROR_NUMBER if is_harmless else findings.WRONG_DATA
+
+
+def run_deployment(options, mysql, tessera, cases, deployment, found):
+    """Plays the cases and prints the differences. Returns a count of the cases for each result: equal, known, failed, or
     the name of a rule."""
     def verdict_of(case):
         try:
@@ -59,7 +68,11 @@ def run_deployment(options, mysql, tessera, cases):
     for case in cases:
         if options.only and options.only not in case.text():
             continue
+        found.play(name := f"isolation{'-ddl' * options.ddl}/{deployment}/{case.name}")
         for verdict in compare_all(mysql, tessera, case):
+            if verdict.fault and not found.is_new(name, kind_of(verdict), f"{verdict.fault} {verdict.detail}"):
+                tally["known"] += 1
+                continue
             tally["failed" if verdict.fault else verdict.rule or "equal"] += 1
             if verdict.was_retried:
                 print(f"# case {verdict.case.name} passed only with longer time-outs", flush=True)
@@ -73,18 +86,19 @@ def run_deployment(options, mysql, tessera, cases):
 def main():
     options = arguments()
     deployments, total, seed = options.tessera or list(launch.DEPLOYMENTS), collections.Counter(), options.seed
+    found = findings.Findings()
     with launch.mysql(MySQL, options.mysql_port) as mysql:
         for deployment in deployments:
             with launch.tessera(Tessera, deployment) as tessera:
                 tessera.has_small_batches = deployment == "small-batches"
                 if not tessera.reports_row_waits:
                     print("# This Tessera does not show lock waits, so time-outs decide which statements are blocked.")
-                tally = run_deployment(options, mysql, tessera, cases_for(options, deployment, seed, options.seconds / len(deployments)))
+                cases = cases_for(options, deployment, seed, options.seconds / len(deployments))
+                tally = run_deployment(options, mysql, tessera, cases, deployment, found)
             print(f"# {deployment}, from seed {seed}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
             total += tally
             seed += 0 if options.count else tally.total()
-    print(f"{total.total() - total['failed']} passed, {total['failed']} failed")
-    sys.exit(1 if total["failed"] else 0)
+    sys.exit(found.finish(total.total() - total["failed"], total["failed"]))
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import sys
 
 from play import Server, faults, matrix, save_recording
 
+import findings
 from live import import_from
 
 (launch,) = import_from("differential/isolation", "launch")
@@ -23,7 +24,9 @@ def main():
         return True
     with launch.tessera(Server, options.tessera) as server:
         found = [f"{flags}: {fault}" for flags in matrix.FLAGS for fault in faults(expected, server.answers(matrix.PLACES, flags))]
-    print(*found, f"{len(expected) * len(matrix.FLAGS) - len(found)} passed, {len(found)} failed", sep="\n")
+    for fault in found:
+        findings.report(findings.WRONG_DATA, fault)  # Two errors count as equal.
+    print(f"{len(expected) * len(matrix.FLAGS) - len(found)} passed, {len(found)} failed")
     return not found
 
 

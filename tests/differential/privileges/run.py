@@ -6,11 +6,11 @@ import itertools
 import sys
 import time
 
-from case import parse
+from case import ENDLESS_EVENT, LOST, OBJECT_NAME, is_error, parse
 from compare import MySQLLost, compare, compare_all, report
 from generate import generate
 from player import MySQL, Server
-from shared import DEPLOYMENTS, launch
+from shared import DEPLOYMENTS, findings, launch
 from shrink import shrink
 
 
@@ -41,13 +41,28 @@ def cases_for(options, seeds, seconds):
         yield generate(seed)
 
 
-def run_cases(options, mysql, tessera, cases, tally):
+def kind_of(fault):
+    """Returns the kind of finding (lib/findings.py) for a difference. launch.py reports the crash of a daemon."""
+    if fault.tessera in (LOST, ENDLESS_EVENT):
+        return findings.HANG
+    if is_error(fault.mysql) and is_error(fault.tessera):
+        reveals_names = set(OBJECT_NAME.findall(fault.tessera)) - set(OBJECT_NAME.findall(fault.mysql))
+        return findings.CROSSED_ACCOUNT if reveals_names else findings.ERROR_NUMBER
+    if is_error(fault.tessera):
+        return findings.DIFFERENCE  # Tessera refuses more, which no entry of the known differences can excuse.
+    return findings.WRONG_DATA if fault.is_stricter and not is_error(fault.mysql) else findings.CROSSED_ACCOUNT
+
+
+def run_cases(options, mysql, tessera, cases, tally, deployment, found):
     """Counts passed cases, failed cases, compared steps and uses of each rule in `tally`. Stops early if a daemon dies."""
     kinds = set()
     chosen = (case for case in cases if not options.only or options.only in case.text())
     for verdict in (verdict for case in chosen for verdict in compare_all(mysql, tessera, case)):
-        tally.update(["failed" if verdict.faults else "passed", *verdict.rules], steps=verdict.compared_count)
-        for fault in verdict.faults:
+        found.play(name := f"privileges/{deployment}/{verdict.case.name}")
+        faults = [fault for fault in verdict.faults
+                  if found.is_new(name, kind_of(fault), f"{fault.step} (step {fault.at}): MySQL {fault.mysql}; Tessera {fault.tessera}")]
+        tally.update(["failed" if faults else "passed", *verdict.rules], steps=verdict.compared_count)
+        for fault in faults:
             if fault.kind not in kinds:
                 kinds.add(fault.kind)
                 is_final = options.no_shrink or verdict.is_server_lost
@@ -56,13 +71,13 @@ def run_cases(options, mysql, tessera, cases, tally):
             break
 
 
-def run_deployment(options, tessera, cases):
+def run_deployment(options, tessera, cases, deployment, found):
     """Returns the tally. Some cases crash MySQL 8.4.2, and the run then continues with the next case on a new MySQL server."""
     tally = collections.Counter()
     while True:
         try:
             with launch.mysql(MySQL, options.mysql_port) as mysql:
-                run_cases(options, mysql, tessera, cases, tally)
+                run_cases(options, mysql, tessera, cases, tally, deployment, found)
             return tally
         except MySQLLost as error:
             print("# " + " ".join(str(error).splitlines()[:2]), flush=True)
@@ -72,14 +87,14 @@ def run_deployment(options, tessera, cases):
 def main():
     options = arguments()
     deployments, total, seeds = options.tessera or DEPLOYMENTS, collections.Counter(), itertools.count(options.seed)
+    found = findings.Findings()
     print(f"# from seed {options.seed}", flush=True)
     for deployment in deployments:
         with launch.tessera(Server, deployment) as tessera:
-            tally = run_deployment(options, tessera, cases_for(options, seeds, options.seconds / len(deployments)))
+            tally = run_deployment(options, tessera, cases_for(options, seeds, options.seconds / len(deployments)), deployment, found)
         print(f"# {deployment}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
         total += tally
-    print(f"{total['passed']} passed, {total['failed']} failed")
-    sys.exit(1 if total["failed"] else 0)
+    sys.exit(found.finish(total["passed"], total["failed"]))
 
 
 if __name__ == "__main__":

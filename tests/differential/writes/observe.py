@@ -1,12 +1,14 @@
 """Plays scripts on one server, and records what the session and a second one see after each statement."""
 import contextlib
 import os
+import re
 import sys
 import zlib
 
 from generate import LOCKED, ROWS
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
+import findings  # noqa: E402
 from live import import_from  # noqa: E402
 
 client, launch = import_from("differential/isolation", "client", "launch")
@@ -18,6 +20,9 @@ COMMITTED = ("SELECT (SELECT GROUP_CONCAT(n ORDER BY id) FROM t), (SELECT GROUP_
 UNLOCKED = "(SELECT id FROM t FOR UPDATE SKIP LOCKED) UNION ALL (SELECT 'r' FROM r FOR UPDATE SKIP LOCKED)"
 XID = f"'{DATABASE}'"
 RESET = ["XA END " + XID, "XA ROLLBACK " + XID, "ROLLBACK; UNLOCK TABLES; SET autocommit = 1", "XA ROLLBACK " + XID]
+# These parts of an outcome can differ although the answer's rows and the committed rows are right.
+HARMLESS_PARTS = {findings.ERROR_NUMBER: r"(?<=^error )\d+", findings.TRANSACTION_FLAG: r"(open|closed)(?=, committed)",
+                  findings.LOCKS: r"(?<=, unlocked )\w*$"}
 
 
 def checksum(value):
@@ -78,6 +83,15 @@ class Server:
         unlocked = "".join(sorted(row[0] for row in self.observer.query(UNLOCKED)))
         committed, = self.observer.query("UPDATE r SET n = n + 1; " * ("r" in unlocked) + COMMITTED)
         return f"committed {' '.join(map(str, committed))}, unlocked {unlocked}"
+
+
+def kind_of(wanted, found):
+    """Returns the kind of finding (lib/findings.py) for two different outcomes of a statement."""
+    for kind, part in HARMLESS_PARTS.items():
+        wanted, found = re.sub(part, "", wanted), re.sub(part, "", found)
+        if wanted == found:
+            return kind
+    return findings.WRONG_DATA
 
 
 def faults_of(scripts, expected, actual, shown=str):
