@@ -141,7 +141,7 @@ struct totals {
     T(zones.cut_off, "zones cut off")                                                              \
     T(zones.nearest_reads, "nearest reads")                                                        \
     T(zones.stale_reads, "of those behind a commit")                                               \
-    T(zones.calm_reads, "of those timed")                                                          \
+    T(zones.calm_reads, "of those in calm periods")                                                \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(power_failures, "power failures that may lose commits")                                      \

@@ -53,7 +53,6 @@ static enum eviction_mode eviction_mode_of(const bool has[FEATURE_COUNT]) {
 /* The simulated network has no buffers, so each link counts as congested now and then (M2). */
 static size_t unsent_bytes_at_times(void *context, uint16_t to_node) {
     const struct sim_cluster_node *node = context;
-    if (node->sim_cluster->nearest_history.calm_read_us_max != 0) return 0; /* NEAREST-CLIENT-4 */
     return (sim_now(node->sim_cluster->sim) / 3000 + node->node + to_node) % 7 == 0 ? SIZE_MAX : 0;
 }
 

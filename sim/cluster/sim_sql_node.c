@@ -521,13 +521,34 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     return sql_node;
 }
 
+/* Returns a bit for each client of nearest reads whose fiber is ready to be resumed. */
+static uint64_t nearest_clients_ready(const struct sql_node_machine *sql_node) {
+    uint64_t ready = 0;
+    for (uint32_t i = 0; i < NEAREST_CLIENT_COUNT; i++)
+        if (sql_node->nearest_clients[i].sql_client.waiter.entry.queue != NULL) ready |= BIT(i);
+    return ready;
+}
+
+/* NEAREST-CLIENT-4 */
+static void nearest_clients_note(struct sql_node_machine *sql_node, uint64_t woken,
+                                 const struct message *message) {
+    if (!sim_crosses_zones(sql_node->node->sim_cluster->sim, message)) return;
+    for (uint32_t i = 0; i < NEAREST_CLIENT_COUNT; i++)
+        if ((woken & BIT(i)) != 0)
+            sql_node->nearest_clients[i].remote_node = message->header.from_node;
+}
+
 static void sql_node_step(void *machine, const struct event *event, struct effects *out) {
     struct sql_node_machine *sql_node = machine;
     struct event told = *event;
     told.wall_offset_us = (int64_t)sql_node_epoch_us(sql_node->node, event->now_us);
     scheduler_advance(&sql_node->queue.scheduler, event->now_us);
     sql_node->event_kind = event->kind;
+    const uint64_t ready = nearest_clients_ready(sql_node);
     if (event->kind != EVENT_QUANTUM) cluster_step(sql_node->cluster, &told, out);
+    const uint64_t woken = nearest_clients_ready(sql_node) & ~ready;
+    if (event->kind == EVENT_MESSAGE && woken != 0)
+        nearest_clients_note(sql_node, woken, event->message);
 }
 
 /* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.

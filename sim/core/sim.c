@@ -723,6 +723,12 @@ void sim_set_zone(struct sim *sim, uint32_t process, uint8_t zone, uint32_t dela
     sim->zone_delay_us = delay_us;
 }
 
+bool sim_crosses_zones(const struct sim *sim, const struct message *message) {
+    const struct node *from = node_find(sim, message->header.from_node);
+    const struct node *to = node_find(sim, message->header.to_node);
+    return from != NULL && to != NULL && sim->zones[from->process] != sim->zones[to->process];
+}
+
 void sim_stop_faults(struct sim *sim) {
     struct sim_faults no_faults = {.published_term_rate = sim->faults.published_term_rate,
                                    .delay_us_min = sim->faults.delay_us_min,

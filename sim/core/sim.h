@@ -150,6 +150,8 @@ void sim_sever(struct sim *sim, uint32_t a, uint32_t b);
 void sim_rejoin_all(struct sim *sim);
 /* Puts a process into a zone. Every message between two zones takes `delay_us` longer. */
 void sim_set_zone(struct sim *sim, uint32_t process, uint8_t zone, uint32_t delay_us);
+/* Returns whether the message's sender and receiver are in different zones. */
+bool sim_crosses_zones(const struct sim *sim, const struct message *message);
 /* Until `until_us`, delays the messages from which shards other than `except_shard` would learn the
  * outcomes of their prepared transactions. */
 void sim_delay_outcomes(struct sim *sim, uint16_t except_shard, uint64_t until_us);

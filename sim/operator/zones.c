@@ -56,8 +56,6 @@ void sim_zones_open(struct sim_zones *zones, struct hosts *hosts) {
     zones->random = seed_stream(options->seed, "zones actions");
     zones->replica_count = random_chance(&zones->random, 0.75) ? ZONE_COUNT : 2;
     zones->delay_us = 2500u << random_below(&zones->random, 3);
-    /* The reads of cold rows must not take as long as a message to another zone. */
-    if (options->has[FEATURE_EVICTION]) zones->delay_us = 10000;
     if (random_chance(&zones->random, 0.5))
         zones->preferred = (char)('a' + random_below(&zones->random, ZONE_COUNT));
     hosts->has_faults = false;
@@ -205,11 +203,11 @@ static void calm_reads_check(struct sim_zones *zones) {
     clients_work(zones);
     run_for(zones, WARM_UP_US);
     /* A read leaves a zone that lacks a replica, or whose replica lacks the latest move. */
-    bool stays_in_zone = zones->replica_count == ZONE_COUNT &&
-                         !sim_cluster_options(cluster_of(zones))->has[FEATURE_BUCKETS];
-    nearest->calm_read_us_max = stays_in_zone ? zones->delay_us : SETTLE_US;
+    nearest->stays_in_zone = zones->replica_count == ZONE_COUNT &&
+                             !sim_cluster_options(cluster_of(zones))->has[FEATURE_BUCKETS];
+    nearest->is_calm = true;
     run_for(zones, CALM_US);
-    nearest->calm_read_us_max = 0;
+    nearest->is_calm = false;
 }
 
 static void zone_sever(struct sim_zones *zones, char zone) {

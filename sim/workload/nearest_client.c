@@ -60,30 +60,26 @@ static void value_check(struct nearest_client *client, const struct target *targ
 /* Reads the target's value into answer->numbers[0]. Returns false after an error. */
 static bool target_read(struct nearest_client *client, const struct target *target,
                         struct sql_client_answer *answer) {
-    uint64_t began_us = client->sql_client.waiter.now_us;
-    bool was_calm = client->history->calm_read_us_max != 0;
+    bool was_calm = client->history->is_calm;
+    client->remote_node = 0;
     bool is_read =
         target->rows == NEAREST_SINGLE
             ? sql_run(answer, "SELECT n, n FROM stamps WHERE %s", target->condition)
             : sql_run(answer, "SELECT MIN(n), MAX(n) FROM stamps WHERE %s", target->condition);
-    /* The waits for a cold row and for a quantum are the same in every zone. */
-    const struct wait_times *waits = &client->sql_client.waiter.waits;
-    uint64_t took_us = client->sql_client.waiter.now_us - began_us;
-    took_us -= MIN(took_us, waits->us[WAIT_DISK_READ] + waits->us[WAIT_CPU]);
     if (is_read && (answer->row_count != 1 || answer->numbers[0] != answer->numbers[1]))
         history_violation(history_of(client), FOUND_SNAPSHOT, /* NEAREST-CLIENT-1 */
                           "a nearest read of %s gives %lu rows, with values from %ld to %ld",
                           target->condition, (unsigned long)answer->row_count,
                           (long)answer->numbers[0], (long)answer->numbers[1]);
-    if (!was_calm || client->history->calm_read_us_max == 0) return is_read;
+    if (!was_calm || !client->history->is_calm) return is_read;
     client->history->calm_read_count++;
     if (!is_read) /* NEAREST-CLIENT-4 */
         history_violation(history_of(client), FOUND_REFUSAL,
                           "a nearest read fails with error %u in a calm cluster", answer->error);
-    if (!client->writes && took_us > client->history->calm_read_us_max)
+    if (!client->writes && client->history->stays_in_zone && client->remote_node != 0)
         history_violation(history_of(client), FOUND_ZONE,
-                          "a nearest read of %s in sql%u takes %lu us, so it has left its zone",
-                          target->condition, client->sql_node + 1, (unsigned long)took_us);
+                          "a nearest read of %s in sql%u waits for node %u of another zone",
+                          target->condition, client->sql_node + 1, client->remote_node);
     return is_read;
 }
 

@@ -7,9 +7,8 @@
  *   (NEAREST-CLIENT-1) The rows of a group are equal in every read, and stay so for a transaction.
  *   (NEAREST-CLIENT-2) A session never reads a value below one that it has read or committed.
  *   (NEAREST-CLIENT-3) A read sees every commit that was acknowledged NEAREST_AGE_US_MAX before it.
- *   (NEAREST-CLIENT-4) While the cluster is calm, no read fails. A session that does not write gets
- *       each answer sooner than a message could reach another zone, apart from waits for the disk
- *       or the scheduler.
+ *   (NEAREST-CLIENT-4) While the cluster is calm, no read fails. If every zone has a replica, a
+ *       session that does not write waits for no message from another zone.
  */
 #ifndef SIM_WORKLOAD_NEAREST_CLIENT_H
 #define SIM_WORKLOAD_NEAREST_CLIENT_H
@@ -28,9 +27,7 @@ struct nearest_history {
         uint32_t attempted;
         uint64_t acknowledged_us[NEAREST_VALUE_END]; /* By value. 0 means never. */
     } series[NEAREST_WRITERS_MAX][NEAREST_ROWS_COUNT];
-    /* While this is not 0, the cluster is calm, and a read may take this long (NEAREST-CLIENT-4).
-     */
-    uint64_t calm_read_us_max;
+    bool is_calm, stays_in_zone; /* NEAREST-CLIENT-4 */
     uint64_t read_count, calm_read_count, stale_count;
 };
 
@@ -39,6 +36,8 @@ struct nearest_client {
     struct nearest_history *history;
     uint32_t sql_node, writer_count;
     bool writes;
+    /* The node of another zone whose message has woken the client during this read, or 0. */
+    uint16_t remote_node;
     uint32_t seen[NEAREST_WRITERS_MAX][NEAREST_ROWS_COUNT]; /* In the present session. */
 };
 
