@@ -23,23 +23,25 @@ def run(jobs, slots, log_directory, on_result):
         """Returns whether the round was not stopped."""
         outcomes = scheduler.Run(chosen, slots, log_directory)
         for outcome in (outcome for outcome in outcomes if not outcome.was_stopped):
-            result = results[outcome.job.name] = report.result_of(outcome)._replace(earlier_log=kept_logs.get(outcome.job.name))
+            result = report.result_of(outcome)._replace(earlier_log=kept_logs.get(outcome.job.name))
+            if result.earlier_log and report.verdict_of(result) == "skipped":  # A repeat that has not passed excuses nothing.
+                result = results[result.job.name]._replace(log=result.earlier_log)
+            results[result.job.name] = result
             progress.print(result, len(results))
             on_result(result)
         return not outcomes.was_stopped
 
-    print(f"== building, and running {len(jobs)} entries. Their output goes to {log_directory}/.")
+    print(f"== running {len(jobs)} entries. Their output goes to {log_directory}/.")
     was_completed = run_round(jobs, {})
     doubtful = [result for result in results.values() if result.counts.failed and triage.may_repeat(result.job, report.output_of(result))]
     if was_completed and 0 < len(doubtful) <= REPEATS_MAX:
         print("== repeating the failed files of live tests, each alone")
         run_round([dataclasses.replace(result.job, queue=Queue.ALONE, needs=()) for result in doubtful],
                   {result.job.name: keep_log(result, log_directory / "repeated") for result in doubtful})
-    print("== results")
     return list(results.values())
 
 
 def keep_log(result, directory):
     """Returns a copy of the log that no later run overwrites."""
     directory.mkdir(parents=True, exist_ok=True)
-    return shutil.copy(result.log, directory / f"{result.log.stem}.{time.strftime('%Y%m%dT%H%M%S')}.log")
+    return shutil.copyfile(result.log, directory / f"{result.log.stem}.{time.strftime('%Y%m%dT%H%M%S')}.log")

@@ -26,6 +26,10 @@ class Journal:
             separator = "" if file.read() in (b"", b"\n") else "\n"  # A torn line must not spoil the next one.
             file.write(f"{separator}{json.dumps(record)}\n".encode())
 
+    def verdicts(self, job, digest=None):
+        """Returns all verdicts of the job, or all with that digest."""
+        return {record["verdict"] for record in self.records.get(job.name, []) if digest in (None, record["digest"])}
+
     def latest(self, job, digest=None):
         """Returns the job's newest record, or its newest with that digest. The record is empty if there is none."""
         return next((record for record in reversed(self.records.get(job.name, [])) if digest in (None, record["digest"])), {})

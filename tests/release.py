@@ -22,13 +22,16 @@ import gate
 import patterns
 import report
 import trees
+import triage
 from builds import ROOT
 from journal import Journal
 from scheduler import Job, Queue
 
 DIRECTORY = ROOT / "build-release"
 PROGRAMS, MIRROR = DIRECTORY / "programs", DIRECTORY / "build"
-FILES_JOB = "release files"
+FAULT = "FAULT"  # The verdict of a failure that may be a rare fault of the product. Continuing the run must not replace it.
+# These variables would change what the tests do, without a trace in their results.
+REMOVED_VARIABLES = ("TESSERA_", "MYSQL_PORT", "RECORD", "SERVERS")
 COLD_ROWS = {"TESSERA_TEST_EVICTION": "always"}
 # `parts` are the parts of the tree (trees.py) on which the result depends, apart from the test's own files.
 Entry = collections.namedtuple("Entry", "job parts")
@@ -47,7 +50,7 @@ def parts_of(suites):
 def entries_of(main, test):
     job, suites = main.job(test), test["suite"]
     job = builds.variant(job, "", BUILD=str(MIRROR), RELEASE=str(files_directory()), **builds.UNJUDGED_TIMES)
-    job = dataclasses.replace(job, needs=("build", FILES_JOB))
+    job = dataclasses.replace(job, needs=())
     if job.kind == "long":
         job = dataclasses.replace(job, queue=Queue.LIVE, slot_count=2 if "heavy" in suites else 1)
     variants = [job]
@@ -65,8 +68,10 @@ def entries(main):
 
 
 def digests(chosen):
-    """Returns the digest of each entry by its name. It also covers the command and the variant, but no path of this machine."""
-    shared = {parts: trees.digest(trees.files(*parts)) for parts in {entry.parts for entry in chosen}}
+    """Returns the digest of each entry by its name. It also covers the command and the variant, but no path of this machine.
+    With the product, it covers the programs too, because compiling the same sources again gives other code."""
+    shared = {parts: trees.digest([*trees.files(*parts), *(PROGRAMS.glob("*/*") if trees.PRODUCT in parts else [])])
+              for parts in {entry.parts for entry in chosen}}
 
     def digest(job, parts):
         scripts = [pathlib.Path(os.path.normpath(word)) for word in job.command if word.startswith(str(ROOT)) and word.endswith((".py", ".sh"))]
@@ -94,13 +99,14 @@ def print_states(chosen, journal):
     for name, state in state_of.items():
         if state in ("flaky", "FAILED", "skipped"):
             print(f"   {state.upper()}: {name}")
+        elif state == FAULT:
+            print(f"   FAILED: {name}. Its log is in {DIRECTORY}/failures/. If that shows no fault, name the entry to run it again.")
     passed_count = sum(state in report.PASSING_VERDICTS for state in state_of.values())
     print(f"{passed_count} of {len(chosen)} entries have passed.")
     return passed_count == len(chosen)
 
 
 def link_mirror(main):
-    """The links may dangle until the programs are built."""
     installed = {pathlib.Path(path) for path in main.introspect("installed") if path.startswith(str(main.path))}
     built = {pathlib.Path(path) for target in main.targets.values() for path in target["filename"]}
     shutil.rmtree(MIRROR, ignore_errors=True)
@@ -113,14 +119,29 @@ def link_mirror(main):
             (MIRROR / "bin" / path.name).symlink_to(PROGRAMS / "bin" / path.name if path in installed else path)
 
 
-def build_jobs(main):
-    """The files of a commit are assembled again if the kept programs were compiled for another one since."""
+def build(main):
+    """Returns the results. The files of a commit are assembled again if the kept programs were compiled for another one since."""
     files = files_directory()
     if files.exists() and not (PROGRAMS.exists() and PROGRAMS.stat().st_mtime <= files.stat().st_mtime):
         shutil.rmtree(files)
-    command = ["true"] if files.exists() else [str(ROOT / "etc/build/release")]
-    return [main.compile_job(*main.files_of(main.select("live", "long")), "tests/unit/server/test_driver_config_store"),
-            Job(FILES_JOB, "build", command, str(ROOT), needs=("build",))]
+    jobs = [main.compile_job(*main.files_of(main.select("live", "long")), "tests/unit/server/test_driver_config_store"),
+            Job("release files", "build", ["true"] if files.exists() else [str(ROOT / "etc/build/release")], str(ROOT), needs=("build",))]
+    results = gate.run(jobs, builds.slots(), main.path / "test-logs", lambda _: None)
+    if len(results) < len(jobs) or any(result.counts.failed for result in results):
+        report.print_summary(results, len(jobs) - len(results))
+        sys.exit(1)
+    link_mirror(main)
+    return results
+
+
+def verdict_of(result, earlier_verdicts):
+    """Every test of an entry must have run. An entry that has failed on the same files before is flaky."""
+    if result.counts.failed:
+        gate.keep_log(result, DIRECTORY / "failures")
+        return FAULT if triage.suggests_fault(result.job, report.output_of(result)) else "FAILED"
+    if result.counts.skipped:
+        return "skipped"
+    return "flaky" if earlier_verdicts & {FAULT, "FAILED"} else "passed"
 
 
 def status(main):
@@ -129,28 +150,29 @@ def status(main):
 
 
 def run(main, texts):
-    """Runs the entries that have no valid result. With patterns, it runs the matching entries again in any case."""
+    """Runs the entries that have no result for this tree, or that were skipped or have failed without a sign of a fault.
+    With patterns, it runs the matching entries in any case."""
     if changed := trees.uncommitted(trees.PRODUCT, trees.SHIPPED, trees.PACKAGING):
         sys.exit(f"A release is built from the last commit, so commit these files first: {' '.join(changed)}")
-    every, journal = entries(main), Journal(DIRECTORY / "results.jsonl")
+    for name in [name for name in os.environ if name.startswith(REMOVED_VARIABLES)]:
+        del os.environ[name]
+    entry_of, files = {entry.job.name: entry for entry in entries(main)}, files_directory()
+    every, journal = [*entry_of.values()], Journal(DIRECTORY / "results.jsonl")
+    jobs, built = patterns.matching([job for job, _ in every], texts), build(main)
     state_of, before = states(every, journal), digests(every)
-    chosen = patterns.matching([job for job, _ in every if texts or state_of[job.name] not in report.PASSING_VERDICTS], texts)
-    entry_of = {entry.job.name: entry for entry in every}
+    jobs = [job for job in jobs if texts or state_of[job.name] not in (*report.PASSING_VERDICTS, FAULT)]
 
     def record(result):
         """A result for files that were edited meanwhile belongs to neither state of the tree."""
-        if (name := result.job.name) in entry_of and digests([entry_of[name]])[name] == before[name]:
-            journal.add(result, report.verdict_of(result), before[name])
+        name = result.job.name
+        if digests([entry_of[name]])[name] == before[name]:
+            journal.add(result, verdict_of(result, journal.verdicts(result.job, before[name])), before[name])
 
-    if not texts:
-        print(f"== {len(every) - len(chosen)} of {len(every)} entries have already passed")
-    link_mirror(main)
-    jobs = [*build_jobs(main), *chosen]
     results = gate.run(jobs, builds.slots(), main.path / "test-logs", record)
     is_complete = print_states(every, journal)
     if is_complete:
-        print(f"The files in {files_directory()} may be released.")
+        print(f"The files in {files} may be released.")
     elif not texts:
-        print("INCOMPLETE: a release needs every entry to pass on this tree, and a skipped entry has not passed.")
-    has_passed = report.print_summary(results, len(jobs) - len(results), may_be_empty=not chosen)
+        print("INCOMPLETE: a release needs every entry to pass on this tree, without a skipped test.")
+    has_passed = report.print_summary([*built, *results], len(jobs) - len(results), may_be_empty=not jobs)
     return has_passed and (is_complete or bool(texts))

@@ -15,6 +15,8 @@ CRITERION = re.compile(r"Tested: (\d+) \| Passing: (\d+) \| Failing: (\d+) \| Cr
 PYTEST = re.compile(r"^Totals: (\d+) passed, (\d+) failed, (\d+) skipped, (\d+) checks", re.MULTILINE)
 SCRIPT = re.compile(r"^(\d+) passed, (\d+) failed", re.MULTILINE)
 SKIP = re.compile(r"^(?:skipped\b|SKIPPED \[).*", re.MULTILINE)
+# tests/live/lib/live.py prints this line. A supervisor restarts the daemon, so the test itself may well have passed.
+CRASH_NOTE = re.compile(r"^A daemon has crashed\.", re.MULTILINE)
 SEEDS = re.compile(r"simulator/seeds/(.+)-(\d+)-(\d+)")
 NINJA_PROGRESS = re.compile(r"\[\d+/\d+\] ")
 FAILURE_LINES_MAX, DEAREST_COUNT = 150, 20
@@ -38,7 +40,7 @@ def counts_of(output, succeeded):
         counts = Counts(passed, failed, skipped, passed + failed)
     else:
         counts = Counts(0, 0, skipped, 0) if skipped else Counts(int(succeeded), 0, 0, 1)
-    return counts if succeeded or counts.failed else counts._replace(failed=1)
+    return counts if counts.failed or (succeeded and not CRASH_NOTE.search(output)) else counts._replace(failed=1)
 
 
 def output_of(result):
@@ -106,6 +108,7 @@ def print_dearest(results):
 
 def print_summary(results, unfinished_count, may_be_empty=False):
     """Returns whether the run has succeeded."""
+    print("== results")
     if len(results) > DEAREST_COUNT:
         print_dearest(results)
     for kind in KINDS:

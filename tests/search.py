@@ -25,6 +25,7 @@ from scheduler import Job, Queue
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tessera")
 # An entry that generates cases gets a thirtieth of the search. Shorter turns would mostly start daemons.
 TURNS_PER_SEARCH, TURN_SECONDS_MIN = 30, 20
+HANG_SECONDS_MIN = 900  # Many long tests have a fixed amount of work, which may outlast a short search.
 SIMULATOR = "simulator/new seeds"
 TEXT_CHARACTERS_MAX, FINDINGS_PER_ENTRY_MAX = 300, 20
 
@@ -75,7 +76,8 @@ def plan(main, seconds, texts, journal):
     names = {job.name for job in patterns.matching([simulator, *others(0)], texts)}
     turn_count = min(TURNS_PER_SEARCH, len(names - {SIMULATOR}) + 1)
     turns = in_turn([job for job in others(max(TURN_SECONDS_MIN, seconds // turn_count)) if job.name in names], journal)
-    unbuilt, jobs = {asan.name: asan.compile_job("product"), clang.name: clang.compile_job(*clang.files_of(clang.select("fuzz")))}, []
+    fuzzers = [test for test in clang.select("fuzz") if clang.job(test).name in names]
+    unbuilt, jobs = {asan.name: asan.compile_job("product"), clang.name: clang.compile_job(*clang.files_of(fuzzers))}, []
     for job in turns:
         jobs += [*(unbuilt.pop(name) for name in job.needs if name in unbuilt), builds.variant(job, "", **builds.UNJUDGED_TIMES)]
     simulator.command.append(str(max(1, PROCESSOR_COUNT // 2) if turns else PROCESSOR_COUNT))
@@ -83,13 +85,15 @@ def plan(main, seconds, texts, journal):
             *(dataclasses.replace(job, queue=Queue.LIVE, has_low_priority=False, needs=tuple(set(job.needs) - {"build"})) for job in jobs)]
 
 
-def findings_of(outcome, earlier_verdict):
-    """A stopped test has only the findings that it has stated. A test with fixed inputs that has passed before shows a regression."""
+def findings_of(outcome, has_passed_before):
+    """A test with fixed inputs that has passed before shows a regression. Stopping a test may fail its current case,
+    so only its crashes and its stated findings count then."""
     result = report.result_of(outcome)
     output = report.output_of(result)
     if outcome.was_stopped or not result.counts.failed:
-        return [Finding(*found) for found in dict.fromkeys(triage.STATED.findall(output))]
-    is_regression = earlier_verdict == "passed" and not outcome.job.has_new_seed
+        stated = {Finding(*found) for found in triage.STATED.findall(output)}
+        return [finding for finding in triage.of_output(output) if finding in stated or (outcome.was_stopped and finding.class_name == "crash")]
+    is_regression = has_passed_before and not outcome.job.has_new_seed
     return [finding._replace(class_name="regression") if is_regression and finding.class_name == triage.UNCLASSIFIED else finding
             for finding in triage.of_failure(output)]
 
@@ -110,15 +114,18 @@ def search(jobs, seconds, journal, log_directory):
     found, progress = [], report.Progress(len(jobs))
     for count, outcome in enumerate(scheduler.Run(jobs, {Queue.LIVE: 1, Queue.COMPUTE: 1}, log_directory, seconds), 1):
         result, job = report.result_of(outcome), outcome.job
-        each = findings_of(outcome, journal.latest(job).get("verdict"))
+        each = findings_of(outcome, "passed" in journal.verdicts(job))
+        # A stopped entry keeps its place, unless it needs so much time that it would hold up every search.
+        is_too_long = outcome.was_stopped and outcome.wall_seconds > seconds / 2
+        if is_too_long and outcome.wall_seconds > HANG_SECONDS_MIN and job.kind not in ("build", "simulator"):
+            each.append(Finding(triage.UNCLASSIFIED, f"it has not ended in {outcome.wall_seconds:.0f} s, so it hangs or needs a longer search"))
         verdict = "found" if each else "stopped" if outcome.was_stopped else report.verdict_of(result)
         progress.print_line(verdict, result, count)
         if each:
             found.append((result, each, gate.keep_log(result, log_directory / "findings")))
             with open(found[-1][2], "a", encoding="utf8") as log:
                 print(report.how_to_repeat(job), file=log)
-        # A stopped entry keeps its place, unless it needs so much time that it would hold up every search.
-        if not outcome.was_stopped or outcome.wall_seconds > seconds / 2:
+        if not outcome.was_stopped or is_too_long:
             journal.add(result, verdict)
         if job.name == SIMULATOR:
             print(*re.findall(r"^\d+ seeds in .*", report.output_of(result), re.MULTILINE))

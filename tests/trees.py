@@ -19,13 +19,14 @@ NO_DOCUMENTS = EXCLUDE + "*.md"
 
 PRODUCT = tuple(line for line in (ROOT / "etc/build/product.txt").read_text().splitlines() if line and not line.startswith("#"))
 # These folders store and replicate the data. The soak test and the upgrade take too long to repeat after any other fix.
-STORAGE_CORE = ("cluster", "io", "meta", "storage", "wire", NO_DOCUMENTS)
+# The version belongs here, because the next release must upgrade from this one.
+STORAGE_CORE = ("base/version.h", "cluster", "io", "meta", "storage", "wire", NO_DOCUMENTS)
 # The release ships these files beside the programs, and some live tests run them.
 SHIPPED = ("quickstart", "etc/build/common.sh", "etc/build/data_directory.sh", "etc/container", "etc/monitoring", "etc/sample.sql",
            "etc/tessera.bash", "etc/tessera.cnf", "examples", NO_DOCUMENTS)
 PACKAGING = ("debian", "etc/build/release", "etc/build/tarball", NO_DOCUMENTS)
 # Any live test may use these files. A file of tests and a list of known differences count only for the entries that read them.
-TEST_LIBRARY = ("tests/live", "tests/differential", "tests/sql", "tests/releases/newer", NO_DOCUMENTS,
+TEST_LIBRARY = ("tests/live", "tests/differential", "tests/sql", "tests/releases/newer", "sim/workload/*.def", "tests/unit/sql/*.def", NO_DOCUMENTS,
                 *(EXCLUDE + pattern for pattern in ("tests/live/meson.build", ":(glob)tests/live/*/test_*.py", "*.known")))
 
 IMPORT = re.compile(r"^\s*(?:from|import) ([\w.]+)|import_from\(\"releases\", \"(\w+)\"", re.MULTILINE)

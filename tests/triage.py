@@ -16,10 +16,13 @@ STATED = re.compile(rf"\bFINDING ({'|'.join((*BLOCKING_CLASSES, 'difference', UN
 CRASH = re.compile(r"has crashed with SIG|broken invariant|(ERROR|WARNING|SUMMARY): (\w+Sanitizer|libFuzzer: deadly)|: runtime error: "
                    r"|Signals\.SIG(SEGV|BUS|ILL|FPE|ABRT)|Segmentation fault|killed by a signal|ended with -(4|6|7|8|11)\b|: CRASH!")
 HANG = re.compile(r"has exceeded its timeout|ERROR: libFuzzer: timeout")
-# pytest prints a failed statement after four spaces and its message after "E". A long test begins a failure with "FAIL".
-FAILURE_LINE = re.compile(r"(E |    \S|FAIL)")
-WRONG_DATA = re.compile(r"(?<![a-z])(sums?|totals?|balances?|checksums?|ledger\.verify|differs?|differences?|phantom|acknowledged"
-                        r"|aborted transfer|twice|lost(?! connection))(?![a-z])", re.IGNORECASE)
+# pytest prints a failed statement after four spaces, and its message after "E". A long test begins a failure with "FAIL".
+MESSAGE_LINE, STATEMENT_LINE = re.compile(r"E |FAIL"), re.compile(r"    \S")
+WRONG_DATA = re.compile(r"\b(wrong sum|balances|phantom|acknowledged|aborted transfer|(is|are|was|were|has|have) lost)\b")
+CHECKS_DATA = re.compile(r"(?<![a-z])(sums?|totals?|balances?|checksums?|count\(\*\)|ledger\.verify|differs?|differences?|twice"
+                         r"|lost(?! connection))(?![a-z])", re.IGNORECASE)
+# Nearly every assertion of these live tests guards the data or an account.
+NEVER_REPEATED = ("security/", "failures/durability", "hosts/power", "transactions/bank")
 
 
 def of_output(output):
@@ -27,7 +30,7 @@ def of_output(output):
     lines = output.splitlines()
     stated = [Finding(*found.groups()) for found in map(STATED.search, lines) if found]
     shown = {"crash": filter(CRASH.search, lines), "hang": filter(HANG.search, lines),
-             "wrong data": (line for line in lines if FAILURE_LINE.match(line) and WRONG_DATA.search(line) and not stated)}
+             "wrong data": filter(WRONG_DATA.search, filter(MESSAGE_LINE.match, lines))}
     missing = (name for name in shown if all(finding.class_name != name for finding in stated))
     return [*dict.fromkeys(stated), *(Finding(name, line.strip()) for name in missing if (line := next(shown[name], None)))]
 
@@ -35,12 +38,16 @@ def of_output(output):
 def of_failure(output):
     """Like of_output, but a failure always has a finding."""
     lines = output.strip().splitlines() or ["The test has printed nothing."]
-    return of_output(output) or [Finding(UNCLASSIFIED, next((line for line in lines if line.startswith(("E ", "FAIL"))), lines[-1]))]
+    return of_output(output) or [Finding(UNCLASSIFIED, next(filter(MESSAGE_LINE.match, lines), lines[-1]))]
+
+
+def suggests_fault(job, output):
+    """Returns whether a failure may be a rare fault of the product, which a second run would hide.
+    A timeout does not suggest one, because a busy machine can cause it."""
+    failure = [line for line in output.splitlines() if MESSAGE_LINE.match(line) or STATEMENT_LINE.match(line)]
+    return (any(name in job.name for name in NEVER_REPEATED) or " FATAL " in output or any(map(CHECKS_DATA.search, failure))
+            or any(finding.class_name != "hang" for finding in of_output(output)))
 
 
 def may_repeat(job, output):
-    """Returns whether a second run could show that the failure was the test's fault. A rare fault of the product passes
-    a second run too, so no sign of one may be in the output. A timeout is no such sign, because a busy machine can cause it."""
-    if job.kind != "live" or "pytest" not in job.command or "security/" in job.name:
-        return False
-    return all(finding.class_name == "hang" for finding in of_output(output))
+    return job.kind == "live" and "pytest" in job.command and not suggests_fault(job, output)

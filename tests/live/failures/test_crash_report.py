@@ -17,6 +17,7 @@ def cluster():
 
 def crash(cluster, node, number):
     """Returns the lines that the node has logged since the signal."""
+    cluster.crashes_on_purpose = True
     log = cluster.log_mark(node)
     os.kill(cluster.pid(node), number)
     assert wait_until(lambda: "is starting" in log.text(), 60)

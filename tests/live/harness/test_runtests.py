@@ -116,11 +116,26 @@ def test_a_fault_of_the_product_is_never_flaky(failing_file, run, tmp_path, stat
     assert len((tmp_path / "runs").read_text()) == run_count
 
 
-def test_a_crash_is_reported_although_its_cluster_is_gone():
+def test_a_skipped_repeat_excuses_no_failure(run, tmp_path):
+    script = "mkdir once && exit 1; echo Totals: 0 passed, 0 failed, 1 skipped, 0 checks"
+    [result] = run(scheduler.Job("a", "live", ["sh", "-c", script, "pytest"], str(tmp_path)))
+    assert report.verdict_of(result) == "FAILED" and result.log.parent.name == "repeated"
+
+
+def test_a_release_remembers_a_fault_and_accepts_no_skip(job, run, tmp_path, monkeypatch):
+    monkeypatch.setattr(release, "DIRECTORY", tmp_path)
+    results = run(job("a", "echo FAIL a row is lost; false"), job("b", "false"), job("c", "echo skipped: no etcd; echo 3 passed, 0 failed"), job("d", "true"))
+    verdicts = {result.job.name: release.verdict_of(result, {"FAILED"}) for result in results}
+    assert verdicts == {"a": release.FAULT, "b": "FAILED", "c": "skipped", "d": "flaky"}
+    assert len([*tmp_path.glob("failures/*.log")]) == 2
+
+
+def test_a_crash_fails_a_test_that_has_not_noticed_it():
     script = ("import os, signal, live\nwith live.Cluster('--embedded') as cluster:\n    pid = cluster.pid('sql1')\n"
               "    os.kill(pid, signal.SIGSEGV)\n    live.wait_until(lambda: not os.path.exists(f'/proc/{pid}'))")
     output = output_of([sys.executable, "-c", script], cwd=f"{ROOT}/tests/live/lib")
     assert [finding.class_name for finding in triage.of_output(output)] == ["crash"]
+    assert report.counts_of(output, succeeded=True).failed
 
 
 @pytest.fixture(scope="module")

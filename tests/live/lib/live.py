@@ -182,8 +182,8 @@ crash_reports = []
 
 
 def note_crashes(directory):
-    """Collects the crash reports from the logs in a directory that is about to be deleted. They are printed when the process exits,
-    so that a failure after a crash is never taken for a flaky test. A supervisor restarts the daemon, so the test may see only a lost connection."""
+    """Collects the crash reports from the logs in a directory that is about to be deleted. They are printed when the process
+    exits, and ./runtests then fails the test. A supervisor restarts the daemon, so the test itself may notice nothing."""
     for path in pathlib.Path(directory).rglob("tessera.log"):
         with contextlib.suppress(OSError):
             log = path.read_bytes() if path.is_file() else b""
@@ -209,6 +209,7 @@ class Cluster:
     With own_rsa_pair=True, the cluster generates its RSA key pair, as that of a user does.
     """
 
+    crashes_on_purpose = False  # Otherwise a crash report in a daemon's log fails the test.
     running = []  # conftest.py shows the logs of these clusters when a test fails.
 
     def __init__(self, *options, build=None, eviction=None, forces_spills=False, own_rsa_pair=False):
@@ -339,7 +340,8 @@ class Cluster:
         if self in Cluster.running:
             Cluster.running.remove(self)
         self.tool("down", "--force", check=False)
-        note_crashes(self.directory)
+        if not self.crashes_on_purpose:
+            note_crashes(self.directory)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def mysql(self, sql, *options, check=True):
@@ -361,6 +363,8 @@ class Cases:
 
     def __init__(self):
         self.passed = self.failed = self.skipped = 0
+        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:  # ./runtests stops a test with it, and the test must then clean up.
+            signal.signal(signal.SIGTERM, signal.default_int_handler)
 
     def run(self, name, function, *arguments):
         start = time.monotonic()
