@@ -28,20 +28,20 @@ still occur.
 """
 import argparse
 import glob
-import itertools
 import os
 import random
 import sys
-import time
 
 import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+import findings  # noqa: E402
 import variants  # noqa: E402
 from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
-from live import CRASH, EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
+from generators.timed import cases_for  # noqa: E402
+from live import CRASH, EMBEDDED, Cluster, tmp_table_size, variant_of  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
@@ -123,10 +123,9 @@ class Logs:
         return crashes
 
 
-def cases_for(seconds):
-    """Returns the numbers of cases, from 0 until the time is over."""
-    until = time.monotonic() + seconds
-    return itertools.takewhile(lambda _: time.monotonic() < until, itertools.count())
+def is_error(answer):
+    """Most generators represent an error by its number."""
+    return isinstance(answer, int)
 
 
 def run_generator(name, options, cluster, numbers):
@@ -136,20 +135,23 @@ def run_generator(name, options, cluster, numbers):
     cursor = Client(cluster, *generator.settings)
     for number in numbers:
         settings = "; ".join(cursor.begin_case(options.seed, number))
-        reports = []
+        reports, kind = [], findings.HANG
         try:
             generator.case(cursor, number)
         except Difference as difference:
             reports.append(f"{settings};\n{difference}\n  gives {difference.got}\n  not   {difference.expected}")
+            kind = findings.ERROR_NUMBER if is_error(difference.got) and is_error(difference.expected) else findings.WRONG_DATA
         except pymysql.err.OperationalError as error:
             if error.args[0] not in GONE:
                 raise
             reports.append(error.args[1])
-        reports += logs.new_crashes()
+        reports += (crashes := logs.new_crashes())
         case_count += 1
         if reports:
             found += 1
-            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}", *reports, sep="\n", flush=True)
+            findings.report(findings.CRASH if crashes else kind,
+                            f"tests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}")
+            print(*reports, sep="\n", end="\n\n", flush=True)
         if found == SHOWN_MAX:
             break
     print(
@@ -168,7 +170,7 @@ def main():
     parser.add_argument("--embedded", action="store_true", help="use one process with one shard")
     options = parser.parse_args()
     names = options.generator or GENERATORS
-    with Cluster(*(EMBEDDED if options.embedded else SHARDED), eviction=eviction_of(options.seed)) as cluster:
+    with Cluster(*(EMBEDDED if options.embedded else SHARDED), **variant_of(options.seed)) as cluster:
         failed = [run_generator(name, options, cluster, cases_for(options.seconds / len(names)) if options.case is None else [options.case]) > 0
                   for name in names]
         gone = KNOWN.gone(Client(cluster)) if options.generator is None else []

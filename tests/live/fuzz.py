@@ -20,14 +20,15 @@ it. The faults that generators/fuzz.known lists are ignored, but they must still
 import argparse
 import os
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+import findings  # noqa: E402
 from generators import budget, concurrency, derivations, functions, intruders, long_rows, places  # noqa: E402
 from generators.case_runner import CaseRunner, Fault, Step  # noqa: E402
 from generators.known import Known  # noqa: E402
+from generators.timed import cases_for  # noqa: E402
 from generators.watched_cluster import SANITIZED, WatchedCluster  # noqa: E402
-from live import BUILD, EMBEDDED, REPLICATED, eviction_of  # noqa: E402
+from live import BUILD, EMBEDDED, REPLICATED, variant_of  # noqa: E402
 from memory_watchdog import SMALL_MEMORY  # noqa: E402
 
 KNOWN = Known("fuzz.known")
@@ -47,6 +48,14 @@ GENERATORS = {row[0].name: row for row in (
 )}
 # These generators get other variants and settings after so many cases.
 CASES_PER_VARIATION = {"places": 100, "functions": 500, "kills": 10, "beside": 1}
+# The class of a finding, by the start of the fault's kind. Any other fault breaks a promise that earlier runs have checked.
+CLASSES = {
+    findings.CRASH: ("crash", "lost connection"),
+    findings.HANG: ("no answer", "slow", "not killed", "lock left", "row locks outlive"),
+    findings.CROSSED_ACCOUNT: ("a secret", "the intruder"),
+    findings.WRONG_DATA: ("differs when prepared", "a key breaks", "answer that the driver"),
+    findings.DIFFERENCE: ("error 1105",),
+}
 
 
 def share_of(name, names):
@@ -54,7 +63,9 @@ def share_of(name, names):
 
 
 def report(options, name, runner, number, fault):
-    print(f"\n{fault.kind}\n  tests/live/fuzz.py --seed {options.seed} --generator {name} --case {number}", flush=True)
+    print(flush=True)
+    findings.report(next((each for each, starts in CLASSES.items() if fault.kind.startswith(starts)), findings.REGRESSION),
+                    f"{fault.kind} (tests/live/fuzz.py --seed {options.seed} --generator {name} --case {number})")
     for statement in runner.variants + runner.settings:
         print("  ", statement, flush=True)
     if fault.steps:
@@ -63,17 +74,17 @@ def report(options, name, runner, number, fault):
     print("  " + fault.detail[:3000].replace("\n", "\n  "), flush=True)
 
 
-def run_generator(name, options, seconds):
-    """Returns the kinds of fault that are not known. It prints each of them once, with the fewest steps that show it."""
+def run_generator(name, options, numbers):
+    """Runs the cases with these numbers. Returns the kinds of fault that are not known, and prints each of them once, with the
+    fewest steps that show it."""
     make, build, layout, schema, _ = GENERATORS[name]
-    eviction = None if name == "budget" else eviction_of(options.seed)  # That generator needs a full cache.
-    with WatchedCluster(*layout, build=build, eviction=eviction) as watched:
+    variant = {} if name == "budget" else variant_of(options.seed)  # That generator needs a full cache.
+    with WatchedCluster(*layout, build=build, **variant) as watched:
         runner, generator = getattr(make, "runner_type", CaseRunner)(watched, schema), make(options, KNOWN)
         generator.begin(runner)
-        until, number, new = time.monotonic() + seconds, options.case or 0, set()
-        period = CASES_PER_VARIATION.get(name)
-        while time.monotonic() < until:
-            if period and (number % period == 0 or number == options.case):
+        case_count, new, period = 0, set(), CASES_PER_VARIATION.get(name)
+        for number in numbers:
+            if period and (number % period == 0 or case_count == 0):
                 # `places` passes statements to PREPARE as strings, whose meaning some settings change.
                 runner.vary(f"{options.seed} {name} {number // period}", only_neutral=name == "places")
             try:
@@ -87,10 +98,8 @@ def run_generator(name, options, seconds):
                     generator.begin(runner)
                 elif fault.steps:
                     runner.prepare()  # The interrupted case may have left objects.
-            number += 1
-            if options.case is not None:
-                break
-    print(f"{'FAIL' if new else 'ok  '} {name}: {number} cases, {len(new)} new kinds of fault", flush=True)
+            case_count += 1
+    print(f"{'FAIL' if new else 'ok  '} {name}: {case_count} cases, {len(new)} new kinds of fault", flush=True)
     return new
 
 
@@ -124,7 +133,8 @@ def main():
                         help="the processor time that the daemon may use before it answers SELECT 1")
     options = parser.parse_args()
     names = options.generator or GENERATORS
-    failed = [bool(run_generator(name, options, options.seconds * share_of(name, names))) for name in names]
+    failed = [bool(run_generator(name, options, cases_for(options.seconds * share_of(name, names)) if options.case is None else [options.case]))
+              for name in names]
     if options.generator is None:
         failed.append(bool(fixed_faults()))
     print(f"{failed.count(False)} passed, {failed.count(True)} failed")

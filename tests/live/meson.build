@@ -6,7 +6,7 @@
 #   all-alone All of its tests have that marker, so only NAME/alone exists.
 #   sanitized `./runtests --all` runs it a second time, with the programs of the sanitizer build.
 #   early     It takes long, so it starts first. Otherwise the run would end by waiting for it.
-# The flags needs-asan and timeboxed are suites, which tests/meson.build explains.
+# The flag needs-asan is a suite, which tests/meson.build explains.
 live_tests = {
     'binlog/compare': ['extended'],
     'binlog/create_select': ['extended'],
@@ -231,7 +231,7 @@ foreach name, flags : live_tests
     # The tests of durability and recovery must see a real file system.
     suites = ['live', fs.parent(name) == 'failures' ? ['disk'] : [], fs.parent(name) in ['docs', 'harness'] ? ['unreleased'] : []]
     foreach flag : flags
-        suites += flag in ['extended', 'search', 'needs-asan', 'timeboxed'] ? [flag] : []
+        suites += flag in ['extended', 'search', 'needs-asan'] ? [flag] : []
     endforeach
     common = {
         'depends': [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay],

@@ -1,19 +1,17 @@
-"""Runs each generator of the differential tests (tests/live/differential.py) briefly, with a fixed seed."""
+"""Runs each generator of the differential tests (tests/live/differential.py) with a fixed seed and a fixed number of cases."""
 import argparse
 
 import pytest
 
 import differential
 import variants
-from generators.nested import Nested
 from generators.oracles import Oracles
 from generators.shard_joins import are_two_overflows
 from live import Cluster
 
-SECONDS = 30  # The generators share this time.
-# The other generators run a fixed number of cases, here and in test_oracles.py.
-TIMED = [name for name, generator in differential.GENERATORS.items() if not issubclass(generator, (Nested, Oracles))]
-NESTED_CASES = 24
+# Each count takes a few seconds. test_oracles.py runs the other generators.
+CASE_COUNTS = {"indexes": 10, "sqlite": 10, "rules": 8, "large": 1, "joins": 12, "probes": 1, "keys": 9, "nearest": 10, "windows": 10,
+               "arrays": 10, "features": 6, "views": 4, "nested": 24}
 
 
 @pytest.fixture(scope="module")
@@ -31,14 +29,9 @@ def test_every_variant_fits_a_simple_table(cluster):
             client.execute(statement)
 
 
-@pytest.mark.parametrize("name", TIMED)
-def test_both_methods_give_the_same_answer(cluster, name, seconds, seed):
-    options = argparse.Namespace(seed=seed)
-    assert differential.run_generator(name, options, cluster, differential.cases_for(seconds / len(TIMED))) == 0
-
-
-def test_nested_statements_do_not_depend_on_the_rules(cluster, seed):
-    assert differential.run_generator(Nested.name, argparse.Namespace(seed=seed), cluster, range(NESTED_CASES)) == 0
+@pytest.mark.parametrize("name", [name for name, generator in differential.GENERATORS.items() if not issubclass(generator, Oracles)])
+def test_both_methods_give_the_same_answer(cluster, name, seed):
+    assert differential.run_generator(name, argparse.Namespace(seed=seed), cluster, range(CASE_COUNTS[name])) == 0
 
 
 def test_known_differences_still_occur(cluster):

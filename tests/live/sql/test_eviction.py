@@ -1,6 +1,6 @@
 """Runs a slice of the SQL suite and of the differential tests on daemons that evict every row as soon as they may.
 
-`./runtests --full` runs the whole suite and many live tests in this way (docs/internals/testing.md).
+`./runtests --release` runs the whole suite and many live tests in this way (docs/internals/testing.md).
 """
 import argparse
 import os
@@ -23,7 +23,7 @@ def miss_count(status):
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster(*EMBEDDED, eviction="always") as evicting:
+    with Cluster(*EMBEDDED, eviction="always", forces_spills=True) as evicting:
         yield evicting
 
 
@@ -42,7 +42,7 @@ def test_cold_rows_give_the_same_answers(cluster, runner, name):
 
 def test_indexes_of_cold_rows_agree_with_their_tables(cluster):
     options = argparse.Namespace(seed=1)
-    assert differential.run_generator(differential.indexes.Indexes.name, options, cluster, differential.cases_for(1)) == 0
+    assert differential.run_generator(differential.indexes.Indexes.name, options, cluster, range(3)) == 0
 
 
 def test_only_a_long_range_of_cold_rows_is_read_by_a_table_scan(cluster):
