@@ -16,17 +16,19 @@ def main():
     parser.add_argument("--tessera", default="sharded", help="a deployment to start, or the ports of a running cluster (sharded)")
     parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
     parser.add_argument("--record", action="store_true", help="only write MySQL's answers to mysql.tsv")
+    parser.add_argument("--quick", action="store_true", help="play each cell with one set of flags instead of all")
     options = parser.parse_args()
+    flag_sets = [None] if options.quick else matrix.FLAGS
     with launch.mysql(Server, options.mysql_port) as server:
         expected = server.answers(matrix.PLACES, "plain")
     if options.record:
         save_recording(expected)
         return True
     with launch.tessera(Server, options.tessera) as server:
-        found = [f"{flags}: {fault}" for flags in matrix.FLAGS for fault in faults(expected, server.answers(matrix.PLACES, flags))]
+        found = [f"{flags or 'quick'}: {fault}" for flags in flag_sets for fault in faults(expected, server.answers(matrix.PLACES, flags))]
     for fault in found:
         findings.report(findings.WRONG_DATA, fault)  # Two errors count as equal.
-    print(f"{len(expected) * len(matrix.FLAGS) - len(found)} passed, {len(found)} failed")
+    print(f"{len(expected) * len(flag_sets) - len(found)} passed, {len(found)} failed")
     return not found
 
 
