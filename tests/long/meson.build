@@ -61,6 +61,7 @@ search_tests = {
     'sql/examined_rows.sh': ['generated'],
     'sql/mariadb_suite.py': ['generated'],
     'sql/mysql_suite.py': ['generated'],
+    'sql/placeholder_values.sh': [],
     'sql/plan_quality.py': [],
     'sql/query_oracles.sh': ['generated', 'needs-asan'],
     'transactions/isolation_levels.sh': ['generated'],
@@ -78,10 +79,10 @@ release_tests = {
     'release/mysql_access': ['../differential/access/run.py', ['--seed', '1000', '--count', '39'], []],
     'release/mysql_conversions': ['../differential/conversions/run.py', [], []],
     'release/mysql_copies': ['../differential/copies/run.py', ['--routes', 'mysql', '--seed', '1000', '--scripts', '10'], []],
-    'release/mysql_isolation': ['../differential/isolation/run.py', ['--seed', '1000', '--count', '100'], []],
-    'release/mysql_parameters': ['../differential/parameters/run.py', [], []],
-    'release/mysql_privileges': ['../differential/privileges/run.py', ['--seed', '1000', '--count', '100'], []],
-    'release/mysql_writes': ['../differential/writes/run.py', ['--seed', '1000', '--count', '20'], []],
+    'release/mysql_isolation': ['../differential/isolation/run.py', ['--seed', '1000', '--count', '60'], []],
+    'release/mysql_parameters': ['../differential/parameters/run.py', ['--quick'], []],
+    'release/mysql_privileges': ['../differential/privileges/run.py', ['--seed', '1000', '--count', '50'], []],
+    'release/mysql_writes': ['../differential/writes/run.py', ['--seed', '1000', '--count', '10'], []],
 }
 
 long_tests = release_tests

@@ -8,6 +8,8 @@ KNOWN = pathlib.Path(__file__).resolve().parents[2] / "differential" / "mysql.kn
 WRONG_DATA, CRASH, HANG, CROSSED_ACCOUNT, REGRESSION, DIFFERENCE = "wrong data", "crash", "hang", "crossed account", "regression", "difference"
 # Only these kinds of the class `difference` can be listed as known.
 ERROR_NUMBER, LOCKS, TRANSACTION_FLAG = LISTABLE = ("error-number", "locks", "transaction-flag")
+# Other rows can be listed only with this kind, which says that Tessera's are right. No test can tell that, so it reports wrong data.
+MYSQL_IS_WRONG = "mysql-is-wrong"
 
 
 def one_line(text):
@@ -27,9 +29,9 @@ def load(path):
             reasons.add(line[2:].partition(":")[0])
         elif line and not line.startswith("#"):
             case, kind, reason, text = line.split(" ", 3)
-            if kind not in LISTABLE or reason not in reasons:
-                raise ValueError(f"{path.name}: an entry needs one of the kinds {', '.join(LISTABLE)}, and a reason from above: {line}")
-            entries.add((case, kind, text))
+            if kind not in (*LISTABLE, MYSQL_IS_WRONG) or reason not in reasons:
+                raise ValueError(f"{path.name}: an entry needs one of the kinds {', '.join(LISTABLE)} and {MYSQL_IS_WRONG}, and a reason from above: {line}")
+            entries.add((case, WRONG_DATA if kind == MYSQL_IS_WRONG else kind, text))
     return entries
 
 
