@@ -25,6 +25,7 @@ from scheduler import Job, Queue
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tessera")
 # An entry that generates cases gets a thirtieth of the search. Shorter turns would mostly start daemons.
 TURNS_PER_SEARCH, TURN_SECONDS_MIN = 30, 20
+LONGEST_TIMEOUT_SECONDS = 7200  # Only the tests with the flag `longest` in tests/long/meson.build have it.
 HANG_SECONDS_MIN = 900  # Many long tests have a fixed amount of work, which may outlast a short search.
 SIMULATOR = "simulator/new seeds"
 TEXT_CHARACTERS_MAX, FINDINGS_PER_ENTRY_MAX = 300, 20
@@ -59,9 +60,13 @@ def clang_jobs(clang, seconds):
 
 
 def in_turn(jobs, journal):
-    """Orders the jobs by the age of their results. Of those without one, the generators come first, and chance decides the rest."""
-    return sorted(random.sample(jobs, len(jobs)), key=lambda job: (journal.latest(job).get("ended", 0), job.kind != "long" or not job.has_new_seed,
-                                                                  not job.has_new_seed))
+    """Orders the jobs by the age of their results. Of those without one, the generators of statements come first, because they find
+    most, and the longest tests come last, because one of them can fill a search. Chance decides the rest."""
+    def place(job):
+        return (journal.latest(job).get("ended", 0), job.timeout_seconds >= LONGEST_TIMEOUT_SECONDS, job.kind != "long" or not job.has_new_seed,
+                not job.has_new_seed, len(job.needs))
+
+    return sorted(random.sample(jobs, len(jobs)), key=place)
 
 
 def plan(main, seconds, texts, journal):
