@@ -59,7 +59,7 @@ search_tests = {
     'sql/cold_rows.sh': ['generated', 'longest'],
     'sql/equivalent_queries.sh': ['generated'],
     'sql/examined_rows.sh': ['generated'],
-    'sql/mariadb_suite.py': ['generated'],
+    'sql/mariadb_suite.py': ['longest'],
     'sql/mysql_suite.py': ['generated'],
     'sql/placeholder_values.sh': [],
     'sql/plan_quality.py': [],

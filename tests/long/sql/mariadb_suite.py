@@ -7,8 +7,8 @@ compares the rows or the error number. Warnings are not compared, because their 
 mariadb_suite.known lists the files and statements that are excluded because they do not apply to MySQL.
 
 The script prints a line for each file, the most common causes of differences, and the fraction of right answers. A
-fraction below SHARE_MIN is a failure. No further file is started after SECONDS, and 3600 is enough for the whole
-suite.
+fraction below SHARE_MIN is a failure. That bound holds only for the whole suite, which takes up to an hour, so the
+script ignores SECONDS.
 
 NAME is a file of the suite (default: main) without its extension. --show prints the statements that differ. The
 last line is "N passed, M failed".
@@ -303,11 +303,9 @@ def report(name, outcomes, ended, shows):
 
 def run(options, port):
     """Runs the selected files, and returns the fraction of statements with the right answer."""
-    numbers, until, variables, known = error_numbers(), time.monotonic() + options.seconds, prepare(port), causes()
+    numbers, variables, known = error_numbers(), prepare(port), causes()
     all_of_them = []
     for path, result in files(options, known):
-        if time.monotonic() > until:
-            break
         steps, ended = play(path, options.tests, port, numbers, variables)
         with open(result, encoding="latin-1") as file:
             outcomes = list(compared(steps, file.read().split("\n"), Apart(known)))
