@@ -32,7 +32,7 @@ STOP_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 AWAITED_SIGNALS = {signal.SIGCHLD, *STOP_SIGNALS}
 START_SIGNAL = signal.SIGCHLD  # It tells a subreaper that its clock is ready. Any blocked signal would do.
 CLEANUP_SECONDS = 30  # After SIGTERM, a test gets this long to stop its daemons and to unmount its disks.
-LOW_PRIORITY = 10  # Such a process gets a tenth of a busy processor.
+LOW_PRIORITY, LOW_PRIORITY_SLOWDOWN = 10, 10  # Such a process gets a tenth of a busy processor.
 
 
 @dataclasses.dataclass
@@ -199,12 +199,18 @@ class Run:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         yield from stopped
 
+    def with_priority(self, job):
+        """A low priority is only for the sake of live tests. After them, it would leave the machine to other programs."""
+        if job.has_low_priority and any(other.queue is Queue.LIVE for other in (*self.waiting, *(each.job for each in self.running))):
+            return dataclasses.replace(job, timeout_seconds=job.timeout_seconds * LOW_PRIORITY_SLOWDOWN)
+        return dataclasses.replace(job, has_low_priority=False)
+
     def run_jobs(self):
         stop_signals = {number for number in STOP_SIGNALS if signal.getsignal(number) != signal.SIG_IGN}  # This respects nohup.
         while True:
             while job := next_job(self.waiting, [each.job for each in self.running], self.succeeded, self.slots):
                 self.waiting.remove(job)
-                self.running.append(RunningJob(job, self.log_directory))
+                self.running.append(RunningJob(self.with_priority(job), self.log_directory))
             if not self.running:
                 return
             signal.sigtimedwait({signal.SIGCHLD}, 0.2)

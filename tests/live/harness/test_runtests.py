@@ -68,6 +68,14 @@ def test_no_job_runs_beside_one_that_runs_alone(job, run):
     assert report.total(run(job("a", script, queue=Queue.ALONE), job("b", script), job("c", script, queue=Queue.ALONE)))[:2] == (3, 0)
 
 
+def test_a_job_yields_only_to_live_tests_and_gets_more_time_for_that(job, run):
+    def run_low(*others):
+        return next(result.job for result in run(job("low", "true", has_low_priority=True, timeout_seconds=60), *others) if result.job.name == "low")
+
+    beside, alone = run_low(job("live", "true", queue=Queue.LIVE)), run_low()
+    assert (beside.has_low_priority, beside.timeout_seconds, alone.has_low_priority, alone.timeout_seconds) == (True, 600, False, 60)
+
+
 def test_a_stopped_run_fails_and_has_no_result_for_its_running_job(job, run):
     results = run(job("a", "true"), job("b", f"kill -TERM {os.getpid()}; sleep 100", queue=Queue.ALONE))
     assert [result.job.name for result in results] == ["a"]
