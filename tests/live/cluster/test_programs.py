@@ -34,12 +34,14 @@ def cluster():
 def parse_log(text):
     """Returns the time, level, name and message of each line."""
     lines = [LOG_LINE.fullmatch(line) for line in text.splitlines()]
-    assert lines and all(lines), text
+    assert all(lines), text
     return [line.groups() for line in lines]
 
 
 def log_of(cluster, node):
-    return parse_log(pathlib.Path(cluster.data, node, "tessera.log").read_text())
+    lines = parse_log(pathlib.Path(cluster.data, node, "tessera.log").read_text())
+    assert lines
+    return lines
 
 
 def has_logged(log, level, name, text):
