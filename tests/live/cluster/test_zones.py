@@ -75,6 +75,7 @@ def machines():
 def test_a_witness_in_a_third_zone_takes_the_vote_of_a_crowded_one():
     """This test comes first, so that the four hosts of the other tests do not idle beside it."""
     with Machine("a1") as a1, Machine("a2") as a2, Machine("b1") as b1, Machine("c1") as c1:
+        a1.host += ("--timeout-scale", "5")  # No host falls silent here, and a vote moves only while no member of etcd is suspected.
         found(a1, "a")
         a2.join(a1.invite(), "--sql", "1", "--zone", "a")
         b1.join(a1.invite(), "--witness", "--zone", "b")

@@ -68,7 +68,7 @@ def test_only_statements_that_spill_wait_for_the_disk_of_a_sql_daemon(check):
 
     disk = SmallDisk("ext4", 512)
     with under_load(check, {"sql1": disk}, "--sql", "1") as (cluster, clients), concurrent.futures.ThreadPoolExecutor() as pool:
-        connections = [ledger.connect(cluster.port) for _ in range(2)]
+        connections = [ledger.connect(cluster.port, read_timeout=300) for _ in range(2)]
         with disk.stalled():
             patient, killed = (pool.submit(sort, connection) for connection in connections)
             time.sleep(5)

@@ -17,12 +17,12 @@ RETRIABLE = {1213, 1205}
 LOST = {2006, 2013, 2003, 0}
 
 
-def connect(port, database="ledger"):
+def connect(port, database="ledger", read_timeout=30):
     """Here and below, `port` may also be a function that opens the connection."""
     if callable(port):
         return port()
     return pymysql.connect(host="127.0.0.1", port=port, user="root", database=database, autocommit=True,
-                           connect_timeout=5, read_timeout=30)
+                           connect_timeout=5, read_timeout=read_timeout)
 
 
 def create(port):
