@@ -70,7 +70,8 @@ def in_turn(jobs, journal):
 
 
 def plan(main, seconds, texts, journal):
-    """Returns the simulator's job for one queue, and the jobs for the other. A build with sanitizers takes its turn when it is first needed."""
+    """Returns the builds that precede the search, and its jobs. The simulator has one queue, and the other jobs share the second.
+    A build with sanitizers precedes the search if the first turns need it. Otherwise it takes a turn itself, if the search gets that far."""
     asan, clang = builds.Build("build-asan"), builds.Build("build-clang")
     simulator = Job(SIMULATOR, "simulator", [str(ROOT / "tests/long/failures/simulator_sweep.sh"), str(seconds)], str(ROOT),
                     environment={"BUILD": str(main.path)}, has_new_seed=True)
@@ -80,14 +81,17 @@ def plan(main, seconds, texts, journal):
 
     names = {job.name for job in patterns.matching([simulator, *others(0)], texts)}
     turn_count = min(TURNS_PER_SEARCH, len(names - {SIMULATOR}) + 1)
-    turns = in_turn([job for job in others(max(TURN_SECONDS_MIN, seconds // turn_count)) if job.name in names], journal)
+    turn_seconds = max(TURN_SECONDS_MIN, seconds // turn_count)
+    turns = in_turn([job for job in others(turn_seconds) if job.name in names], journal)
     fuzzers = [test for test in clang.select("fuzz") if clang.job(test).name in names]
     unbuilt, jobs = {asan.name: asan.compile_job("product"), clang.name: clang.compile_job(*clang.files_of(fuzzers))}, []
+    built = [main.compile_job(), *(unbuilt.pop(name) for job in turns[:seconds // turn_seconds] for name in job.needs if name in unbuilt)]
     for job in turns:
         jobs += [*(unbuilt.pop(name) for name in job.needs if name in unbuilt), builds.variant(job, "", **builds.UNJUDGED_TIMES)]
     simulator.command.append(str(max(1, PROCESSOR_COUNT // 2) if turns else PROCESSOR_COUNT))
-    return [*[simulator] * (SIMULATOR in names),
-            *(dataclasses.replace(job, queue=Queue.LIVE, has_low_priority=False, needs=tuple(set(job.needs) - {"build"})) for job in jobs)]
+    built_names = {job.name for job in built}
+    jobs = [dataclasses.replace(job, queue=Queue.LIVE, has_low_priority=False, needs=tuple(set(job.needs) - built_names)) for job in jobs]
+    return built, [simulator, *jobs] if SIMULATOR in names else jobs
 
 
 def findings_of(outcome, has_passed_before):
@@ -140,9 +144,9 @@ def search(jobs, seconds, journal, log_directory):
 def run(main, minutes, texts):
     """Returns False only if the programs cannot be built."""
     journal, logs = Journal(CACHE / "search.jsonl"), main.path / "test-logs"
-    jobs = plan(main, minutes * 60, texts, journal)
-    built = gate.run([main.compile_job()], builds.slots(), logs, lambda _: None)
-    if not built or built[0].counts.failed:
+    build_jobs, jobs = plan(main, minutes * 60, texts, journal)
+    built = gate.run(build_jobs, builds.slots(), logs, lambda _: None)
+    if len(built) < len(build_jobs) or any(result.counts.failed for result in built):
         return False
     print(f"== searching until {time.strftime('%H:%M', time.localtime(time.time() + minutes * 60))}")
     found = search(jobs, minutes * 60, journal, logs)
