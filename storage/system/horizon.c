@@ -18,6 +18,9 @@
  *   (HORIZON-3) A daemon's bound never falls. If it was the counter, the daemon's next snapshot
  *       takes its place. Otherwise a daemon that was idle would stop the horizon until its next
  *       report, and among many daemons there would always be such a one.
+ *   (HORIZON-4) A configuration that predates a daemon's registration does not remove that daemon.
+ *       Its report can arrive before such a configuration, and an idle daemon does not repeat a
+ *       report that was acknowledged, so the horizon would stop.
  */
 #include "base/abbreviated_sort.h"
 #include "storage/system/private.h"
@@ -160,12 +163,25 @@ static bool daemon_is_live(const struct cluster_configuration *configuration,
     return node != NULL && node->incarnation == daemon->incarnation && node->is_live;
 }
 
+/* Returns the highest incarnation that the configuration names. All incarnations come from one
+ * counter, so a daemon with a higher one has registered after the configuration was made. */
+static uint32_t incarnation_known_max(const struct cluster_configuration *configuration) {
+    uint32_t ended_count = configuration->ended_count;
+    uint32_t known_max = ended_count == 0 ? 0 : configuration->ended[ended_count - 1];
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        known_max = MAX(known_max, configuration->nodes[i].incarnation);
+    return known_max;
+}
+
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration) {
     struct system_horizon *horizon = &shard->system->horizon;
-    for (uint32_t i = horizon->daemon_count; i > 0; i--)
-        if (!daemon_is_live(configuration, &horizon->daemons[i - 1]))
-            daemon_remove(shard->system, i - 1);
+    const uint32_t known_max = incarnation_known_max(configuration);
+    for (uint32_t i = horizon->daemon_count; i > 0; i--) {
+        const struct system_daemon *daemon = &horizon->daemons[i - 1];
+        if (daemon->incarnation > known_max) continue; /* HORIZON-4 */
+        if (!daemon_is_live(configuration, daemon)) daemon_remove(shard->system, i - 1);
+    }
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->role != ROLE_SQL || !node->is_live || node->incarnation == 0) continue;

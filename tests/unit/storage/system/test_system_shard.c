@@ -212,6 +212,48 @@ Test(system_shard, a_replica_that_becomes_in_sync_later_receives_the_horizon) {
     world_close(world);
 }
 
+/* Sends the first report of the SQL daemon's next incarnation, which no configuration lists yet. */
+static void report_early(struct shard_world *world, uint64_t snapshot) {
+    struct buffer snapshots = buffer_of(&world->arena);
+    pack_u64(&snapshots, snapshot);
+    struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
+    message->live = (struct live){WORLD_INCARNATION + 1, LIVE_IS_ALL, buffer_slice(&snapshots), 1};
+    cr_assert_eq(world_ask(world, message)->done.status, STATUS_OK);
+}
+
+/* Gives the horizon a configuration, and lets the system shard publish the result. */
+static void horizon_configure(struct shard_world *world,
+                              const struct cluster_configuration *configuration) {
+    horizon_on_configuration(world_shard(world, 0, SHARD_SYSTEM), configuration);
+    draw(world, 3, 1, 0); /* Any request makes the store set its timer. */
+    world_run_for(world, 100000);
+}
+
+/* HORIZON-4 */
+Test(system_shard, a_report_outlasts_a_configuration_that_predates_its_daemon) {
+    struct shard_world *world = world_open(1, 1);
+    uint64_t snapshot = world_snapshot(world);
+    report_early(world, snapshot);
+    world_publish(world);
+    struct configuration_node daemon = {
+        .node = WORLD_DAEMON, .role = ROLE_SQL, .is_live = 1, .incarnation = WORLD_INCARNATION + 1};
+    horizon_configure(world, &(struct cluster_configuration){.node_count = 1, .nodes = &daemon});
+    cr_assert_gt(horizon_of(world, 0), snapshot);
+    cr_assert_eq(world_shard(world, 0, 1)->horizon.snapshot_count, 1);
+    world_close(world);
+}
+
+Test(system_shard, an_early_report_ends_with_a_daemon_that_was_never_listed) {
+    struct shard_world *world = world_open(1, 1);
+    uint64_t snapshot = world_snapshot(world);
+    report_early(world, snapshot);
+    uint32_t ended = WORLD_INCARNATION + 1;
+    horizon_configure(world, &(struct cluster_configuration){.ended_count = 1, .ended = &ended});
+    cr_assert_gt(horizon_of(world, 0), snapshot);
+    cr_assert_eq(world_shard(world, 0, 1)->horizon.snapshot_count, 0);
+    world_close(world);
+}
+
 static bool drops_horizon(struct shard_world *world, const struct message *message) {
     return message->header.kind == MESSAGE_HORIZON &&
            message->header.to_node != world->shards[0].primary;
