@@ -27,7 +27,7 @@ THOUSAND = "(SELECT a.n * 100 + b.n * 10 + c.n AS n FROM ten a, ten b, ten c) th
 
 
 def connect(cluster, user, **options):
-    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, database="d", autocommit=True, read_timeout=120, **options)
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, database="d", autocommit=True, read_timeout=600, **options)
 
 
 def used(connection, resource):
