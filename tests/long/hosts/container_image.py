@@ -175,7 +175,8 @@ def composed(hosts):
         return output_of([path, *arguments], cwd=work, env=environment)
 
     command = ["podman", "--log-level=fatal", "system", "service", "--time=0", environment["DOCKER_HOST"]]
-    with hosts[1].network(), subprocess.Popen(command) as engine, contextlib.ExitStack() as cleanup:
+    # The engine must outlive the signal that stops a test run, or the containers would stay and get in the way of the next run.
+    with hosts[1].network(), subprocess.Popen(command, start_new_session=True) as engine, contextlib.ExitStack() as cleanup:
         cleanup.callback(engine.terminate)
         wait_until((work / "socket").exists)
         cleanup.callback(compose, "down", "--volumes", "--timeout=0")
