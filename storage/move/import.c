@@ -87,6 +87,7 @@ static enum status import_choose(struct shard *shard, uint64_t bucket_bytes,
     bucket_set_subtract(buckets_io, &owned);
     if (!PLANTED(KEEP_CEDED_ROWS)) { /* Old rows may remain (PURGE-1). */
         bucket_set_subtract(buckets_io, &shard->move->purge.stale);
+        bucket_set_subtract(buckets_io, &shard->move->purge.unsaved); /* PURGE-6 */
         replica_subtract_hidden(shard, shard->move->purge.position, buckets_io);
     }
     if (bucket_set_is_empty(buckets_io)) return STATUS_BUSY;

@@ -37,6 +37,7 @@ bool move_is_importing(const struct shard *shard) { return shard->move->ledger.s
 void ledger_hide(struct shard *shard) {
     struct bucket_set hidden = shard->move->ledger.importing;
     bucket_set_unite(&hidden, &shard->move->purge.stale);
+    bucket_set_unite(&hidden, &shard->move->purge.unsaved);
     ownership_set_hidden(shard, &hidden);
 }
 

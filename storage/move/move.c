@@ -85,6 +85,7 @@ uint64_t move_bucket_bytes(struct shard *shard) {
             MAX(bytes, lsm_tree_plain_bytes(shard->tree)) + cold_count * MOVE_ROW_OVERHEAD_BYTES;
     struct bucket_set stored = ownership_owned(shard);
     bucket_set_unite(&stored, &shard->ownership.hidden);
+    bucket_set_subtract(&stored, &move->purge.unsaved);
     uint32_t count = bucket_set_count(&stored);
     move->measured_us = shard->store->now_us;
     move->bucket_bytes = count == 0 ? 0 : (bytes + count - 1) / count;

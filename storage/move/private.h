@@ -47,11 +47,14 @@ struct move_purge {
     struct machine machine;
     struct bucket_set stale;   /* buckets no longer owned or imported, but not yet deleted */
     struct bucket_set passing; /* the subset of `stale` that the running scan deletes */
+    struct bucket_set unsaved; /* buckets whose purge no checkpoint has yet (PURGE-6) */
     struct move_walk walk;
     uint64_t position;        /* that of the last MOVE record after which buckets were stale */
     uint64_t generation;      /* the flush for which the purge waits, or 0 */
     uint64_t tombstone_count; /* those that it has put into memory since the last one (PURGE-4) */
     uint64_t resume_us;
+    /* The store_checkpoint_count that ends the wait of `unsaved`, or 0, and its next check. */
+    uint64_t checkpoint_count, poll_us;
 };
 
 /* The numbered messages (steps) with rows or commands that a move's target has not stored yet. */
@@ -175,7 +178,7 @@ bool ledger_may_append(const struct shard *shard);
 /* Appends `step` as a MOVE record, adding `buckets` and the resulting set of owned buckets. */
 void ledger_append(struct shard *shard, struct record_move step, const struct bucket_set *buckets,
                    struct effects *out);
-/* Hides from readers the buckets that are being imported or are waiting to be purged. */
+/* Hides from readers the buckets that are being imported or purged (PURGE-6). */
 void ledger_hide(struct shard *shard);
 
 /* ---- walk.c ---- */

@@ -15,6 +15,11 @@
  *       a flush whenever those take about 1% of the memory, so that they displace no hot rows.
  *   (PURGE-5) The purge passes no filled hole (R13). After a restart, the block may be readable
  *       again, and its rows would have no tombstones.
+ *   (PURGE-6) A purged bucket stays hidden until a later checkpoint is published, so that it cannot
+ *       return earlier. A replay would otherwise have to repeat the purge before the import. It
+ *       cannot do that across a hole, and no hole is repaired during recovery (R13).
+ *   (PURGE-7) The primary accepts no bucket while a damaged replica is out of sync. The log of that
+ *       replica would wait for its purge, the purge for a repair, and the repair for the log.
  */
 #include "base/planted.h"
 #include "storage/lsm/hole.h"
@@ -25,8 +30,9 @@
 #include "storage/rows/memory_compact.h"
 
 #define PURGE_DELAY_US             100000
-#define PURGE_RETRY_US             10000 /* The pause when a row cannot be removed yet. */
-#define MEMORY_BYTES_PER_TOMBSTONE 8192  /* PURGE-4 */
+#define PURGE_RETRY_US             10000  /* The pause when a row cannot be removed yet. */
+#define CHECKPOINT_POLL_US         100000 /* PURGE-6 */
+#define MEMORY_BYTES_PER_TOMBSTONE 8192   /* PURGE-4 */
 
 enum purge_state { PURGE_CLEAN, PURGE_WAITING, PURGE_PASSING };
 
@@ -45,7 +51,8 @@ void purge_open(struct shard *shard) {
 
 void purge_forget(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
-    purge->stale = (struct bucket_set){0};
+    purge->stale = purge->unsaved = (struct bucket_set){0};
+    purge->checkpoint_count = 0;
     walk_reset(&purge->walk);
     purge->position = purge->generation = purge->tombstone_count = 0;
     if (purge->machine.state != PURGE_CLEAN) machine_move(&purge->machine, PURGE_CLEAN);
@@ -73,6 +80,7 @@ bool move_has_stale_rows(const struct shard *shard) {
 struct bucket_set move_kept_buckets(const struct shard *shard) {
     struct bucket_set kept = shard->ownership.hidden;
     bucket_set_subtract(&kept, &shard->move->purge.stale);
+    bucket_set_subtract(&kept, &shard->move->purge.unsaved);
     bucket_set_unite(&kept, &shard->ownership.owned);
     return kept;
 }
@@ -87,6 +95,9 @@ bool move_row_is_stale(const struct shard *shard, const struct fragment *fragmen
 static void purge_end_pass(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     bucket_set_subtract(&purge->stale, &purge->passing);
+    bucket_set_unite(&purge->unsaved, &purge->passing); /* PURGE-6 */
+    purge->checkpoint_count = store_checkpoint_next(shard->store);
+    store_want_checkpoint(shard->store);
     walk_reset(&purge->walk);
     ledger_hide(shard);
     if (bucket_set_is_empty(&purge->stale))
@@ -152,19 +163,41 @@ bool move_make_room(struct shard *shard) {
 }
 
 enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
-    if (!bucket_set_overlaps(&shard->move->purge.stale, buckets)) return STATUS_OK;
+    struct move_purge *purge = &shard->move->purge;
     if (PLANTED(KEEP_CEDED_ROWS)) {
-        bucket_set_subtract(&shard->move->purge.stale, buckets);
-        bucket_set_subtract(&shard->move->purge.passing, buckets);
+        bucket_set_subtract(&purge->stale, buckets);
+        bucket_set_subtract(&purge->passing, buckets);
+    }
+    if (!bucket_set_overlaps(&purge->stale, buckets)) {
+        /* The return is already logged, so a replay or a learner does not wait for PURGE-6. */
+        bucket_set_subtract(&purge->unsaved, buckets);
         return STATUS_OK;
     }
     const enum status status = purge_chunk(shard, LSM_STALLED, chunk_rows(shard));
     return status == STATUS_OK || status == STATUS_BUSY ? STATUS_END : status;
 }
 
+/* PURGE-6 */
+static void purge_await_checkpoint(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    struct store_common *store = shard->store;
+    if (store_checkpoint_count(store) >= purge->checkpoint_count) {
+        purge->unsaved = (struct bucket_set){0};
+        purge->checkpoint_count = 0;
+        ledger_hide(shard);
+        return;
+    }
+    if (!move_is_due(shard, purge->poll_us)) return;
+    /* The awaited checkpoint may have been abandoned, for example on a full disk. */
+    if (!checkpoint_is_running(store->checkpoint)) store_want_checkpoint(store);
+    purge->poll_us = store->now_us + CHECKPOINT_POLL_US;
+    (void)move_is_due(shard, purge->poll_us);
+}
+
 void purge_work(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     struct store_common *store = shard->store;
+    if (purge->checkpoint_count != 0) purge_await_checkpoint(shard);
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
     const uint32_t rows = job_budget(shard, JOB_PURGE, chunk_rows(shard));
     if (rows == 0) return;

@@ -106,8 +106,20 @@ bool replica_requires_in_sync_only(const struct shard *shard) {
     return true;
 }
 
+/* Returns whether a daemon of the group has a damaged file and is not a required peer. */
+static bool has_damaged_learner(struct shard *shard) {
+    const struct group_disks *disks = &shard->store->disks;
+    for (uint32_t i = 0; i < disks->other_count; i++) {
+        const struct group_disk *disk = &disks->others[i];
+        const struct replica_peer *peer = replica_find(shard, disk->node, disk->incarnation);
+        if (disk->is_damaged && (peer == NULL || !replica_is_required(peer))) return true;
+    }
+    return false;
+}
+
 void replica_subtract_hidden(struct shard *shard, uint64_t position,
                              struct bucket_set *buckets_io) {
+    if (has_damaged_learner(shard)) *buckets_io = (struct bucket_set){0};
     for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
         struct replica_peer *peer = &shard->replication->peers[i];
         if (!replica_is_required(peer)) continue;

@@ -209,7 +209,8 @@ bool replica_is_alone(const struct shard *shard);
  */
 bool replica_requires_in_sync_only(const struct shard *shard);
 /* Removes the buckets of which a required peer may still store old rows, given that the shard has
- * given up none after the record at `position`. Peers that are in the way are asked again. */
+ * given up none after the record at `position`. Peers that are in the way are asked again. While a
+ * damaged replica is out of sync, it removes all buckets (PURGE-7). */
 void replica_subtract_hidden(struct shard *shard, uint64_t position, struct bucket_set *buckets_io);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_announce_soon(struct shard *shard);

@@ -243,7 +243,8 @@ def test_the_only_replica_waits_for_the_file_with_the_log_of_a_prepared_transact
         saved = {path: path.read_bytes() for path, _ in files_with(cluster, "store1", "log")}
         for path in saved:
             path.unlink()
-        assert "not ready" in cluster.tool("up", "--background", "--timeout", "2", check=False)
+        printed = cluster.tool("up", "--background", "--timeout", "2", check=False)
+        assert "not ready" in printed, printed + cluster.path("store1/tessera.log").read_text()
         assert wait_until(lambda: any(path.name in (cluster.node("store1")["note"] or "") for path in saved))
         cluster.tool("down")
         for path, contents in saved.items():

@@ -105,6 +105,46 @@ Test(export, a_bucket_returns_only_when_the_backup_has_purged_it) {
     world_close(test.world);
 }
 
+/* PURGE-6. The first checkpoint has the rows that leave, so its replay would have to purge them. */
+Test(export, a_replay_after_the_return_of_a_bucket_passes_damage) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct shard_world *world = test.world;
+    move_restart_all(&test, RESTART_FROM_CHECKPOINT);
+    move_order(&test, SOURCE, TARGET, SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    move_order(&test, TARGET, SOURCE, SECOND_US);
+    move_assert_done(&test, TARGET, SOURCE, ROWS);
+    world_power_off(world, 0);
+    for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
+        struct fake_file *file = &world->nodes[0].disk->files[i];
+        if (file->is_visible && file->file.kind == DISK_SORTED) file->now[20] ^= 1;
+    }
+    world_start(world, 0);
+    world_run_for(world, SECOND_US);
+    cr_assert_null(world->nodes[0].store->directory.damage);
+    cr_assert(world->nodes[0].store->common.is_recovered);
+    world_close(world);
+}
+
+/* PURGE-7 */
+Test(export, no_bucket_arrives_while_a_damaged_replica_is_out_of_sync) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct group_disks *disks = &move_primary(&test, TARGET)->store->disks;
+    for (int i = 0; i < 20; i++) {
+        disks->others[0] = (struct group_disk){.node = 99, .incarnation = 1, .is_damaged = true};
+        disks->other_count = 1;
+        move_order(&test, SOURCE, TARGET, TICK_US);
+        cr_assert(!move_is_importing(move_primary(&test, TARGET)));
+    }
+    cr_assert_gt(move_owned_count(&test, SOURCE), 0);
+    disks->other_count = 0;
+    move_order(&test, SOURCE, TARGET, SECOND_US);
+    move_assert_done(&test, SOURCE, TARGET, ROWS);
+    world_close(test.world);
+}
+
 Test(export, the_target_purges_the_rows_of_an_order_that_has_lapsed) {
     struct move_world test;
     move_world_open(&test, DURABILITY_SYNC);
