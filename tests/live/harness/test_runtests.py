@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from live import ROOT, import_from, output_of
+from releases import find_last_release, git_succeeds
 
 builds, gate, journal, release, report, scheduler, search, trees, triage = import_from(
     ".", "builds", "gate", "journal", "release", "report", "scheduler", "search", "trees", "triage")
@@ -194,6 +195,14 @@ def test_a_change_of_the_storage_voids_every_result(voided_by, digests):
 ])
 def test_a_file_of_tests_voids_the_entries_that_read_it(voided_by, name, voided, spared):
     assert voided_by(name) & {voided, spared} == {voided}
+
+
+def test_the_last_release_is_in_the_history_and_has_kept_its_fixtures():
+    """The file that names a release's commit voids no result, so --release would not notice a wrong one."""
+    if not git_succeeds("merge-base", "--is-ancestor", pathlib.Path(ROOT, "tests/releases/0.9.0/commit").read_text().strip(), "HEAD"):
+        pytest.skip("the test needs the history since the first release")
+    folder, _ = find_last_release()
+    assert list(folder.glob("*.tar.xz"))
 
 
 def test_the_product_has_every_source_of_the_installed_programs(entries):
