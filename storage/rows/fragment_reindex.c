@@ -62,15 +62,24 @@ bool fragment_recount_begin(struct fragment *fragment, struct fragment_reindex *
     return pass_begin(fragment, RECOUNT_CHECKS, reindex_out);
 }
 
-bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
-    struct fragments *owner = fragment->owner;
-    if (!pass_begin(fragment, REINDEX_BUILDS, reindex_out)) return false;
+static bool index_has_hole(const struct fragment *fragment, uint32_t index) {
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
     struct lsm_interval all = {0};
-    if (lsm_interval_cut(owner->tree, fragment->indexes[0].space, &all, NULL, &reindex_out->arena)
-                .written != 0 ||
-        all.upper.size > 0)
-        fragments_end_reindex(owner);
-    return owner->reindex != NULL;
+    const struct lsm_loss loss = lsm_interval_cut(
+        fragment->owner->tree, fragment->indexes[index].space, &all, NULL, &scratch);
+    arena_close(&scratch);
+    return loss.written != 0 || all.upper.size > 0;
+}
+
+bool fragment_lacks_entries(const struct fragment *fragment) {
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        if (index_has_hole(fragment, i)) return true;
+    return fragment->index_health == INDEXES_INCOMPLETE;
+}
+
+bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out) {
+    return !index_has_hole(fragment, 0) && pass_begin(fragment, REINDEX_BUILDS, reindex_out);
 }
 
 void fragments_end_reindex(struct fragments *fragments) {
@@ -136,18 +145,19 @@ static enum status recount_continue(struct fragment *fragment, uint32_t budget,
 
 static void reindex_install(struct fragment *fragment, struct fragment_reindex *reindex) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
-    for (uint32_t i = 0; i < fragment->index_count; i++) {
-        fragment->indexes[i].stored_bytes = reindex->indexes[i].stored_bytes;
-        if (i == 0) continue;
+    for (uint32_t i = 1; i < fragment->index_count; i++) {
         index_drop_space(fragment, &fragment->indexes[i]);
         fragment->indexes[i].space = reindex->indexes[i].space;
         reindex->indexes[i].space = 0;
     }
+    fragment->index_health = reindex->keeps_counts ? INDEXES_STALE : INDEXES_SOUND;
+    if (reindex->keeps_counts) return;
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        fragment->indexes[i].stored_bytes = reindex->indexes[i].stored_bytes;
     const uint64_t surplus = fragment->stored_count - reindex->row_count;
     fragment->stored_count -= surplus;
     fragment->row_count -= surplus;
     fragment->cold_count -= surplus;
-    fragment->index_health = INDEXES_SOUND;
 }
 
 enum status fragment_reindex_continue(struct fragment *fragment, uint32_t budget) {

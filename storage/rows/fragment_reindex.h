@@ -26,6 +26,8 @@ void fragment_want_reindex(struct fragment *fragment, enum index_health health);
 /* Lets a backfill for which the log waits skip unreadable rows. Returns END or NOT_CACHED
  * as schema_apply, and DAMAGED below FORMAT_LEVEL_0_10. */
 MUST_USE enum status fragment_backfill_around_damage(struct fragment *fragment);
+/* Returns whether a secondary index has a hole or is incomplete, so that its scans may fail. */
+bool fragment_lacks_entries(const struct fragment *fragment);
 /* Returns the lowest table id above `table_id` whose indexes are not sound, or 0. */
 uint32_t fragments_next_unsound(struct fragments *fragments, uint32_t table_id);
 
@@ -39,13 +41,14 @@ struct fragment_reindex {
     struct buffer resume;
     uint64_t generation; /* The flush that follows the last row, or 0. */
     bool is_spoiled;
+    bool keeps_counts; /* The caller sets it if the fragment must stay INDEXES_STALE. */
 };
 /* Begins a shard's only reindex. Returns false if some rows are in holes. */
 bool fragment_reindex_begin(struct fragment *fragment, struct fragment_reindex *reindex_out);
 /* Begins a recount in its place, which ends with END if no row is missing, or with DAMAGED. */
 bool fragment_recount_begin(struct fragment *fragment, struct fragment_reindex *reindex_out);
 /* Returns OK after about `budget` rows, NOT_CACHED if it waits for the tree, and END when the
- * indexes are sound. Any other status is a failure. The definition must not have changed. */
+ * indexes are replaced. Any other status is a failure. The definition must not have changed. */
 MUST_USE enum status fragment_reindex_continue(struct fragment *fragment, uint32_t budget);
 /* Frees a finished or unfinished reindex, if there is one, and sets its table_id to 0. */
 void fragments_end_reindex(struct fragments *fragments);

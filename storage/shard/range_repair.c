@@ -15,6 +15,9 @@
  *   (RANGE-REPAIR-3) A reply states all that its validity depends on, so a late one does no harm.
  *   (RANGE-REPAIR-4) The rows that a lost hole puts in doubt may be given up (R17). Before it is
  *       declared lost, a second pass thus appends and flushes all of them that some source knows.
+ *   (RANGE-REPAIR-5) A filled hole may hide rows that await their purge, and that no source has any
+ *       longer. They return if the block is readable after a restart, and the purge then subtracts
+ *       them from the counts. No reindex therefore lowers the counts until the file is rewritten.
  */
 #include "storage/shard/range_repair.h"
 
@@ -434,6 +437,11 @@ static void recount_end(struct shard *shard, enum status status) {
                             lsm_space_set_copied(shard->tree, repair->recount_space));
 }
 
+/* RANGE-REPAIR-5 */
+static bool may_hide_stale_rows(const struct shard *shard) {
+    return move_has_stale_rows(shard) && lsm_tree_has_filled_hole(shard->tree);
+}
+
 /* The tables take turns, because some may have to wait for ever. */
 static void reindex_begin(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
@@ -441,7 +449,9 @@ static void reindex_begin(struct shard *shard) {
     if (repair->reindexed_id == 0)
         repair->reindexed_id = fragments_next_unsound(shard->fragments, 0);
     const struct shard_table *table = schema_peek(&shard->schema, repair->reindexed_id);
-    if (table != NULL && fragment_reindex_begin(table->fragment, &repair->reindex))
+    if (table == NULL || (may_hide_stale_rows(shard) && !fragment_lacks_entries(table->fragment)))
+        return;
+    if (fragment_reindex_begin(table->fragment, &repair->reindex))
         repair->reindex_version = table->version;
 }
 
@@ -449,6 +459,7 @@ static enum status reindex_continue(struct shard *shard, uint32_t budget) {
     struct range_repair *repair = shard->range_repair;
     const struct shard_table *table = schema_find(&shard->schema, repair->reindex.table_id);
     enum status status = STATUS_ABORTED;
+    repair->reindex.keeps_counts = may_hide_stale_rows(shard);
     if (table != NULL && table->version == repair->reindex_version && table->backfill_index_id == 0)
         status = fragment_reindex_continue(table->fragment, budget);
     if (status == STATUS_OK || status == STATUS_NOT_CACHED) return status;
