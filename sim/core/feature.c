@@ -45,6 +45,7 @@ const struct sim_world sim_worlds[] = {
     {"unequal", "unequal"},
     {"power", "power"},
     {"buckets", "buckets"},
+    {"damaged-moves", "buckets file-damage replicas"},
     {"elastic", "elastic"},
     {"binlog", "binlog"},
     {"followed", "binlog expiry keys applier backups"},

@@ -65,6 +65,7 @@ foreach row : [
     ['mixed',        3701, 3716,  8,  2, 1],
     ['spills',       4501, 4508,  4,  1, 1],
     ['mixed-moves',  3801, 3806,  6,  0, 0],
+    ['damaged-moves', 4601, 4604, 4,  0, 0],
 ]
     world = row[0]
     first = row[1]
