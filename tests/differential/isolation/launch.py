@@ -3,7 +3,6 @@ import contextlib
 import itertools
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -44,12 +43,7 @@ def seeds(first, count, seconds):
 def mysql_directory():
     if directory := os.environ.get("MYSQL_DIRECTORY"):
         return directory
-    if not os.path.exists(os.path.join(MYSQL_CACHE, "bin", "mysqlbinlog")):
-        if shutil.which("micromamba") is None:
-            sys.exit(NO_MYSQL)
-        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", *MYSQL_PACKAGES], timeout=500,
-                       env=live.DOWNLOAD_ENVIRONMENT)
-    return MYSQL_CACHE
+    return live.conda_installation("MYSQL_DIRECTORY", "mysqlbinlog", *MYSQL_PACKAGES, name=os.path.basename(MYSQL_CACHE)) or sys.exit(NO_MYSQL)
 
 
 def accepts_logins(port):

@@ -404,15 +404,18 @@ def output_of(command, timeout=400, **options):
     return run.stdout
 
 
-def conda_installation(variable, program, *packages):
+def conda_installation(variable, program, *packages, name=None):
     """Returns a directory that has bin/PROGRAM: the one that the environment variable names, or else one in the user's
     cache. If necessary, micromamba installs the packages there from conda-forge. Returns None if micromamba is missing."""
-    directory = os.environ.get(variable) or os.path.join(CACHE, program)
-    if not os.path.exists(f"{directory}/bin/{program}"):
-        if shutil.which("micromamba") is None:
-            return None
-        output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", *packages], timeout=500,
-                  env=DOWNLOAD_ENVIRONMENT)
+    directory = os.environ.get(variable) or os.path.join(CACHE, name or program)
+    os.makedirs(CACHE, exist_ok=True)
+    with open(os.path.join(CACHE, "conda.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Another test may be halfway through the same installation.
+        if not os.path.exists(f"{directory}/bin/{program}"):
+            if shutil.which("micromamba") is None:
+                return None
+            output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", *packages], timeout=500,
+                      env=DOWNLOAD_ENVIRONMENT)
     return directory
 
 

@@ -80,6 +80,7 @@ class Site:
         self.power_lock = threading.Lock()  # A thread holds it while it looks at the hosts' disks and processes.
 
     def __enter__(self):
+        launch.mysql_directory()  # This may download MySQL, which the network of the hosts cannot reach.
         with self.stack as stack:
             self.hosts = stack.enter_context(Hosts(HOST_COUNT + 1, disk_mebibytes=4096 + 16 * self.options.data))
             stack.callback(self.collect_logs)
