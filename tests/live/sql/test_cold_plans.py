@@ -105,11 +105,12 @@ def test_an_index_restores_the_extremes_of_each_integer_type(cluster, connection
 
 
 def test_the_search_for_expired_rows_reads_only_the_files_that_have_some(cluster, connection):
-    """Each change of a TTL first deletes the rows that have expired by the old one."""
-    def uses_of_change(ttl):
+    """Each change of a TTL first deletes the rows that have expired by the old one, unless the background job was faster."""
+    def uses_of_changes(*ttls):
         cluster.wait_until_quiescent()
         uses = block_uses(cluster)
-        run(connection, f"ALTER TABLE e COMMENT 'NDB_TABLE=TTL={ttl}'")
+        for ttl in ttls:
+            run(connection, f"ALTER TABLE e COMMENT 'NDB_TABLE=TTL={ttl}'")
         return block_uses(cluster) - uses
 
     run(connection, "CREATE TABLE e (id INT PRIMARY KEY, t DATETIME, u TIMESTAMP NULL, pad TEXT, KEY k (id, t)) "
@@ -117,6 +118,6 @@ def test_the_search_for_expired_rows_reads_only_the_files_that_have_some(cluster
     fill(connection, "e", f"id, IF(id = 1500, {PAST}, {FUTURE}), IF(id = 2500, {PAST}, NULL), REPEAT('x', 500)", 3000)
     assert wait_until(lambda: store_of(cluster)["write_buffer_bytes"] == 0)
     assert wait_until(lambda: run(connection, "ANALYZE TABLE e") and plan_of(connection, "SELECT COUNT(*) FROM e")[0] == "k")
-    assert uses_of_change("100000@t") < 100
-    assert sum(map(uses_of_change, ["0@t", "0@u", "OFF"])) > 300
+    assert uses_of_changes("100000@t") < 100
+    assert uses_of_changes("0@t", "0@u", "OFF") > 300
     assert stored_count(connection, "e") == 2998
