@@ -88,7 +88,7 @@ class Build:
                                 **(data_in_memory() if is_live and "disk" not in suites else {})},
                    timeout_seconds=test["timeout"] * TIMEOUT_FACTOR,
                    needs=(self.name, *(["build-asan"] if "needs-asan" in suites else [])),
-                   has_low_priority=kind in ("lint", "simulator"))  # Some unit tests have real timers.
+                   has_low_priority=kind in ("lint", "simulator", "model"))  # Some unit tests have real timers.
 
     def jobs(self, *suites, without=()):
         return [self.job(test) for test in self.select(*suites, without=without)]

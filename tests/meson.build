@@ -1,5 +1,5 @@
 # Every test is registered with `meson test`, whose list tests/builds.py reads. A test's first suite names its
-# kind: lint, unit, sql-suite, simulator, live, fuzz or long. These further suites decide when it runs:
+# kind: lint, unit, sql-suite, simulator, model, live, fuzz or long. These further suites decide when it runs:
 #   extended      Only with `./runtests --all`, and for a live test with `--release`.
 #   search        Only with `./runtests --search`, which also runs the long tests that lack the suite `release`.
 #   release       A long test with fixed inputs, for `./runtests --release`.
@@ -33,7 +33,7 @@ if criterion_dep.found()
     # measure a daemon's resident size.
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
-    foreach dir : ['unit', 'lint', 'releases/newer', 'live', 'differential/copies', 'long']
+    foreach dir : ['unit', 'lint', 'models', 'releases/newer', 'live', 'differential/copies', 'long']
         subdir(dir)
     endforeach
 endif

@@ -10,7 +10,7 @@ import re
 import shlex
 import time
 
-KINDS = ("build", "lint", "unit", "sql-suite", "simulator", "live", "fuzz", "long")
+KINDS = ("build", "lint", "unit", "sql-suite", "simulator", "model", "live", "fuzz", "long")
 CRITERION = re.compile(r"Tested: (\d+) \| Passing: (\d+) \| Failing: (\d+) \| Crashing: (\d+)")
 PYTEST = re.compile(r"^Totals: (\d+) passed, (\d+) failed, (\d+) skipped, (\d+) checks", re.MULTILINE)
 SCRIPT = re.compile(r"^(\d+) passed, (\d+) failed", re.MULTILINE)
