@@ -15,9 +15,11 @@
 #define FORMAT_LEVEL 17
 /* The level of release 0.10. docs/internals/formats.md lists what it adds. */
 #define FORMAT_LEVEL_0_10 18
+/* The level of release 0.11. */
+#define FORMAT_LEVEL_0_11 19
 /* The level of an imaginary next release, which only the simulator and the programs of
  * tests/releases/newer read. It adds the field `is_marked` to DDL requests. */
-#define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL_0_10 + 1)
+#define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL_0_11 + 1)
 
 struct format_range {
     uint8_t lowest, highest;

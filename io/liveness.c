@@ -3,7 +3,7 @@
  * A thread that waits for a robust mutex gets EOWNERDEAD when the owner dies. The page has this
  * layout:
  *
- *     | magic | count | mutex of thread 0 | of thread 1 | ... | poster's mutex | notices |
+ *     | magic | count | mutex of thread 0 | of thread 1 | ... | unused |
  *
  *   (LIVENESS-1) The owner never unlocks its mutexes. So a watcher that acquires one knows that the
  *       owning thread is dead. It gets EOWNERDEAD, or plain success if another watcher came first.
@@ -11,18 +11,12 @@
  *       surviving thread could still send or write.
  *   (LIVENESS-3) A restarted process creates a new file. Watchers of the old process keep the old
  *       page mapped.
- *   (LIVENESS-4) The thread that sets notices holds the extra mutex `poster`, which no watcher ever
- *       locks. Its futex word therefore contains a thread id exactly as long as that thread lives
- *       (futex(2)). A reader loads the notice first, and then checks this word.
- *   (LIVENESS-5) The kernel does not mark the mutexes in a copy of the file, or in a file that has
- *       survived a reboot. So the owner also holds a file lock, and readers map only a locked file.
  */
 #include "io/liveness.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/futex.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -32,6 +26,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "io/file.h"
 #include "io/mailbox.h"
 #include "io/ownership.h"
@@ -44,11 +39,8 @@ struct liveness_page {
     uint64_t magic;
     _Atomic uint32_t count; /* The number of mutexes in use. */
     pthread_mutex_t mutexes[LIVENESS_THREADS_MAX];
-    /* The thread that sets the page's notices (words that other processes read) holds this mutex
-     * for its whole life. Readers check it to see whether that thread is still alive (LIVENESS-4).
-     */
-    pthread_mutex_t poster;
-    _Atomic uint64_t notices[LIVENESS_NOTICES_MAX];
+    /* Release 0.10 watches only a file that has room for this. */
+    uint8_t unused[sizeof(pthread_mutex_t) + 80 * KIB];
 };
 
 struct liveness_watcher {
@@ -74,8 +66,7 @@ static void liveness_make_mutexes(struct liveness_page *liveness_page) {
                    pthread_mutexattr_setrobust(&attributes, PTHREAD_MUTEX_ROBUST) == 0;
     for (uint32_t i = 0; i < LIVENESS_THREADS_MAX && is_made; i++)
         is_made = pthread_mutex_init(&liveness_page->mutexes[i], &attributes) == 0;
-    if (!is_made || pthread_mutex_init(&liveness_page->poster, &attributes) != 0)
-        die("cannot create a robust mutex. Tessera needs a kernel with robust futexes.");
+    if (!is_made) die("cannot create a robust mutex. Tessera needs a kernel with robust futexes.");
     pthread_mutexattr_destroy(&attributes);
 }
 
@@ -91,14 +82,9 @@ struct liveness_page *liveness_hold(const char *path) {
     struct liveness_page *liveness_page =
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (liveness_page == MAP_FAILED) die_errno("cannot map %s", path);
-    struct flock all = {.l_type = F_WRLCK};
-    /* `fd` stays open to keep this lock, which shows readers that the page has a live owner
-     * (LIVENESS-5). */
-    (void)fcntl(fd, F_OFD_SETLK, &all);
+    close(fd);
     liveness_make_mutexes(liveness_page);
     liveness_join(liveness_page);
-    if (pthread_mutex_lock(&liveness_page->poster) != 0)
-        die("cannot lock a robust mutex. Tessera needs a kernel with robust futexes.");
     liveness_page->magic = LIVENESS_MAGIC;
     return liveness_page;
 }
@@ -111,57 +97,27 @@ void liveness_join(struct liveness_page *liveness_page) {
         die("cannot lock a robust mutex. Tessera needs a kernel with robust futexes.");
 }
 
-void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word) {
-    if (liveness_page != NULL && notice < LIVENESS_NOTICES_MAX)
-        atomic_store(&liveness_page->notices[notice], word);
+/* ---- watching ---- */
+
+static void page_unmap(struct liveness_page *liveness_page) {
+    munmap(liveness_page, sizeof *liveness_page);
 }
-
-/* ---- reading ---- */
-
-static bool file_is_locked(int fd) {
-    struct flock all = {.l_type = F_RDLCK};
-    return fcntl(fd, F_OFD_GETLK, &all) == 0 && all.l_type != F_UNLCK;
-}
-
-enum page_use { PAGE_TO_READ, PAGE_TO_WATCH };
 
 /* Maps a liveness page. Returns NULL if the file is missing or not a valid page. */
-static struct liveness_page *page_map(const char *path, enum page_use use) {
-    int protection = use == PAGE_TO_READ ? PROT_READ : PROT_READ | PROT_WRITE;
+static struct liveness_page *page_map(const char *path) {
     struct stat stat_buffer;
     int fd = ownership_open(path, O_RDWR);
     if (fd < 0) return NULL;
     struct liveness_page *liveness_page = MAP_FAILED;
-    bool is_whole =
-        fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *liveness_page;
-    /* The page's owner holds a file lock. A file without that lock is a copy, or is left from a
-     * dead process or an earlier boot (LIVENESS-5). */
-    if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd)))
-        liveness_page = mmap(NULL, sizeof *liveness_page, protection, MAP_SHARED, fd, 0);
+    if (fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *liveness_page)
+        liveness_page =
+            mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     close(fd);
     if (liveness_page == MAP_FAILED) return NULL;
     if (liveness_page->magic == LIVENESS_MAGIC) return liveness_page;
-    liveness_unmap(liveness_page);
+    page_unmap(liveness_page);
     return NULL;
 }
-
-const struct liveness_page *liveness_map(const char *path) { return page_map(path, PAGE_TO_READ); }
-
-void liveness_unmap(const struct liveness_page *liveness_page) {
-    if (liveness_page != NULL) munmap((void *)(uintptr_t)liveness_page, sizeof *liveness_page);
-}
-
-/* Loads the notice (a word that the page's owner has published) first, and checks that the owner is
- * alive afterwards. The value therefore comes from a process that was alive after the load
- * (LIVENESS-4). */
-uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice) {
-    if (notice >= LIVENESS_NOTICES_MAX) return 0;
-    uint64_t word = atomic_load(&liveness_page->notices[notice]);
-    int owner = __atomic_load_n(&liveness_page->poster.__data.__lock, __ATOMIC_SEQ_CST);
-    return (owner & FUTEX_TID_MASK) != 0 ? word : 0;
-}
-
-/* ---- watching ---- */
 
 /* Waits for a thread's mutex. Returns true if that thread is dead (LIVENESS-1), and false after an
  * error. */
@@ -202,7 +158,7 @@ static void watcher_on_mail(struct loop_watch *loop_watch, enum loop_interest wh
         struct watch *watch = CONTAINER_OF(mail, struct watch, mail);
         mail = mail->next;
         if (watch->is_dead) watcher->on_dead(watcher->context, watch->tag);
-        liveness_unmap(watch->liveness_page);
+        page_unmap(watch->liveness_page);
         free(watch);
     }
 }
@@ -227,7 +183,7 @@ void liveness_watcher_close(struct liveness_watcher *watcher) {
 void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t tag) {
     pthread_attr_t attributes;
     pthread_t thread;
-    struct liveness_page *liveness_page = page_map(path, PAGE_TO_WATCH);
+    struct liveness_page *liveness_page = page_map(path);
     if (liveness_page == NULL) return;
     struct watch *watch = calloc(1, sizeof *watch);
     if (watch == NULL) die_no_memory("the liveness monitor");

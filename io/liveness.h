@@ -4,9 +4,6 @@
  * sends holds a robust mutex there. The kernel marks that mutex when the thread ends for any
  * reason. This happens before the kernel frees the process's memory, whereas sockets close only
  * after that.
- *
- * The page also has notices, which are 64-bit words that other processes can read at any time. They
- * read as 0 once the process has died.
  */
 #ifndef IO_LIVENESS_H
 #define IO_LIVENESS_H
@@ -17,8 +14,6 @@
 
 struct liveness_page;
 
-#define LIVENESS_NOTICES_MAX 10240
-
 /* Creates this process's liveness page (a mapped file that shows other processes when it dies) at
  * `path`, replacing that of an earlier process. The calling thread holds the page's first mutex
  * until the process ends. */
@@ -26,21 +21,6 @@ struct liveness_page *liveness_hold(const char *path);
 /* Makes the calling thread hold a mutex of the liveness page too, so that the process counts as
  * dead only after this thread has ended. Does nothing if `liveness_page` is NULL. */
 void liveness_join(struct liveness_page *liveness_page);
-/* Sets a notice, which is a 64-bit word that other processes can read, in this process's own
- * liveness page. They see it when this returns. Does nothing if `liveness_page` is NULL or the
- * index is out of range. */
-void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word);
-
-/* ---- reading notices ---- */
-
-/* Maps another process's page for reading. Returns NULL if there is no page or no process holds it.
- */
-const struct liveness_page *liveness_map(const char *path);
-/* Unmaps a page. Does nothing if `liveness_page` is NULL. */
-void liveness_unmap(const struct liveness_page *liveness_page);
-/* Returns a notice, which is a 64-bit word that the page's owner has set with liveness_post.
- * Returns 0 if it was never set or the owner has died. */
-uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice);
 
 /* ---- watching for deaths ---- */
 

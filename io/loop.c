@@ -69,10 +69,10 @@ static uint64_t clock_read_us(clockid_t clock) {
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-uint64_t clock_monotonic_us(void) { return clock_read_us(CLOCK_MONOTONIC); }
+uint64_t clock_monotonic_us(void) { return clock_read_us(CLOCK_BOOTTIME); }
 uint64_t clock_monotonic_ns(void) {
     struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
+    CHECK(clock_gettime(CLOCK_BOOTTIME, &now) == 0);
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 uint64_t clock_wall_us(void) { return clock_read_us(CLOCK_REALTIME); }
@@ -106,7 +106,7 @@ struct loop *loop_open(void) {
     loop->timer_at_us = UINT64_MAX;
     loop->woken_us = loop->counted_from_us = clock_monotonic_us();
     list_open(&loop->warm);
-    const int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    const int timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (timer_fd < 0) die_errno("cannot create a timer");
     loop_doorbell_open(&loop->precise_timer, loop, timer_fd, loop_on_precise_timer);
     loop_publish_time(loop, NULL);

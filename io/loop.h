@@ -37,7 +37,8 @@ struct loop_ring {
 };
 
 /* These return the monotonic clock in microseconds and nanoseconds, and the microseconds since 1970
- * UTC. */
+ * UTC. The monotonic clock goes on while the machine is suspended, so that no lease outlasts a
+ * suspension (T15). */
 uint64_t clock_monotonic_us(void);
 uint64_t clock_monotonic_ns(void);
 uint64_t clock_wall_us(void);

@@ -294,6 +294,7 @@ static struct sim_cluster_options options_of(struct census_load *load) {
     struct sim_cluster_options options = {
         .seed = 1,
         .census = load,
+        .has = {[FEATURE_LEASES] = true},
         .founder_count = founder_count,
         .store_count = store_count,
         .host_count = store_count,

@@ -54,7 +54,6 @@ struct totals {
     T(unknowns, "unknown outcomes")                                                                \
     T(reads, "reads")                                                                              \
     T(backup_reads, "backup reads")                                                                \
-    T(published_terms, "published terms read")                                                     \
     T(contended_steps, "steps of contended quanta")                                                \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \

@@ -577,7 +577,6 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
         .large_rollbacks = bulk->large_rollbacks,
         .emptied = bulk->emptied,
         .death_notices = counts->death_notices,
-        .published_terms = counts->published_terms,
         .bit_flips = counts->bit_flips,
         .wipes = counts->wipes,
         .full_disks = counts->full_disks,
@@ -704,6 +703,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
     sim_cluster_history(run.sim_cluster)->on_violation = options->on_violation;
+    sim_cluster_history(run.sim_cluster)->has_wrong_clocks = run.has[FEATURE_WRONG_CLOCKS];
     sim_cluster_history(run.sim_cluster)->expects_power_failures =
         cluster_options.has[FEATURE_POWER];
     sim_cluster_history(run.sim_cluster)->expects_bucket_moves = run.has[FEATURE_BUCKETS];

@@ -37,7 +37,7 @@ struct seed_result {
     char violation[256]; /* The message of the first violation. */
     uint64_t trace_hash, virtual_us;
     uint64_t faults, failovers, recoveries, commits, aborts, unknowns, reads, snapshots;
-    uint64_t backup_reads, published_terms;
+    uint64_t backup_reads;
     uint64_t table_locks, daemon_pauses;
     /* Redo log reads and throttled commits, both for replicas that lag. */
     uint64_t pieces_read, commits_held, cold_reads;

@@ -92,8 +92,6 @@ static void draw_fault_rates(struct sim_cluster_options *options) {
         faults->slow_read_rate = 100u * seed_range(seed, "slow reads", 0, 3);
     faults->death_notice_rate = 6000;
     faults->torn_rate = 3000;
-    if (options->has[FEATURE_PUBLISHED_TERMS])
-        faults->published_term_rate = 5000u * seed_range(seed, "published term rate", 1, 2);
     /* Such an UNLOCK is so late that the deadlock detector would see the locks that it releases. */
     if (options->has[FEATURE_LOCK_ORDER])
         faults->slow_unlock_rate = 50u * seed_range(seed, "slow unlocks", 0, 3);

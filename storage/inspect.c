@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/replica/leader_lease.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/shard/hand_over.h"
@@ -412,6 +413,17 @@ const struct fragment *inspect_fragment_of(const struct store *store, uint16_t s
 }
 
 /* ---- buckets ---- */
+
+bool inspect_lease_at(const struct store *store, uint32_t place, struct inspect_lease *lease_out) {
+    if (!store->common.is_recovered || place >= store->shard_count) return false;
+    const struct shard *shard = store->shards[place];
+    *lease_out = (struct inspect_lease){
+        .shard = shard->id,
+        .term = shard->term,
+        .has_confirmed_term = shard_leads(shard) && shard->log.confirmed >= shard->term_position,
+        .until_us = shard->lease->until_us};
+    return true;
+}
 
 bool inspect_buckets_at(const struct store *store, uint32_t place,
                         struct inspect_buckets *buckets_out) {

@@ -30,6 +30,12 @@ enum eviction_mode {
 /* A daemon cannot stay within a smaller budget than this. */
 #define STORE_HELD_BYTES_MIN (96 * MIB)
 
+/* The length of a backup's promise (T15). It is shorter than the detection of a silent host, so
+ * that such a failover never waits for it. */
+#define STORE_PROMISE_US 150000
+/* The length of a primary's lease, which leaves a margin for the drift of clocks. */
+#define STORE_LEASE_US 135000
+
 struct store_options {
     uint16_t node; /* this storage node's id */
     struct slice node_name, node_address, node_host;
@@ -85,6 +91,9 @@ struct store_options {
     uint64_t seed;               /* the store's only source of randomness */
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
     uint32_t timeout_scale;      /* The factor for all failure timeouts (N7). 0 means 1. */
+    /* How long a primary trusts a leader check: STORE_LEASE_US, or 0 for no leases (T15). The
+     * simulator sets more, to stand in for wrong clocks. */
+    uint32_t lease_us;
     enum eviction_mode eviction_mode;
     bool spills_only_large; /* Without it, the tests' eviction modes spill small transactions. */
     /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */

@@ -12,7 +12,6 @@ wire_sources = files(
     'message.c',
     'node_clock.c',
     'pack.c',
-    'published_term.c',
     'record.c',
     'step.c',
     'unreached.c',

@@ -13,8 +13,9 @@
  * may be empty. previous_term is the term of the record before them, which lets the replica check
  * that the logs match. Every replica that the primary waits for has the log up to
  * confirmed_position, so the receiver may apply that much (R3). The reply echoes `round`, which
- * proves to the primary that it had not been replaced when it sent this message (T10). The replica
- * syncs its log up to urgent_position at once, because a transaction waits for that (D5). */
+ * proves to the primary that it had not been replaced when it sent this message (T10), and includes
+ * a promise (T15). The replica syncs its log up to urgent_position at once, because a transaction
+ * waits for that (D5). */
 #define APPEND_FIELDS(F)                                                                           \
     F(u64, round)                                                                                  \
     F(u64, first_position)                                                                         \
@@ -64,8 +65,8 @@
 #define COPY_READ_FIELDS(F)  F(u8, status) F(u32, file_index) F(u64, offset) F(u32, size)
 #define COPY_PIECE_FIELDS(F) F(u32, file_index) F(u64, offset) F(bytes, bytes)
 
-/* CHECK_LEADER: SQL or storage daemon -> in-sync backup. It asks whether the term in the header is
- * the newest that the backup knows (T10). If so, the reply LEADER_CHECKED has the status OK. */
+/* CHECK_LEADER: a daemon of release 0.10 -> in-sync backup. It asks whether the term in the header
+ * is the newest that the backup knows. If so, the reply LEADER_CHECKED has the status OK. */
 #define CHECK_LEADER_FIELDS(F)   F(u64, round)
 #define LEADER_CHECKED_FIELDS(F) F(u8, status) F(u64, round)
 

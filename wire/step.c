@@ -57,10 +57,6 @@ void effects_store(struct effects *effects, const struct config_store_op *op) {
     effects_add(effects, EFFECT_STORE)->config_store_op = *op;
 }
 
-void effects_publish_term(struct effects *effects, const struct published_term *published_term) {
-    effects_add(effects, EFFECT_PUBLISH_TERM)->published_term = *published_term;
-}
-
 void effects_log(struct effects *effects, enum log_level level, struct slice text) {
     effects_add(effects, EFFECT_LOG)->log = (struct log_message){level, text};
 }

@@ -23,7 +23,6 @@
 
 #include "base/log_level.h"
 #include "wire/message.h"
-#include "wire/published_term.h"
 
 /* ---- disk ---- */
 
@@ -163,14 +162,7 @@ struct log_message {
     struct slice text;
 };
 
-enum effect_kind {
-    EFFECT_SEND,
-    EFFECT_DISK,
-    EFFECT_STORE,
-    EFFECT_PUBLISH_TERM,
-    EFFECT_LOG,
-    EFFECT_STOP
-};
+enum effect_kind { EFFECT_SEND, EFFECT_DISK, EFFECT_STORE, EFFECT_LOG, EFFECT_STOP };
 /* What should happen to a process after EFFECT_STOP. */
 enum stop_kind {
     STOP_RESTART, /* It may be started again at once. */
@@ -186,7 +178,6 @@ struct effect {
         const struct message *message; /* The message is sent to message->header.to_node. */
         struct disk_op disk_op;
         struct config_store_op config_store_op;
-        struct published_term published_term;
         struct log_message log; /* A line for the daemon's text log. */
         /* The reason why the node must leave the cluster, for example that it has lost its disk, or
          * that another process has registered as the same node. */
@@ -214,7 +205,6 @@ struct message *effects_answer(struct effects *effects, const struct message *re
                                enum message_kind kind);
 void effects_disk(struct effects *effects, const struct disk_op *op);
 void effects_store(struct effects *effects, const struct config_store_op *op);
-void effects_publish_term(struct effects *effects, const struct published_term *published_term);
 /* Adds a line for the daemon's text log. `text` must be in the arena of the effects. */
 void effects_log(struct effects *effects, enum log_level level, struct slice text);
 /* These end the process. `reason` must live as long as the state machine. The first is for

@@ -35,8 +35,8 @@ static uint16_t probe_shards(struct cluster *cluster, struct waiter *waiter, uin
     return failed;
 }
 
-/* Takes a snapshot, as every SELECT does. That needs the system shard's primary and its leader
- * check (T10). */
+/* Takes a snapshot, as every SELECT does. That needs the system shard's primary, and its lease or
+ * leader check (T15). */
 static enum status probe_snapshot(struct cluster *cluster, struct waiter *waiter,
                                   uint64_t until_us) {
     const struct txn_options options = {

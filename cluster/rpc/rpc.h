@@ -15,8 +15,6 @@
  *       configuration version changes. Finally, it is lost when its node stays unreachable
  *       (REACH-1). A lost request may or may not have been executed. A planned hand-over loses no
  *       RPC (recall.h).
- *   (RPC-4) An RPC with a leader check (leader_check.h) stays in RPC_SENT until both the reply and
- *       the confirmations of all backups have arrived.
  */
 #ifndef CLUSTER_RPC_RPC_H
 #define CLUSTER_RPC_RPC_H
@@ -51,15 +49,11 @@ struct rpc {
     uint16_t node, shard; /* The destination. `shard` is 0 for a request to the node itself. */
     /* The shard's term and configuration version when the request was sent. */
     uint32_t term, version;
-    /* When the request was sent, or when its reply began to wait for the leader check. */
-    uint64_t since_us;
+    uint64_t since_us;     /* When the request was sent. */
     struct waiter *waiter; /* The fiber to wake if the owner is RPC_OF_FIBER. */
     /* The arena into which the reply's variable-length fields are copied. If it is NULL, those
      * fields are left empty. */
     struct arena *arena;
-    /* Links the RPC into its shard's list while it waits for a leader check (RPC-4). */
-    struct list_link leader_check_link;
-    uint64_t leader_check_round;
     struct message answer; /* The reply. Its kind is 0 until it has arrived. */
 };
 
@@ -98,11 +92,8 @@ void rpc_forget(struct cluster *cluster, struct rpc *rpc);
 
 /* Returns the unanswered request with this id, or NULL. */
 struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id);
-/* Stores a reply in its RPC, and returns the RPC if it is now complete. Returns NULL if the message
- * matches no RPC, or if the RPC still waits for its leader check. */
+/* Stores a reply in its RPC, and returns the RPC. Returns NULL if the message matches no RPC. */
 struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message);
-/* Records that the RPC's leader check has succeeded. Returns whether the RPC is now complete. */
-bool rpc_on_leader_confirmed(struct cluster *cluster, struct rpc *rpc);
 /* Marks an outstanding RPC as lost, and returns it. */
 struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc);
 /* Marks the next outstanding RPC to `node` as lost and returns it, or returns NULL if none is left

@@ -345,7 +345,6 @@ static enum status entry_read_newest(const struct lookup *lookup, enum entry_vie
     struct buffer point = buffer_of(cluster->out->arena);
     pack_point(&point, lookup->keys[0].entry);
     struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_READ, shard_of_key(lookup, 0));
-    leader_checks_begin(cluster, &rpc, message);
     message->header.scheduling = txn_scheduling(txn);
     message->header.map_version = route_map_version(lookup->map, rpc.shard);
     message->header.schema_version = (uint32_t)lookup->spec.table->definition->schema_version;

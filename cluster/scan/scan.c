@@ -307,9 +307,7 @@ static struct message *part_address(struct scan_part *part, const struct txn_sha
                         !txn_reads_dirty(part->scan->txn) && part_choose_backup(part, &backup);
     part->replica_flag = is_at_backup ? READ_AT_BACKUP : 0;
     if (is_at_backup) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
-    struct message *message = rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
-    if (part->scan->is_newest) leader_checks_begin(cluster, &part->rpc, message);
-    return message;
+    return rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
 }
 
 /* Lets a part whose shard has no buckets any more count as refused, without sending its request

@@ -170,10 +170,7 @@ struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice lis
         struct fiber_requests *requests = requests_of(waiters, rpc);
         if (requests == NULL) continue;
         requests->unanswered_count++;
-        if (rpc->answer.header.kind != 0) /* Only the leader check is missing (RPC-4). */
-            requests_add_wait(requests, LISTED_WAIT_BACKUP);
-        else if (map_find(&waiters->silent, place_of(rpc)) != NULL)
-            requests->has_silent_shard = true;
+        if (map_find(&waiters->silent, place_of(rpc)) != NULL) requests->has_silent_shard = true;
     }
     return waiters;
 }

@@ -206,8 +206,9 @@ static void renewal_cover(struct cluster *cluster) {
         struct nearest_shard *shard = shard_refresh(cluster, &cluster->route.shards[i]);
         if (shard->replica.node == 0) continue;
         const struct route_shard route = shard_route(cluster, shard, &cluster->route.shards[i]);
-        rpc_to_backup(cluster, &shard->rpc, MESSAGE_COVER, &route)->cover.snapshot =
-            nearest->slots[NEAREST_RENEWED].holder->snapshot;
+        struct message *cover = rpc_to_backup(cluster, &shard->rpc, MESSAGE_COVER, &route);
+        cover->header.fence = nearest->slots[NEAREST_RENEWED].holder->fence;
+        cover->cover.snapshot = nearest->slots[NEAREST_RENEWED].holder->snapshot;
         if (shard->rpc.state == RPC_SENT) nearest->pending_count++;
     }
 }

@@ -67,7 +67,6 @@ static void snapshot_send(struct cluster *cluster) {
     message->snapshot.copies = table_copies_list(cluster);
     snapshots->sent_time_us = cluster_time_us(cluster);
     arena_reset(&snapshots->reply_arena);
-    leader_checks_begin(cluster, &snapshots->rpc, message);
     list_append(&snapshots->requested, &snapshots->waiting);
     snapshots->unsent = snapshots->rpc.state == RPC_SENT ? message : NULL;
     if (snapshots->rpc.state == RPC_LOST) snapshot_retry(cluster);

@@ -251,7 +251,7 @@ static void standby_on_peer(struct controller *controller, const struct peer *pe
     /* Tell the leader that a process has exited, because only its own host can observe that. */
     if (peer->peer_state == PEER_DEAD && election->leader.node != controller->options.node)
         controller_message(controller, MESSAGE_SUSPECT, election->leader.node)->suspect =
-            (struct suspect){peer->node, peer->incarnation, .proof = 1};
+            (struct suspect){peer->node, peer->incarnation, .has_exited = 1};
     if (peer->peer_state != PEER_OPEN) return;
     configuration_tell(controller, peer->node);
     if (peer->node == election->leader.node) standby_register(controller);

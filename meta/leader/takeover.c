@@ -46,7 +46,7 @@ void takeover_report(struct controller *controller) {
         for (uint16_t standby = NODE_META_FIRST; standby < NODE_STORAGE_FIRST; standby++)
             if (standby != controller->options.node && placement_node(placement, standby) != NULL)
                 controller_message(controller, MESSAGE_SUSPECT, standby)->suspect =
-                    (struct suspect){node->node, node->incarnation, .proof = 0};
+                    (struct suspect){node->node, node->incarnation, .has_exited = 0};
     }
 }
 

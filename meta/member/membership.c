@@ -34,6 +34,7 @@
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
 #include "meta/member/membership.h"
+#include "base/format_level.h"
 #include "base/planted.h"
 #include "meta/core/context.h"
 
@@ -97,11 +98,25 @@ void members_on_message(struct controller *controller, const struct message *mes
     controller->is_decision_wanted = true;
 }
 
-static void member_is_proved_dead(const struct controller *controller, struct member *member,
+/* The next primary of the node's shards need not wait for the leases of a dead process (T15). */
+static void group_tell_exit(struct controller *controller, uint16_t dead, uint32_t incarnation) {
+    const struct placement *placement = &controller->state.placement;
+    const struct meta_node *of = node_of(controller, dead);
+    if (controller->epoch == 0 || placement->format_level < FORMAT_LEVEL_0_11) return;
+    for (uint32_t i = 0; of != NULL && of->group != 0 && i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->group == of->group && node != of && node->is_live)
+            controller_message(controller, MESSAGE_SUSPECT, node->node)->suspect =
+                (struct suspect){dead, incarnation, .has_exited = 1};
+    }
+}
+
+static void member_is_proved_dead(struct controller *controller, struct member *member,
                                   uint32_t incarnation) {
     if (member->dead_incarnation == incarnation) return;
     member->dead_incarnation = incarnation;
     member->exit_noticed_us = controller->now_us;
+    group_tell_exit(controller, member->node, incarnation);
 }
 
 void members_on_peer(struct controller *controller, const struct peer *peer) {
@@ -180,7 +195,7 @@ void members_on_suspect(struct controller *controller, const struct suspect *sus
     const struct meta_node *node = node_of(controller, suspect->node);
     if (member == NULL || node == NULL || node->incarnation != suspect->suspect_incarnation) return;
     controller->is_decision_wanted = true;
-    if (suspect->proof) {
+    if (suspect->has_exited) {
         member_is_proved_dead(controller, member, suspect->suspect_incarnation);
         return;
     }

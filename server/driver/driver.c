@@ -5,8 +5,6 @@
  *
  *     SEND to a local machine     queued by pointer for this turn
  *     SEND to another process     encoded into the peer's buffer, sent at the end of the turn
- *     SEND of CHECK_LEADER        answered locally if the backup's published term confirms it
- *     PUBLISH_TERM                written to this process's liveness page
  *     DISK, STORE                 passed to a thread, whose completion is a later event
  *     LOG, STOP                   writes a log line, or ends the process
  *
@@ -23,7 +21,7 @@
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
  *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
  *       addresses of peers and of etcd, the liveness pages to watch, and for status requests.
- *       CHECK_LEADER, RESTART and ADMIN are the only other messages that it reads.
+ *       RESTART and ADMIN are the only other messages that it reads.
  *   (DRIVER-7) A turn ends with one quantum for each scheduler (base/scheduler.h). The replies of
  *       short work are sent before it. Its own messages are sent after each step, so that the peers
  *       can work in parallel.
@@ -87,9 +85,6 @@ struct driver {
     bool has_heard_leader;
     struct local_message *local_messages, **local_messages_end;
     uint64_t now_us;
-    /* The number of leader checks that were answered without a message, from the term that a backup
-     * on this host has published in shared memory. */
-    uint64_t published_count;
     const char *stop_reason;
     enum stop_kind stop_kind;
     bool is_asked_to_restart, is_removed;
@@ -154,14 +149,6 @@ static void driver_learn(struct driver *driver, const struct message *message) {
             config_store_jobs_learn(driver->machines[i].ops, configuration);
 }
 
-static void driver_answer_from_published_terms(struct driver *driver,
-                                               const struct message *check_leader) {
-    struct message *answer = arena_alloc(&driver->turn_arena, sizeof *answer);
-    published_term_answer(check_leader, answer);
-    driver_post(driver, answer);
-    driver->published_count++;
-}
-
 /* Returns the reply to a STATUS_REQUEST from this very process. Like the reply over a link, it
  * describes the whole process and not only one state machine. */
 static const struct message *driver_status_reply(struct driver *driver,
@@ -184,12 +171,6 @@ static void driver_send(struct driver *driver, const struct message *message) {
         driver_post(driver, message->header.kind == MESSAGE_STATUS_REQUEST
                                 ? driver_status_reply(driver, message)
                                 : message);
-    /* A CHECK_LEADER asks a backup to confirm a primary's term. If the backup is on this host and
-     * has published that term in shared memory, the driver answers in its place (PUBLISHED-TERM-3).
-     */
-    else if (message->header.kind == MESSAGE_CHECK_LEADER &&
-             liveness_answer_leader_check(driver->liveness_monitor, message))
-        driver_answer_from_published_terms(driver, message);
     else
         peers_send(driver->peers, message);
 }
@@ -208,13 +189,6 @@ __attribute__((noinline)) static void driven_carry_out_list(struct driven *drive
         case EFFECT_STORE:
             CHECK(driven->ops != NULL);
             config_store_jobs_submit(driven->ops, &effect->config_store_op);
-            continue;
-        /* Write the backup's term to this process's shared-memory page. The messages that the state
-         * machine has produced with it are still buffered, so the page changes before any peer sees
-         * them (PUBLISHED-TERM-1). */
-        case EFFECT_PUBLISH_TERM:
-            liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
-                          published_term_word(&effect->published_term));
             continue;
         case EFFECT_LOG:
             log_print(effect->log.level, "%.*s", (int)effect->log.text.size,
@@ -395,9 +369,8 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to,
                                                        .find_blockers = driver_find_blockers});
-    driver->liveness_monitor = liveness_monitor_open(
-        &(struct liveness_monitor_options){options->loop, options->node, options->role, driver,
-                                           options->watches_liveness ? driver_on_dead : NULL});
+    driver->liveness_monitor = liveness_monitor_open(&(struct liveness_monitor_options){
+        options->loop, options->node, driver, options->watches_liveness ? driver_on_dead : NULL});
     return driver;
 }
 
@@ -787,7 +760,6 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     json_add_number(json, "sent_messages", peers.sent_count);
     json_add_number(json, "sent_bytes", peers.sent_bytes);
     json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
-    json_add_number(json, "published_term_reads", driver->published_count);
     slow_steps_describe(&driver->slow_steps, json);
     describe_schedulers(driver, json);
     if (driver->options.describe_process != NULL)

@@ -1,12 +1,9 @@
-/* liveness_monitor.c: finds and maps the liveness pages (io/liveness.h) of local storage daemons.
+/* liveness_monitor.c: watches the liveness pages (io/liveness.h) of local storage daemons.
  *
  * A storage daemon that listens on a Unix socket is on this host, unless a host record says
  * otherwise. Its page is next to that socket. The monitor opens the page once for each incarnation
  * in a configuration. By then the page may belong to a later incarnation. That is harmless, because
- * the later one's death implies the earlier one's, and its published terms carry a different
- * incarnation number.
- *
- * The published term of a shard is the word of the page whose index is the shard's number.
+ * the later one's death implies the earlier one's.
  */
 #include "server/driver/liveness_monitor.h"
 
@@ -16,17 +13,12 @@
 #include "io/log.h"
 #include "io/socket.h"
 
-static_assert(SHARDS_TOTAL_MAX < LIVENESS_NOTICES_MAX, "shards are numbered from 1");
-
 enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX };
 
 struct liveness_monitor {
     struct liveness_monitor_options options;
-    struct liveness_watcher *watcher; /* NULL if the options have no on_dead callback. */
-    struct known_page {
-        uint32_t incarnation;
-        const struct liveness_page *page; /* NULL if the page is not mapped. */
-    } by_node[NODES_MAX];                 /* by node_storage_index */
+    struct liveness_watcher *watcher;         /* NULL if the options have no on_dead callback. */
+    uint32_t watched_incarnations[NODES_MAX]; /* by node_storage_index */
 };
 
 static void liveness_monitor_on_dead(void *context, uint64_t tag) {
@@ -46,8 +38,6 @@ struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_opt
 
 void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
     if (liveness_monitor->watcher != NULL) liveness_watcher_close(liveness_monitor->watcher);
-    for (size_t i = 0; i < ARRAY_COUNT(liveness_monitor->by_node); i++)
-        liveness_unmap(liveness_monitor->by_node[i].page);
     free(liveness_monitor);
 }
 
@@ -63,36 +53,23 @@ static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     return true;
 }
 
-static void liveness_monitor_open_page(struct liveness_monitor *liveness_monitor,
-                                       const struct configuration_node *node) {
-    struct known_page *known = &liveness_monitor->by_node[node_storage_index(node->node)];
+static void liveness_monitor_watch(struct liveness_monitor *liveness_monitor,
+                                   const struct configuration_node *node) {
+    uint32_t *watched = &liveness_monitor->watched_incarnations[node_storage_index(node->node)];
     char path[PATH_BYTES_MAX];
-    if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
-    liveness_unmap(known->page);
-    const bool checks_leaders = liveness_monitor->options.role == ROLE_SQL ||
-                                liveness_monitor->options.role == ROLE_STORAGE;
-    *known = (struct known_page){node->incarnation, checks_leaders ? liveness_map(path) : NULL};
-    if (liveness_monitor->watcher != NULL)
-        liveness_watch(liveness_monitor->watcher, path,
-                       (uint64_t)node->node << 32 | node->incarnation);
+    if (*watched == node->incarnation || !page_path(node->address, path)) return;
+    *watched = node->incarnation;
+    liveness_watch(liveness_monitor->watcher, path, (uint64_t)node->node << 32 | node->incarnation);
 }
 
 void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
                             const struct cluster_configuration *configuration) {
+    if (liveness_monitor->watcher == NULL) return;
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         bool is_remote = configuration_remote_host(configuration, liveness_monitor->options.node,
                                                    node->node) != NULL;
         if (node_is_storage(node->node) && node->is_live && !is_remote)
-            liveness_monitor_open_page(liveness_monitor, node);
+            liveness_monitor_watch(liveness_monitor, node);
     }
-}
-
-bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
-                                  const struct message *check_leader) {
-    uint32_t index = node_storage_index(check_leader->header.to_node);
-    const struct liveness_page *page =
-        index < NODES_MAX ? liveness_monitor->by_node[index].page : NULL;
-    return page != NULL &&
-           published_term_answers(liveness_notice(page, check_leader->header.shard), check_leader);
 }

@@ -1,14 +1,10 @@
-/* server/driver/liveness_monitor.h: observes the storage daemons of this host through shared
- * memory.
- *
- * Without any message, a process can learn that such a daemon has died, and which term a live one
- * has published for a shard (wire/published_term.h).
+/* server/driver/liveness_monitor.h: learns through shared memory that a storage daemon of this host
+ * has died, without any message.
  */
 #ifndef SERVER_DRIVER_LIVENESS_MONITOR_H
 #define SERVER_DRIVER_LIVENESS_MONITOR_H
 
 #include "wire/configuration.h"
-#include "wire/published_term.h"
 
 struct loop;
 
@@ -21,9 +17,6 @@ struct liveness_monitor;
 struct liveness_monitor_options {
     struct loop *loop;
     uint16_t node; /* This process's node number. */
-    /* This process's role. Only SQL daemons read the terms that backups publish in shared memory.
-     */
-    uint8_t role;
     void *context;
     /* Called on the loop's thread, once for each incarnation (one run of a storage daemon) that
      * dies. If it is NULL, deaths are not watched. */
@@ -36,9 +29,5 @@ void liveness_monitor_close(struct liveness_monitor *liveness_monitor);
  * configuration. */
 void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
                             const struct cluster_configuration *configuration);
-/* A CHECK_LEADER message asks a backup to confirm a primary's term. Returns whether that backup is
- * alive and has published the term in shared memory. The message then does not have to be sent. */
-bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
-                                  const struct message *check_leader);
 
 #endif

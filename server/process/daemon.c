@@ -89,6 +89,15 @@ struct setting daemon_timeout_setting(uint64_t *scale) {
                 "times as long. Give all hosts the same value. Default: 1."};
 }
 
+struct setting daemon_leases_setting(bool *skips_leases) {
+    return (struct setting){
+        .name = "skip-leases",
+        .kind = SETTING_FLAG,
+        .value = skips_leases,
+        .help = "Trust no clock: a primary asks its backups before each read, which adds a round "
+                "trip. Give it to all hosts. --skip-leases=off undoes that."};
+}
+
 void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
     const struct setting rows[DAEMON_SETTING_COUNT - KEY_SETTING_COUNT] = {
         {.name = "data",
@@ -145,6 +154,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .what = "LIST",
          .help = "Pin the event loop, but no other thread, to these processors, such as 3,67."},
         daemon_timeout_setting(&options->timeout_scale),
+        daemon_leases_setting(&options->skips_leases),
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
          .value = &options->batch_rows,
@@ -304,6 +314,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
     json_add_bool(json, "program_is_replaced", program_is_replaced());
     json_add_number(json, "pid", (uint64_t)getpid());
     json_add_number(json, "timeout_scale", timeout_scaled(daemon->options.timeout_scale, 1));
+    json_add_bool(json, "skips_leases", daemon->options.skips_leases);
     json_add_bool(json, "ready", daemon->is_ready);
     if (data_file_is_encrypted()) json_add_bool(json, "encrypted", true);
     if (daemon->key_fingerprint[0] != '\0')

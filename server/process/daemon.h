@@ -65,6 +65,7 @@ struct daemon_options {
     uint64_t node;
     uint64_t memory_bytes;
     uint64_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
+    bool skips_leases;      /* T15 */
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows.
      * 0 keeps the usual sizes. */
     uint64_t batch_rows;
@@ -101,9 +102,10 @@ struct daemon {
     bool may_stop;   /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
 };
 
-/* Returns the definition of --timeout-scale, which the tool has too. */
+/* These return the definitions of --skip-leases and --timeout-scale, which the tool has too. */
+struct setting daemon_leases_setting(bool *skips_leases);
 struct setting daemon_timeout_setting(uint64_t *scale);
-#define DAEMON_SETTING_COUNT 14
+#define DAEMON_SETTING_COUNT 15
 /* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 

@@ -460,6 +460,12 @@ static void console_settings(struct client_options *clients, struct setting *row
     memcpy(rows_out, rows, sizeof rows);
 }
 
+/* The flags and the console's options are not for tessera-sqld. */
+static void settings_share_with_sqld(struct setting rows_io[CLIENT_SETTING_COUNT]) {
+    for (size_t i = 0; i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT; i++)
+        if (rows_io[i].kind != SETTING_FLAG) rows_io[i].daemon_group = "sqld";
+}
+
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]) {
     const struct setting rows[CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT] = {
@@ -523,12 +529,11 @@ void deployment_client_settings(struct client_options *clients,
          .what = "SIZE",
          .help = "Each SQL daemon's memory for connections. Default: 256M to 2G, by --memory."},
         daemon_timeout_setting(&clients->timeout_scale),
+        daemon_leases_setting(&clients->skips_leases),
     };
     memcpy(rows_out, rows, sizeof rows);
     console_settings(clients, rows_out + ARRAY_COUNT(rows));
-    /* The flags and the console's options are not for tessera-sqld. */
-    for (size_t i = 0; i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT; i++)
-        if (rows[i].kind != SETTING_FLAG) rows_out[i].daemon_group = "sqld";
+    settings_share_with_sqld(rows_out);
 }
 
 /* Appends a line for each optional setting that does not have its default. */

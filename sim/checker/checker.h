@@ -20,9 +20,11 @@
  *       its shard those records (D5).
  *   (CHECKER-9) An in-sync backup has applied only what its primary has confirmed (R3). It has the
  *       TERM record of a primary that has finished making the logs equal (R4).
+ *   (CHECKER-10) No primary has a lease once a primary of a later term has confirmed a record
+ *       (T15).
  *
- * CHECKER-4, CHECKER-6 and CHECKER-9 look inside the nodes. The other checks see only the effects
- * of a step, so they do not depend on how the node implements a rule.
+ * CHECKER-4, CHECKER-6, CHECKER-9 and CHECKER-10 look inside the nodes. The other checks see only
+ * the effects of a step, so they do not depend on how the node implements a rule.
  */
 #ifndef SIM_CHECKER_CHECKER_H
 #define SIM_CHECKER_CHECKER_H
@@ -51,6 +53,10 @@ struct checker {
         uint16_t node;
         uint32_t incarnation; /* 0 if no primary has been seen in this term */
     } leaders[CHECKER_SHARDS_MAX][CHECKER_TERMS_MAX];
+    struct checker_lease {
+        uint32_t confirmed_term; /* The highest term whose primary has confirmed a record. */
+        uint16_t holder;         /* The last node that was seen with a lease, or 0. */
+    } leases[CHECKER_SHARDS_MAX];
     struct checker_store {
         uint64_t touched, backup_reads, pieces_read, commits_held, cold_reads;
         /* The time since which old versions have exceeded their limit, or 0 if they do not exceed

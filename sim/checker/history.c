@@ -15,6 +15,9 @@ static void history_record(struct history *history, enum found found, const char
                            va_list args) {
     bool is_looked_for = history->only == FOUND_NOTHING || history->only == found;
     if (history->found != FOUND_NOTHING || !is_looked_for) return;
+    if (history->has_wrong_clocks &&
+        (found == FOUND_LEASE || found == FOUND_STALE || found == FOUND_FUTURE))
+        return;
     history->found = found;
     vsnprintf(history->violation, sizeof history->violation, format, args);
     if (history->on_violation != NULL) history->on_violation(history);

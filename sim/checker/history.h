@@ -64,6 +64,7 @@ enum history_outcome {
     F(DICTIONARY, "dictionary")   /* the dictionary differs or went back */                        \
     F(TERM, "term")               /* an old term was served (CHECKER-1) */                         \
     F(LEADER, "leader")           /* a term has two primaries (CHECKER-2) */                       \
+    F(LEASE, "lease")             /* a lease has outlasted its term (CHECKER-10) */                \
     F(ENDED, "ended")             /* a node stopped by itself (CHECKER-3) */                       \
     F(STEP, "long step")          /* a step did too much work (CHECKER-4) */                       \
     F(SIZE, "size")               /* a message or write is too big (CHECKER-5) */                  \
@@ -141,6 +142,8 @@ struct history {
     uint64_t closed_links; /* How often a SQL daemon has lost its link to a storage node. */
     uint32_t binlog_generation; /* The stream that runs according to the controller, or 0. */
     bool expects_power_failures, expects_bucket_moves;
+    /* Reads may contradict real time, but nothing else may go wrong (T15). */
+    bool has_wrong_clocks;
     bool drains_branches;    /* The XA clients decide their branches, and begin no new ones. */
     bool must_reset_root;    /* A recovery has suspended all accounts (R9). */
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */

@@ -116,6 +116,34 @@ static void check_backups(struct sim_cluster *sim_cluster, uint16_t node,
     }
 }
 
+/* Checks CHECKER-10 for the lease that a node has of a shard, if it has any. */
+static void check_lease(struct sim_cluster *sim_cluster, uint16_t node, uint16_t shard) {
+    const struct store *store = sim_machine_of(sim_cluster->sim, node);
+    const uint32_t confirmed_term = sim_cluster->checker.leases[shard].confirmed_term;
+    struct inspect_lease lease;
+    for (uint32_t place = 0; store != NULL && inspect_lease_at(store, place, &lease); place++)
+        if (lease.shard == shard && lease.term < confirmed_term &&
+            lease.until_us > sim_now(sim_cluster->sim))
+            history_violation(&sim_cluster->history, FOUND_LEASE,
+                              "node %u has a lease of shard %u in term %u, but term %u has begun",
+                              node, shard, lease.term, confirmed_term);
+}
+
+static void check_leases(struct sim_cluster *sim_cluster, uint16_t node) {
+    const struct store *store = sim_machine_of(sim_cluster->sim, node);
+    struct inspect_lease lease;
+    for (uint32_t place = 0; inspect_lease_at(store, place, &lease); place++) {
+        struct checker_lease *known = &sim_cluster->checker.leases[lease.shard];
+        if (lease.has_confirmed_term && lease.term > known->confirmed_term) {
+            known->confirmed_term = lease.term;
+            check_lease(sim_cluster, known->holder, lease.shard);
+        }
+        if (lease.until_us <= sim_now(sim_cluster->sim)) continue;
+        known->holder = node;
+        if (lease.term < known->confirmed_term) check_lease(sim_cluster, node, lease.shard);
+    }
+}
+
 static void sim_cluster_observe(void *context, uint16_t node, const struct message *message,
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
@@ -149,6 +177,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
     check_backups(sim_cluster, node, effects);
+    check_leases(sim_cluster, node);
     struct inspect_store store;
     bool serves = inspect_store(sim_machine_of(sim_cluster->sim, node), &store);
     if (!can_learn_gc_horizon(sim_cluster, node))

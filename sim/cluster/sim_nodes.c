@@ -50,6 +50,13 @@ static enum eviction_mode eviction_mode_of(const bool has[FEATURE_COUNT]) {
     return has[FEATURE_EVICT_ALWAYS] ? EVICT_ALWAYS : EVICT_AT_RANDOM;
 }
 
+/* All simulated clocks have the same rate. A lease as long as the promise stands in for the largest
+ * drift that is allowed, and a longer one for a clock that stands still. */
+static uint32_t lease_us_of(const bool has[FEATURE_COUNT]) {
+    if (!has[FEATURE_LEASES]) return 0;
+    return has[FEATURE_WRONG_CLOCKS] ? 30 * STORE_PROMISE_US : STORE_PROMISE_US;
+}
+
 /* The simulated network has no buffers, so each link counts as congested now and then (M2). */
 static size_t unsent_bytes_at_times(void *context, uint16_t to_node) {
     const struct sim_cluster_node *node = context;
@@ -69,6 +76,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .node_address = slice_of_text(node->name),
         .node_host = slice_of_text(node->host),
         .timeout_scale = sim_cluster->timeout_scale,
+        .lease_us = lease_us_of(sim_cluster->has),
         .directory = SLICE_LITERAL("/data"),
         .disk_reserve_bytes = 4 * (uint64_t)sim_cluster->log_segment_bytes,
         .compare_pause_us = sim_cluster->census != NULL ? 0 : 1,

@@ -29,6 +29,8 @@ const struct sim_world sim_worlds[] = {
     {"partitions", "partitions"},
     {"controllers", "controllers"},
     {"failovers", "failovers"},
+    {"leases", "leases replicas two-daemons link-cuts minorities pauses"},
+    {"wrong-clocks", "wrong-clocks replicas two-daemons link-cuts minorities pauses"},
     {"takeovers", "failovers controllers several-hosts"},
     {"mixed", "mixed"},
     {"mixed-moves", "mixed buckets"},

@@ -41,9 +41,6 @@ struct node {
     /* The registration number (incarnation) that the node puts into its messages, or 0 if it has
      * sent none since it started. */
     uint32_t incarnation;
-    /* For each shard, the term that this node has published in simulated shared memory
-     * (wire/published_term.h). */
-    uint64_t published_terms[SIM_SHARDS_MAX];
     uint64_t deadline_us;
     struct node_memory memory, effects_memory;
     struct arena arena;
@@ -330,29 +327,11 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
 }
 
-/* Returns whether a CHECK_LEADER message is answered from the term that its receiver has published
- * in shared memory. Shared memory stays readable while the link is cut and while the receiver is
- * paused. */
-static bool is_term_published(struct sim *sim, const struct node *to,
-                              const struct message *message) {
-    if (message->header.kind != MESSAGE_CHECK_LEADER ||
-        !sim_with_probability(sim, sim->faults.published_term_rate))
-        return false;
-    CHECK(message->header.shard < SIM_SHARDS_MAX);
-    return published_term_answers(to->published_terms[message->header.shard], message);
-}
-
 static void send_message(struct sim *sim, struct node *from, const struct message *message) {
     CHECK(message->header.from_node == from->node);
     from->incarnation = MAX(from->incarnation, message->header.from_incarnation);
     const struct node *to = node_find(sim, message->header.to_node);
-    if (to != NULL && !sim->is_severed[from->process][to->process] &&
-        is_term_published(sim, to, message)) {
-        struct message answer;
-        published_term_answer(message, &answer);
-        sim_push(sim, frame_event(sim, &answer, from->process));
-        sim->counts.published_terms++;
-    } else if (to != NULL && to->process != from->process) {
+    if (to != NULL && to->process != from->process) {
         send_between(sim, message, from->process, to->process);
     } else if (to != NULL) {
         sim_push(sim, frame_event(sim, message, from->process));
@@ -408,11 +387,6 @@ static void carry_out(struct sim *sim, struct node *node, const struct effect *e
     case EFFECT_STORE:
         sim->counts.changes_asked += effect->config_store_op.kind == STORE_CHANGE;
         sim_config_store_submit(sim->store, node->node, node->generation, &effect->config_store_op);
-        return;
-    case EFFECT_PUBLISH_TERM:
-        CHECK(effect->published_term.shard < SIM_SHARDS_MAX);
-        node->published_terms[effect->published_term.shard] =
-            published_term_word(&effect->published_term);
         return;
     case EFFECT_LOG: print_note(sim, node, "logs", effect->log.text); return;
     case EFFECT_STOP:
@@ -579,9 +553,6 @@ static void node_forget(struct node *node) {
     sim_loop_close(&node->loop);
     node->state = NULL;
     node->generation++;
-    /* Clear the terms that the node has published in shared memory, because a dead backup must not
-     * confirm that a primary is still current (PUBLISHED-TERM-2). */
-    memset(node->published_terms, 0, sizeof node->published_terms);
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
 }
@@ -730,8 +701,7 @@ bool sim_crosses_zones(const struct sim *sim, const struct message *message) {
 }
 
 void sim_stop_faults(struct sim *sim) {
-    struct sim_faults no_faults = {.published_term_rate = sim->faults.published_term_rate,
-                                   .delay_us_min = sim->faults.delay_us_min,
+    struct sim_faults no_faults = {.delay_us_min = sim->faults.delay_us_min,
                                    .delay_us_max = sim->faults.delay_us_max,
                                    .disk_us_min = sim->faults.disk_us_min,
                                    .disk_us_max = sim->faults.disk_us_max,

@@ -64,9 +64,6 @@ struct sim_faults {
     /* The rate at which the other nodes are notified at once that a process has ended. In the other
      * cases they must detect its death by a timeout. */
     uint32_t death_notice_rate;
-    /* The rate at which a SQL daemon reads a backup's term from shared memory instead of sending it
-     * a CHECK_LEADER message, as it can when both run on one host (T10). */
-    uint32_t published_term_rate;
     uint32_t repeat_rate, reorder_rate;
     uint32_t disk_us_min, disk_us_max, slow_disk_rate;
     uint32_t slow_read_rate; /* A read of a sorted file takes so long that commits overtake it. */
@@ -95,7 +92,7 @@ struct sim_costs {
 struct sim_counts {
     uint64_t events, messages, breaks, repeats, crashes, restarts, pauses, cuts;
     uint64_t checkpoints, stops, death_notices;
-    uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
+    uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes;
     uint64_t stalled_disks, contended_steps; /* The latter are those of contended quanta. */
     /* The operations that the shared store has performed, and the writes of the own store after the
      * shared one had a value. */

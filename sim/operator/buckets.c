@@ -23,12 +23,8 @@
 static void buckets_draw_calm(struct sim_cluster_options *options) {
     options->dictionary_part_bytes = 0;
     options->log_held_bytes = 0;
-    options->faults =
-        (struct sim_faults){.delay_us_min = 20,
-                            .delay_us_max = 300,
-                            .published_term_rate = options->faults.published_term_rate,
-                            .disk_us_min = 30,
-                            .disk_us_max = 400};
+    options->faults = (struct sim_faults){
+        .delay_us_min = 20, .delay_us_max = 300, .disk_us_min = 30, .disk_us_max = 400};
 }
 
 void buckets_draw(struct sim_cluster_options *options) {

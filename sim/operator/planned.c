@@ -49,7 +49,6 @@ void planned_draw(struct sim_cluster_options *options) {
     options->faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = 300,
-                            .published_term_rate = options->faults.published_term_rate,
                             .disk_us_min = 30,
                             .disk_us_max = seed_doubled(options->seed, "disk latency", 400, 2)};
 }

@@ -38,7 +38,6 @@ void sim_zones_draw(struct sim_cluster_options *options) {
     options->value_part_bytes = NEAREST_LONG_BYTES / 2;
     options->part_bytes *= 8; /* The long row must not make checkpoints too slow. */
     options->faults.delay_us_max = 300;
-    options->faults.published_term_rate = 0;
 }
 
 static struct sim_cluster *cluster_of(const struct sim_zones *zones) {

@@ -15,7 +15,6 @@
  */
 #include "base/planted.h"
 #include "storage/move/private.h"
-#include "storage/replica/leader_check.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/inherited_range.h"
 
@@ -132,7 +131,6 @@ static void adopt_fetch(struct shard *shard, struct effects *out) {
     if (fetch == NULL) return;
     fetch->header.request_id = adopt->request_id;
     fetch->fetch.from_shard = shard->id;
-    leader_check_confirm_own(shard->store, fetch);
 }
 
 /* ---- learning and logging the source's decision ---- */

@@ -259,6 +259,14 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     if (store->common.is_recovered) store_on_peer(store, event, out);
 }
 
+/* The controller passes on the certain news that a daemon of another host has exited (T15). */
+static void agent_on_suspect(struct store *store, const struct suspect *suspect,
+                             struct effects *out) {
+    if (suspect->has_exited && store->common.is_recovered)
+        store_on_peer(store, &(struct peer){suspect->node, suspect->suspect_incarnation, PEER_DEAD},
+                      out);
+}
+
 /* Sends the configuration to a SQL daemon that was declared dead, because the daemon may be unable
  * to hear that from the controller (N5). */
 static void agent_tell_if_ended(struct store *store, const struct message_header *from,
@@ -372,6 +380,7 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_REGISTERED: agent_on_registered(store, &message->registered, out); return;
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
+    case MESSAGE_SUSPECT: agent_on_suspect(store, &message->suspect, out); return;
     case MESSAGE_RESTART: drain_on_restart(store, message); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
     case MESSAGE_ADMIN:

@@ -3,7 +3,6 @@
 #include "storage/node/schedule.h"
 
 #include "storage/node/store_private.h"
-#include "storage/replica/leader_check.h"
 #include "storage/txn/participant.h"
 
 #define STEP_FREED 2 /* allocations that a step may free for each row of its work budget */
@@ -80,9 +79,8 @@ void schedule_turn_end(struct store *store, struct effects *out) {
     store->common.has_appended = false;
 }
 
-static void shard_end_step(struct store *store, struct shard *shard, struct effects *out) {
+static void shard_end_step(struct store *store, struct shard *shard) {
     struct shard_schedule *own = &shard->schedule;
-    leader_check_publish_term(shard, out);
     if (!fragments_step_end(shard->fragments, STEP_FREED * store->common.step_rows))
         own->is_turn_end_owed = store->schedule.is_turn_end_due = true;
     uint64_t at_us = shard_deadline(shard);
@@ -101,7 +99,7 @@ void schedule_end_step(struct store *store, struct effects *out) {
     struct schedule *schedule = &store->schedule;
     schedule_take_turn_end_request(store);
     for (struct list_link *link; (link = list_pop_first(&schedule->entered)) != NULL;)
-        shard_end_step(store, CONTAINER_OF(link, struct shard, schedule.entered), out);
+        shard_end_step(store, CONTAINER_OF(link, struct shard, schedule.entered));
     effects_deadline(out, schedule->is_turn_end_due ? store->common.now_us
                                                     : deadline_earliest_us(&schedule->deadlines));
 }

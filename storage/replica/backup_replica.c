@@ -11,6 +11,7 @@
 
 #include "base/planted.h"
 #include "storage/log/redo.h"
+#include "storage/replica/leader_lease.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
@@ -242,8 +243,10 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
     CHECK(message->header.term <= shard->term);
     backup_follow(shard, message);
     if (shard_leads(shard) || !backup_replica_follows_log(shard)) return;
+    const bool is_new_round = append->round > following->round;
     following->round = MAX(following->round, append->round);
     following->heard_us = shard->store->now_us;
+    leader_lease_promise(shard, &message->header);
     uint64_t previous = append->first_position - 1;
     bool agrees = previous <= shard->log.appended &&
                   (previous == 0 || shard_log_term(shard, previous) == append->previous_term);
@@ -269,7 +272,9 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
      * replies too (REPLICA-8). */
     const bool is_reply_due = append->records.size >= REPLICA_BULK_BYTES &&
                               shard->store->now_us >= following->answered_us + REPLICA_PROBE_US;
-    if (append->record_count == 0 || is_reply_due || held >= last) backup_confirm(shard, held, out);
+    /* Reads may wait for a round (T10), and must not wait for this disk too. */
+    if (append->record_count == 0 || is_new_round || is_reply_due || held >= last)
+        backup_confirm(shard, held, out);
 }
 
 /* ---- joining ---- */

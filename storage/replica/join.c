@@ -12,6 +12,7 @@
  */
 #include "storage/log/redo.h"
 #include "storage/lsm/hole.h"
+#include "storage/replica/leader_lease.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -31,6 +32,7 @@ static void replica_add_in_sync(struct shard *shard) {
         struct replica_peer *peer =
             replica_add(shard, replica->node, replica->incarnation, REPLICA_IN_SYNC);
         CHECK(peer != NULL);
+        leader_lease_end(shard); /* LEADER-LEASE-2 */
         /* Assume that the peer has our whole log. If it does not, it rejects the next APPEND and
          * says where to resume (BACKUP-REPLICA-1). */
         peer->sent = shard->log.appended;
@@ -48,11 +50,13 @@ void replica_take_over(struct shard *shard) {
                              .gap_count = shard->replication->gap_count,
                              .copy_read_count = shard->replication->copy_read_count,
                              .hold_count = shard->replication->hold_count};
+    leader_lease_take_over(shard);
     replica_add_in_sync(shard);
     store_want_turn_end(shard->store);
 }
 
 void replica_step_down(struct shard *shard) {
+    leader_lease_end(shard);
     replication_close(shard);
     CHECK(shard->replication->peer_count == 0);
 }
@@ -66,6 +70,7 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
         switch ((enum replica_peer_state)peer->machine.state) {
         case REPLICA_REQUIRED:
         case REPLICA_CATCHING:
+            if (is_in_sync && peer->machine.state == REPLICA_CATCHING) leader_lease_end(shard);
             if (is_in_sync) machine_move(&peer->machine, REPLICA_IN_SYNC);
             break;
         case REPLICA_IN_SYNC:
@@ -213,6 +218,7 @@ void replica_promote(struct shard *shard, struct replica_peer *peer, struct effe
     peer->proposed_us = 0;
     /* This peer too must now confirm a running check that we still lead (REPLICA-3). */
     peer->round_sent = peer->round_confirmed;
+    leader_lease_end(shard); /* LEADER-LEASE-2 */
     store_want_turn_end(shard->store);
     replica_propose(shard, peer, out);
 }

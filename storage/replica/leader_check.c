@@ -10,13 +10,11 @@
  *       takes.
  *   (LEADER-CHECK-3) Replies pile up while a backup is silent. When the queue reaches its limit in
  *       number or bytes, further requests get BUSY at once, and their senders retry.
- *   (LEADER-CHECK-4) A requester that checks the in-sync backups itself needs no round. The
- *       exception is a primary that also requires a replica outside the known in-sync set, because
- *       that replica may have joined the set and become the primary.
  */
 #include "storage/replica/leader_check.h"
 
 #include "base/planted.h"
+#include "storage/replica/leader_lease.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 
@@ -73,7 +71,7 @@ bool leader_check_is_trivial(struct shard *shard) {
     return true;
 }
 
-static void leader_check_want(struct shard *shard) {
+void leader_check_want(struct shard *shard) {
     shard->leader_check->is_wanted = true;
     store_want_turn_end(shard->store);
 }
@@ -115,55 +113,21 @@ static void leader_check_hold(struct shard *shard, const struct message *answer,
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out) {
     CHECK(answer->header.to_node != 0);
-    bool caller_checks_leader =
-        answer->header.caller_checks_leader && replica_requires_in_sync_only(shard);
-    /* Hold the reply for a leader check, unless the requester itself asks the in-sync backups
-     * whether this replica is still the primary (LEADER-CHECK-4). */
-    if (leader_check == ANSWER_AFTER_CHECK && !leader_check_is_trivial(shard) &&
-        !caller_checks_leader) {
+    if (leader_check == ANSWER_UNDER_LEASE && leader_lease_use(shard)) leader_check = ANSWER_NOW;
+    if (leader_check != ANSWER_NOW && !leader_check_is_trivial(shard)) {
         leader_check_hold(shard, answer, out);
         return;
     }
     *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
 }
 
-/* Returns the term that this replica confirms as a backup, or 0 if it is not a backup. */
-static uint32_t term_confirmed(const struct shard *shard) {
-    return shard->role.state == SHARD_BACKUP ? shard->term : 0;
-}
-
-void leader_check_publish_term(struct shard *shard, struct effects *out) {
-    uint32_t term = term_confirmed(shard);
-    if (term == shard->published_term) return;
-    if (term == 0 && PLANTED(KEEP_PUBLISHED_TERM)) return;
-    /* The term is published in a mapped file, so a write would block on a stalled disk. A backup
-     * that has left the in-sync set still knows no later term, so clearing it can wait. */
-    bool is_still_true = shard->role.state == SHARD_LEARNER && shard->published_term == shard->term;
-    if (is_still_true && shard->store->disks.own.waited_beats > 0) return;
-    shard->published_term = term;
-    effects_publish_term(out, &(struct published_term){shard->id, shard->store->incarnation, term});
-}
-
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out) {
-    bool is_in_force = message->header.term != 0 && message->header.term == term_confirmed(shard);
-    if (is_in_force || PLANTED(FALSE_LEADER_CHECK))
+    if (shard->role.state == SHARD_BACKUP && message->header.term == shard->term)
         shard_answer(shard, message, MESSAGE_LEADER_CHECKED, out)->leader_checked.round =
             message->check_leader.round;
     else
         shard_refuse(shard, message, STATUS_OLD_TERM, out);
-}
-
-void leader_check_confirm_own(const struct store_common *store, struct message *request) {
-    const struct configuration_shard *asked =
-        configuration_shard_find(store->configuration, request->header.shard);
-    if (asked == NULL || asked->replica_count != 2 || asked->primary == store->options.node) return;
-    const struct configuration_replica *own =
-        configuration_replica_find(asked, store->options.node);
-    if (own == NULL || own->incarnation != store->incarnation) return;
-    request->header.caller_checks_leader = 1;
-    request->header.term = asked->term;
-    request->header.config_version = asked->version;
 }
 
 void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter) {
@@ -180,6 +144,7 @@ void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
     CHECK(round > leader_check->round_begun);
     leader_check->is_wanted = false;
     leader_check->round_begun = round;
+    leader_lease_on_round_begun(shard, round);
     /* Remember the fence, the cluster's count of failovers. Once this leader check succeeds, reads
      * whose snapshot carries at most this fence need no check of their own (LEADER-CHECK-2). */
     if (shard->replication->round_checked >= leader_check->fence_round) {

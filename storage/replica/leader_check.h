@@ -4,7 +4,8 @@
  * The shard builds such a reply at once and holds it. It sends the reply when every required
  * replica has confirmed a round of APPEND messages that began after the request arrived. One round
  * in each turn serves all held replies. This is the leadership check of Raft's read index (Ongaro,
- * "Consensus: Bridging Theory and Practice", 2014, section 6.4).
+ * "Consensus: Bridging Theory and Practice", 2014, section 6.4). A successful check also gives the
+ * primary a lease (leader_lease.h), under which reads need no further check.
  */
 #ifndef STORAGE_REPLICA_LEADER_CHECK_H
 #define STORAGE_REPLICA_LEADER_CHECK_H
@@ -26,26 +27,32 @@ void leader_check_close(struct leader_check *leader_check);
 /* Returns whether a leader check succeeds without any message, because the primary is the only
  * replica that commits wait for. */
 bool leader_check_is_trivial(struct shard *shard);
-/* Whether a reply goes out at once, or after the backups confirm that we still lead (T10). */
-enum answer_check { ANSWER_NOW, ANSWER_AFTER_CHECK };
+enum answer_check {
+    ANSWER_NOW,
+    /* The reply goes out at once under a lease, and otherwise after a leader check. A wrong clock
+     * can make it stale, so no commit may depend on it (T15). */
+    ANSWER_UNDER_LEASE,
+    ANSWER_AFTER_CHECK,
+};
+/* Returns `otherwise`, unless a snapshot has a fence that this primary has not checked. No lease
+ * replaces that check, so that no clock can make a snapshot inconsistent (T9). */
+static inline enum answer_check leader_check_of_fence(const struct shard *shard, uint64_t fence,
+                                                      enum answer_check otherwise) {
+    return fence > shard->times.fence_checked ? ANSWER_AFTER_CHECK : otherwise;
+}
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out);
 /* Sends a refusal in place of the reply with this header. */
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out);
-/* On a backup replica, answers a SQL daemon that asks whether the primary is still current
- * (cluster/rpc/leader_check.h). */
+/* On a backup, answers a daemon of release 0.10, which performs leader checks itself. */
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out);
-/* Updates the term that a backup replica publishes in shared memory (wire/published_term.h). It
- * runs at the end of each step. */
-void leader_check_publish_term(struct shard *shard, struct effects *out);
-/* Marks a request to a shard's primary as already leader-checked, if this node is that shard's only
- * backup. No other replica could have become the primary. */
-void leader_check_confirm_own(const struct store_common *store, struct message *request);
 /* Queues a commit until the next leader check has shown that this replica is still the primary.
  * leader_check_next_confirmed returns it afterwards. */
 void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
+/* Makes a leader check begin at the end of the turn. */
+void leader_check_want(struct shard *shard);
 /* Returns whether a reply or a commit waits for a leader check that has not begun yet. */
 bool leader_check_wants_round(const struct shard *shard);
 /* Records that leader check number `round` has begun, and assigns it to all replies and commits

@@ -8,5 +8,6 @@ sources = files(
     'join.c',
     'pace.c',
     'leader_check.c',
+    'leader_lease.c',
     'replica.c',
 )

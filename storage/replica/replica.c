@@ -10,6 +10,7 @@
 #include "base/deadline.h"
 #include "base/planted.h"
 #include "storage/replica/leader_check.h"
+#include "storage/replica/leader_lease.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -93,18 +94,6 @@ uint64_t replica_required(const struct shard *shard) {
 }
 
 bool replica_is_alone(const struct shard *shard) { return replica_required(shard) == 0; }
-
-bool replica_requires_in_sync_only(const struct shard *shard) {
-    const struct replication *replication = shard->replication;
-    for (uint32_t i = 0; i < replication->peer_count; i++) {
-        const struct replica_peer *peer = &replication->peers[i];
-        const struct configuration_replica *in_sync =
-            configuration_replica_find(&shard->configured, peer->node);
-        bool is_in_sync = in_sync != NULL && in_sync->incarnation == peer->incarnation;
-        if (replica_is_required(peer) && !is_in_sync) return false;
-    }
-    return true;
-}
 
 /* Returns whether a daemon of the group has a damaged file and is not a required peer. */
 static bool has_damaged_learner(struct shard *shard) {
@@ -218,7 +207,8 @@ void replica_advance(struct shard *shard) {
     /* Records of an earlier term are confirmed only together with this term's first record (R4), as
      * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
-    if (is_term_kept && position > shard->log.confirmed && pace_admits(shard)) {
+    if (is_term_kept && position > shard->log.confirmed && !leader_lease_await_promises(shard) &&
+        pace_admits(shard)) {
         if (shard->log.confirmed < replication->awaited) store_want_turn_end(shard->store);
         shard_log_confirm(shard, position);
         if (replication->peer_count > 0 && replication->tell_us == 0)
@@ -227,6 +217,7 @@ void replica_advance(struct shard *shard) {
     round = MIN(round, replication->round);
     if (round > replication->round_checked && shard_leads(shard)) {
         replication->round_checked = round;
+        leader_lease_on_round_confirmed(shard, round);
     }
 }
 
@@ -252,6 +243,8 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
         replica_find(shard, message->header.from_node, message->header.from_incarnation);
     if (peer == NULL || !shard_leads(shard) || message->header.term != shard->term) return;
     if (peer->machine.state == REPLICA_GONE || peer->machine.state == REPLICA_COPYING) return;
+    if (shard->role.state == SHARD_EQUALISING)
+        leader_lease_on_term_accepted(shard, peer->node, peer->incarnation);
     if (confirm->status == STATUS_CORRUPT) {
         peer->asked_us = 0;
         peer->is_matched = false;
@@ -430,6 +423,9 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
         replica_peer_deadline(shard, &replication->peers[i], out);
     replica_forget_gone(shard);
     if (now_us >= pace_deadline(shard)) pace_release(shard);
+    if (now_us >= leader_lease_promise_deadline(shard) && !leader_lease_await_promises(shard))
+        store_want_turn_end(shard->store);
+    if (now_us >= leader_lease_renewal_deadline(shard)) leader_check_want(shard);
     if (replication->tell_us == 0 || now_us < replication->tell_us) return;
     replication->tell_us = 0;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
@@ -454,7 +450,9 @@ uint64_t replica_deadline(const struct shard *shard) {
     const struct replication *replication = shard->replication;
     if (!shard_leads(shard)) return UINT64_MAX;
     uint64_t earliest = replication->tell_us == 0 ? UINT64_MAX : replication->tell_us;
-    earliest = deadline_min(earliest, pace_deadline(shard));
+    earliest = deadline_min(
+        earliest, deadline_min(pace_deadline(shard), leader_lease_promise_deadline(shard)));
+    earliest = deadline_min(earliest, leader_lease_renewal_deadline(shard));
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         earliest = deadline_min(earliest, replica_probe_deadline(peer));

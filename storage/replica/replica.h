@@ -205,9 +205,6 @@ uint64_t replica_deadline(const struct shard *shard);
 uint64_t replica_required(const struct shard *shard);
 /* Returns whether this primary waits for no other replica, so that commits need no message. */
 bool replica_is_alone(const struct shard *shard);
-/* Returns whether every peer that commits wait for is in the current configuration's in-sync set.
- */
-bool replica_requires_in_sync_only(const struct shard *shard);
 /* Removes the buckets of which a required peer may still store old rows, given that the shard has
  * given up none after the record at `position`. Peers that are in the way are asked again. While a
  * damaged replica is out of sync, it removes all buckets (PURGE-7). */

@@ -69,9 +69,6 @@ void shard_refuse_old_map(struct shard *shard, const struct message *request, st
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out) {
     CHECK(kind != 0);
-    bool caller_checks_leader = request->header.caller_checks_leader &&
-                                request->header.term == shard->term &&
-                                request->header.config_version == shard->version;
     *answer_out = (struct message){.header = {
                                        .kind = (uint8_t)kind,
                                        .wire_version = WIRE_VERSION,
@@ -87,7 +84,6 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
                                        .request_id = request->header.request_id,
                                        .timestamp_seen = shard->times.max_commit_timestamp,
                                        .fence = shard->times.fence_known,
-                                       .caller_checks_leader = caller_checks_leader,
                                        .busy_percent = shard->store->busy_percent,
                                        .scheduling = store_contention(shard->store),
                                    }};

@@ -34,6 +34,7 @@
 struct replication;
 struct following;
 struct leader_check;
+struct leader_lease;
 struct durable;
 struct participants;
 struct failover;
@@ -82,8 +83,7 @@ struct shard {
     struct shard_schedule schedule;
     struct machine role; /* enum shard_role */
     uint16_t id;
-    uint32_t term, version;  /* the current term and configuration version (R2) */
-    uint32_t published_term; /* the term last published in shared memory (wire/published_term.h) */
+    uint32_t term, version;                /* the current term and configuration version (R2) */
     struct configuration_shard configured; /* this shard's entry of the latest configuration */
     struct shard_times times;
     struct shard_log log;
@@ -113,6 +113,7 @@ struct shard {
     struct following *following;
     struct follower_reads *follower_reads;
     struct leader_check *leader_check;
+    struct leader_lease *lease;
     struct durable *durable;
     struct orphan_resolver *orphan_resolver;
     struct comparison *comparison;

@@ -210,7 +210,11 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    /* No timestamp exceeds the true counter (T3), so a higher one shows that the lease rests on a
+     * wrong clock. A daemon thus always sees its own commits, which an index backfill needs
+     * (V14). */
+    const bool is_outdated = message->header.timestamp_seen > clock->counter;
+    leader_check_answer(shard, &answer, is_outdated ? ANSWER_AFTER_CHECK : ANSWER_UNDER_LEASE, out);
 }
 
 /* Answers another shard with the snapshot counter and the fence, the cluster's count of failovers.
@@ -232,7 +236,10 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
     uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
     times_raise_fence(&shard->times, clock_fence(shard));
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    /* A shard asks for the counter to protect the snapshots that another one has served. Only a
+     * daemon's floor may rest on a clock. */
+    const bool is_floor = answer.header.shard == 0;
+    leader_check_answer(shard, &answer, is_floor ? ANSWER_UNDER_LEASE : ANSWER_AFTER_CHECK, out);
 }
 
 static void clock_give(struct shard *shard, const struct message *message, struct effects *out) {

@@ -6,9 +6,9 @@
  * Most requests only advance `next` in memory. A request that passes the limit waits for a log
  * record that raises the limit well beyond it. A new primary continues at the limit.
  *
- *   (SYSTEM-SEQUENCE-1) Every reply waits for the backups to confirm this primary (T10). A deposed
- *       primary would hand out values that are unique, but lower than those that its successor has
- *       already given.
+ *   (SYSTEM-SEQUENCE-1) Every reply needs a lease (T15) or a leader check (T10). A deposed primary
+ *       would hand out values that are unique, but lower than those that its successor has already
+ *       given. A schema change trusts the counters that it reads, so no lease suffices for those.
  *   (SYSTEM-SEQUENCE-2) A table's counters (AUTO_INCREMENT, the hidden row id and violations) are
  *       removed with the table. A late request can create one again, so each removal also examines
  *       a few other counters.
@@ -40,6 +40,7 @@ struct draw_wait {
     struct message_header header;
     uint32_t table_id;
     uint64_t first, count;
+    enum answer_check check;
 };
 
 void sequence_open(struct system_sequences *sequences, struct chunk_source *source) {
@@ -141,14 +142,20 @@ void sequence_step_down(struct shard *shard, struct effects *out) {
         sequence->next = sequence->appended = sequence->limit;
 }
 
-static void sequence_answer(struct shard *shard, const struct message_header *header,
-                            uint64_t first, uint64_t count, struct effects *out) {
-    struct message request = {.header = *header};
+static void sequence_answer(struct shard *shard, const struct draw_wait *draw,
+                            struct effects *out) {
+    struct message request = {.header = draw->header};
     struct message answer;
     shard_answer_open(shard, &request, MESSAGE_SEQUENCE_REPLY, &answer);
-    answer.sequence_reply = (struct sequence_reply){STATUS_OK, first, count};
-    /* A deposed primary must not hand out values (SYSTEM-SEQUENCE-1). */
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    answer.sequence_reply = (struct sequence_reply){STATUS_OK, draw->first, draw->count};
+    leader_check_answer(shard, &answer, draw->check, out);
+}
+
+/* SYSTEM-SEQUENCE-1 */
+static enum answer_check sequence_leader_check(const struct sequence *request) {
+    const bool only_reads = request->count == 0 && request->at_least == 0;
+    return only_reads || (request->table_id & SEQUENCE_VIOLATION_BIT) != 0 ? ANSWER_AFTER_CHECK
+                                                                           : ANSWER_UNDER_LEASE;
 }
 
 /* Appends a record that reserves more values of the counter. The number of spare values doubles
@@ -183,10 +190,13 @@ void sequence_on_draw(struct shard *shard, const struct message *message, struct
     /* a count of 0 tells the requester that the counter is exhausted */
     count = MIN(count, UINT64_MAX - first);
     sequence->next = first + count;
-    *draw = (struct draw_wait){
-        .header = message->header, .table_id = sequence->table_id, .first = first, .count = count};
+    *draw = (struct draw_wait){.header = message->header,
+                               .table_id = sequence->table_id,
+                               .first = first,
+                               .count = count,
+                               .check = sequence_leader_check(&message->sequence)};
     if (sequence->next <= sequence->limit) {
-        sequence_answer(shard, &draw->header, first, count, out);
+        sequence_answer(shard, draw, out);
         pool_give(&sequences->draws, draw);
         return;
     }
@@ -203,7 +213,7 @@ void sequence_on_confirmed(struct shard *shard, struct effects *out) {
         /* Keep waiting until the values are reserved and the request's own record, if any, is
          * confirmed. If the table was dropped (sequence is NULL), no reservation is needed. */
         if (!is_covered || list_holds(&draw->waiter.link)) continue;
-        sequence_answer(shard, &draw->header, draw->first, draw->count, out);
+        sequence_answer(shard, draw, out);
         list_remove(link);
         pool_give(&sequences->draws, draw);
     }

@@ -1,23 +1,13 @@
 /* storage/txn/floor.h: fetches commit timestamp floors for all shards of a storage daemon (T4).
  *
  * A floor is a value of the system shard's snapshot counter that is read after a commit was
- * requested. The daemon fetches one value for all commits of a turn, in a numbered round. It also
- * performs the leader check (T10), at the same time and in the same way as a SQL daemon:
- *
- *     FETCH ---------> the system shard's primary --FENCED----------> the round is granted
- *     CHECK_LEADER --> each of its in-sync backups --LEADER_CHECKED--> when all have arrived
- *
- * A floor thus takes one round trip. It takes none on the node of the system shard's primary if the
- * backups are on the same host, because the driver answers for them (wire/published_term.h).
+ * requested. The daemon fetches one value for all commits of a turn, in a numbered round. The
+ * system shard's primary answers the FETCH with FENCED, under its lease or after a leader check
+ * (T15). A floor thus usually takes one round trip, and none on the node of that primary.
  *
  *   (FLOOR-1) A commit waits for a round that begins after its request. Any later round serves it
  *       too, so several rounds may be in flight, and a lost one needs no repetition of its own.
- *   (FLOOR-2) The replies of the primary and of the backups count together only if their rounds
- *       began in the same configuration of the system shard.
- *   (FLOOR-3) A slow round is followed by one in which the primary performs the leader check. If a
- *       backup was the cause, that goes on for a while. So a backup that only this daemon cannot
- *       reach does not stop its commits.
- *   (FLOOR-4) The more daemons a cluster has, the fewer rounds each keeps in flight, down to one.
+ *   (FLOOR-2) The more daemons a cluster has, the fewer rounds each keeps in flight, down to one.
  *       Further rounds would only queue up at a busy system shard, and delay every commit (N6).
  */
 #ifndef STORAGE_TXN_FLOOR_H
@@ -32,14 +22,7 @@ struct floors {
     uint64_t begun, wanted, granted;
     uint64_t wanted_us; /* when the last commit asked for a floor */
     uint64_t counter;   /* the highest value of the snapshot counter in any reply */
-    /* The system shard's configuration, and the first round that began in it (FLOOR-2). */
-    struct configuration_shard system;
-    uint64_t first_round;
-    /* The last round that the primary has answered without a leader check, and the last one that
-     * each of system.replicas has confirmed. */
-    uint64_t answered, confirmed[GROUP_NODES_MAX];
-    uint64_t retry_us;         /* when another round begins unless one is granted first, or 0 */
-    uint64_t backoff_until_us; /* The primary performs the leader checks until then (FLOOR-3). */
+    uint64_t retry_us;  /* when another round begins unless one is granted first, or 0 */
 };
 
 /* Returns how long a commit may wait for its floor before it must abort. */
@@ -51,8 +34,7 @@ uint64_t floors_request(struct store_common *store);
 bool floors_fetch(struct store_common *store, struct effects *out);
 /* Returns whether the message is a reply to a round. */
 static inline bool floors_await(const struct message *message) {
-    return message->header.kind == MESSAGE_LEADER_CHECKED ||
-           (message->header.kind == MESSAGE_FENCED && message->header.shard == 0);
+    return message->header.kind == MESSAGE_FENCED && message->header.shard == 0;
 }
 /* Handles such a reply, and returns whether a further round is granted. */
 bool floors_on_reply(struct store_common *store, const struct message *message);

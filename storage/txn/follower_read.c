@@ -257,10 +257,12 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &reads->batch) {
         const struct request *request = CONTAINER_OF(link, struct request, link);
         reads->snapshot = MAX(reads->snapshot, request->message->read.snapshot);
+        times_raise_fence(&shard->times, request->message->header.fence);
     }
     LIST_EACH(link, &reads->covers) {
         const struct request *request = CONTAINER_OF(link, struct request, link);
         reads->snapshot = MAX(reads->snapshot, request->message->cover.snapshot);
+        times_raise_fence(&shard->times, request->message->header.fence);
     }
     reads->term = shard->term;
     reads->is_refused = false;
@@ -277,7 +279,6 @@ static void batch_ask(struct shard *shard, struct effects *out) {
         shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out);
     request->header.request_id = ++reads->request_id;
     request->read_index.snapshot = reads->snapshot;
-    leader_check_confirm_own(shard->store, request);
 }
 
 void follower_read_on_read_index(struct shard *shard, const struct message *message,
@@ -286,12 +287,15 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
     /* Later commits must stay invisible to the backup replica's readers (T2). */
     times_raise_max_read(&shard->times, message->read_index.snapshot);
+    times_raise_fence(&shard->times, message->header.fence);
     lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
     if (shard->chains->ahead_bytes > 0) durable_confirm_early(shard); /* And for these parts. */
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
     replica_announce_soon(shard);
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    leader_check_answer(shard, &answer,
+                        leader_check_of_fence(shard, message->header.fence, ANSWER_UNDER_LEASE),
+                        out);
 }
 
 void follower_read_on_read_index_reply(struct shard *shard, const struct message *message) {

@@ -4,7 +4,7 @@
  *   (PARTICIPANT-READ-1) A snapshot read first raises the shard's max read timestamp (T2), and
  *       leaves no other state once it has replied. It may last many steps (long_read.h).
  *   (PARTICIPANT-READ-2) A non-locking read of the newest versions is one step, waits for prepared
- *       rows (T8), and needs a leader check, in which the backups confirm the primary (T10).
+ *       rows (T8), and needs a lease (T15) or a leader check (T10).
  *   (PARTICIPANT-READ-3) A snapshot read needs a leader check only if its count of failovers
  *       (fence) is above that of the last successful check (T9).
  *   (PARTICIPANT-READ-4) A read fails with SNAPSHOT_ENDED if this replica may lack versions for its
@@ -414,9 +414,9 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
 }
 
 /* Returns whether the reply must wait until the backups confirm that this replica is still the
- * primary. A read without a snapshot always must (PARTICIPANT-READ-2). A snapshot read must only if
- * some shard has failed over since the last such check, which a higher fence shows
- * (PARTICIPANT-READ-3). */
+ * primary. A read without a snapshot must, unless the primary has a lease (PARTICIPANT-READ-2). A
+ * snapshot read must only if some shard has failed over since the last such check, which a higher
+ * fence shows (PARTICIPANT-READ-3). */
 static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
     /* A locking read need not verify the primary, because its transaction's commit fails if the
@@ -425,9 +425,8 @@ static enum answer_check read_leader_check(const struct run *run) {
     /* On a backup, the primary has already verified its own role when it named the log position
      * that this read had to wait for. */
     if (read->flags & READ_AT_BACKUP) return ANSWER_NOW;
-    if (read->snapshot == 0) return ANSWER_AFTER_CHECK;
-    return run->message->header.fence > run->shard->times.fence_checked ? ANSWER_AFTER_CHECK
-                                                                        : ANSWER_NOW;
+    if (read->snapshot == 0) return ANSWER_UNDER_LEASE;
+    return leader_check_of_fence(run->shard, run->message->header.fence, ANSWER_NOW);
 }
 
 static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop) {

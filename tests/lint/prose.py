@@ -24,7 +24,7 @@ RULES = {
 # These words are refused in names, comments, messages and documents.
 RETIRED = {
     r"vouch(?:e[sd]|ing)?": "leader check",
-    r"pledge[sd]?": "published term",
+    r"pledge[sd]?": "promise",
     r"life[ _]pages?": "liveness page",
     r"unlist(?:s|ing)?": "remove from the in-sync set",
     r"(?:gives?|giving|gave|given)[ _]way": "yield",

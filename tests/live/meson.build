@@ -105,6 +105,7 @@ live_tests = {
     'hosts/declared': ['extended'],
     'hosts/encryption': ['extended'],
     'hosts/etcd_leader': ['extended', 'all-alone'],
+    'hosts/linearizable_reads': ['extended'],
     'hosts/names': ['extended'],
     'hosts/overload': ['search', 'all-alone'],
     'hosts/partitions': ['extended', 'alone'],

@@ -26,7 +26,7 @@ Search = collections.namedtuple("Search", "violated is_complete state_count outp
 
 MODELS = {
     "replication": Model(
-        defaults=dict(REPLICAS=2, LEARNERS=0, WRITES=1, CHANGES=2, CRASHES=1, LEASE=0, DRIFT=0, WRONG_CLOCKS=0),
+        defaults=dict(REPLICAS=2, LEARNERS=0, WRITES=1, CHANGES=2, CRASHES=1, LEASE=0, LOANS=0, DRIFT=0, WRONG_CLOCKS=0),
         instances={
             "two": dict(WRITES=2, CHANGES=4),
             "three": dict(REPLICAS=3, WRITES=2, CRASHES=0),
@@ -34,7 +34,10 @@ MODELS = {
             "two-leases": dict(LEASE=1, DRIFT=1, CHANGES=3),
             "three-leases": dict(LEASE=1, REPLICAS=3),
             "learner-leases": dict(LEASE=1, REPLICAS=3, LEARNERS=1, CRASHES=0),
-            "wrong-clocks": dict(LEASE=1, WRITES=2, CHANGES=3, WRONG_CLOCKS=1),
+            "two-loans": dict(LEASE=1, LOANS=1, DRIFT=1, CHANGES=3),
+            "three-loans": dict(LEASE=1, LOANS=1, REPLICAS=3, CHANGES=1),
+            "learner-loans": dict(LEASE=1, LOANS=1, REPLICAS=3, LEARNERS=1, CRASHES=0),
+            "wrong-clocks": dict(LEASE=1, LOANS=1, WRITES=2, CHANGES=3, WRONG_CLOCKS=1),
         },
         faults={
             "REQUIRE_LEARNER_LATE": ("two", "no_lost_commit"),
@@ -51,14 +54,16 @@ MODELS = {
             "JUDGE_BEFORE_PAUSE": ("two-leases", "no_stale_read"),
             "SERVE_DURING_PROMISE": ("two-leases", "no_stale_read"),
             "TRUST_SUSPICION": ("two-leases", "no_stale_read"),
-            "TRUST_LAST_PRIMARYS_DEATH": ("three-leases", "no_stale_read"),
+            "EXIT_ENDS_EARLIER_PROMISE": ("three-leases", "no_stale_read"),
             "HAND_OVER_KEEPS_LEASE": ("two-leases", "no_stale_read"),
-            "FENCE_DURING_PROMISE": ("two-leases", "no_stale_read"),
+            "KEEP_LEASE_FOR_LEARNER": ("learner-leases", "no_stale_read"),
+            "LEASE_CHECKS_FENCE": ("wrong-clocks", "no_stale_read"),
             "FORGET_PROMISE": ("two-leases", "no_stale_read"),
-            "BORROWER_IGNORES_LOG": ("two-leases", "no_stale_read"),
-            "REMOVE_BORROWER": ("two-leases", "no_stale_read"),
-            "FORGET_LOANS": ("two-leases", "no_stale_read"),
-            "ADD_WITHOUT_PROMISE": ("learner-leases", "no_stale_read"),
+            "BORROWER_IGNORES_LOG": ("two-loans", "no_stale_read"),
+            "REMOVE_BORROWER": ("two-loans", "no_stale_read"),
+            "FORGET_LOANS": ("two-loans", "no_stale_read"),
+            "EXIT_ENDS_LOANS": ("three-loans", "no_stale_read"),
+            "PROPOSE_DURING_LOAN": ("learner-loans", "no_stale_read"),
         }),
     "commit": Model(
         defaults=dict(TXNS=2, SNAPSHOTS=1, FAILOVERS=0, ORPHANS=0, LOANS=0, WRONG_CLOCKS=0),

@@ -1,7 +1,7 @@
 /* replication.pml: a model of one shard's replication, failover, leader checks and leases, for the model checker Spin.
  *
- * The model covers the rules R1 to R4 and T9 to T11 of docs/internals/protocol/. With LEASE above 0, it also covers the
- * seven lease rules of README.md. check.py lists the instances and the planted faults.
+ * The model covers the rules R1 to R4, T9 to T11 and T15 of docs/internals/protocol/. With LOANS, it also covers the loan
+ * rules of README.md. check.py lists the instances and the planted faults.
  *
  * Each d_step is one step of a daemon or of the controller. Spin tries the steps in every order, and any step may be put
  * off forever. That covers paused daemons and lost messages. A backup reads a message straight from the primary's state.
@@ -10,7 +10,7 @@
  * The shard has one key. A log is the set of its records, so "is a prefix of" becomes "is a subset of". A primary has
  * one round at a time. A round sends its whole log to the backups, and is also a leader check.
  *
- *                    new term           R4, lease rule 3
+ *                    new term                R4, T15    
  *        BACKUP ------------> TAKING_OVER ------------> SERVING
  *         ^  ^                     |                       |
  *         |  '---------------------+---- a higher term ----'
@@ -26,16 +26,17 @@
  *   CHANGES       The number of the controller's decisions.
  *   CRASHES       The number of crashes.
  *   LEASE         The length of a lease in ticks, or 0 for no leases.
+ *   LOANS         If it is 1, a primary lends its lease to backups.
  *   DRIFT         The errors of all clocks add up to at most this many ticks, which is also the margin of a lease.
- *   WRONG_CLOCKS  If it is 1, any clock may stand still or race. Reads may then be stale, but commits must be safe.
+ *   WRONG_CLOCKS  If it is 1, any clock may stand still or race. Only reads under a lease or a loan may then be stale.
  *   FAULT         One of the planted faults, or NO_FAULT. */
 mtype:fault = {
     NO_FAULT,
     REQUIRE_LEARNER_LATE, DROP_SILENT_BACKUP, SKIP_COMPARE_AND_SET, SKIP_TERM_CHECK, APPLY_UNCONFIRMED, SERVE_UNEQUAL,
     SKIP_FENCE, COUNT_EARLIER_REPLY, SKIP_READ_INDEX,
     LEASE_FROM_REPLY, SKIP_MARGIN, JUDGE_BEFORE_PAUSE, SERVE_DURING_PROMISE, FORGET_PROMISE, TRUST_SUSPICION,
-    TRUST_LAST_PRIMARYS_DEATH, HAND_OVER_KEEPS_LEASE, FENCE_DURING_PROMISE, REMOVE_BORROWER, BORROWER_IGNORES_LOG,
-    FORGET_LOANS, ADD_WITHOUT_PROMISE
+    EXIT_ENDS_EARLIER_PROMISE, HAND_OVER_KEEPS_LEASE, KEEP_LEASE_FOR_LEARNER, LEASE_CHECKS_FENCE,
+    BORROWER_IGNORES_LOG, REMOVE_BORROWER, FORGET_LOANS, EXIT_ENDS_LOANS, PROPOSE_DURING_LOAN
 };
 #define planted(fault) (FAULT == fault)
 
@@ -46,6 +47,7 @@ mtype:fault = {
 #define only(member) (1 << (member))
 #define has(set, member) (((set) & only(member)) != 0)
 #define is_subset(small, large) (((small) & ~(large)) == 0)
+#define max(a, b) ((a) > (b) -> (a) : (b))
 #define ALL (only(REPLICAS) - 1)
 
 mtype:role = { DOWN, BACKUP, TAKING_OVER, SERVING };
@@ -56,7 +58,9 @@ typedef replica_state {
     bool has_newest_version = true; /* The replica knows the controller's newest configuration version. */
     byte log;
     byte applied;
-    byte promise_ticks;
+    byte holder;                    /* The last primary from which the replica has accepted a message. */
+    byte promise_ticks;             /* The promise to `holder`, or that of a lender to its borrowers. */
+    byte earlier_promise_ticks;     /* The promises to all earlier primaries. */
     byte loan_ticks;
 };
 
@@ -79,8 +83,8 @@ typedef primary_state {
 replica_state replicas[REPLICAS];
 primary_state primaries[REPLICAS];
 
-/* The controller's configuration. Only a planted fault reads `last_primary`. */
-byte term = 1, primary = 0, last_primary = 0, in_sync = only(REPLICAS - LEARNERS) - 1;
+/* The controller's configuration. */
+byte term = 1, primary = 0, in_sync = only(REPLICAS - LEARNERS) - 1;
 
 byte acknowledged; /* The records that a client has been told of, by a commit or by a read. */
 byte write_count, change_count, crash_count, drift_count;
@@ -99,7 +103,7 @@ inline check(property, holds) {
 
 /* ---- Roles ---- */
 
-/* Lease rule 3. A replica gives up its lease and its loan when it learns of a higher term. */
+/* A replica gives up its lease and its loan when it learns of a higher term. */
 inline enter_term(new_term) {
     me.promise_ticks = (planted(FORGET_LOANS) && me.role == SERVING -> 0 : me.promise_ticks);
     me.role = BACKUP;
@@ -111,7 +115,7 @@ inline enter_term(new_term) {
     lead.knows_fence = false; lead.round_knows_fence = false; lead.saw_lease = false
 }
 
-/* Lease rule 2. The lease counts from now. A read that waits for this round has arrived just before. */
+/* T15. The lease counts from now. A read that waits for this round has arrived just before. */
 inline begin_round() {
     lead.confirmed_round = 0;
     lead.round_ticks = LEASE;
@@ -136,18 +140,18 @@ inline crash() {
     crash_count++;
     enter_term(me.term);
     me.role = DOWN;
-    me.promise_ticks = 0
+    me.holder = 0; me.promise_ticks = 0; me.earlier_promise_ticks = 0
 }
 
-/* Lease rule 4. The daemon cannot know what it has promised before its restart. */
+/* T15. The daemon cannot know what it has promised before its restart. */
 inline restart() {
     me.role = BACKUP;
-    me.promise_ticks = (planted(FORGET_PROMISE) -> 0 : PROMISE)
+    me.earlier_promise_ticks = (planted(FORGET_PROMISE) -> 0 : PROMISE)
 }
 
 /* ---- Replication ---- */
 
-/* R1, and lease rule 6 for the borrowers. */
+/* R1, and loan rule 2 for the borrowers. */
 #define required(p) ((planted(DROP_SILENT_BACKUP) -> 0 : primaries[p].in_sync) | \
                      (planted(REQUIRE_LEARNER_LATE) && primaries[p].proposed -> 0 : primaries[p].learners) | \
                      (planted(REMOVE_BORROWER) -> 0 : primaries[p].borrowers))
@@ -161,7 +165,8 @@ inline append_record() {
 #define may_receive_from(p) (p != self && me.role != DOWN && is_primary(p) && \
                              (replicas[p].term >= me.term || planted(SKIP_TERM_CHECK) && me.role == BACKUP))
 
-/* The backup makes its log equal to the primary's (R4), applies what is confirmed (R3), and promises (lease rule 1). */
+/* The backup makes its log equal to the primary's (R4), applies what is confirmed (R3), and promises (T15).
+ * A primary that serves has waited for all earlier leases. */
 inline receive_from(p) {
     if
     :: replicas[p].term > me.term -> enter_term(replicas[p].term)
@@ -170,46 +175,56 @@ inline receive_from(p) {
     check(no_undone_record, is_subset(me.applied, replicas[p].log));
     me.log = replicas[p].log;
     me.applied = me.applied | (planted(APPLY_UNCONFIRMED) -> me.log : replicas[p].applied);
+    me.earlier_promise_ticks = max(me.earlier_promise_ticks, (me.holder == p -> 0 : me.promise_ticks));
+    me.earlier_promise_ticks = (replicas[p].role == SERVING -> 0 : me.earlier_promise_ticks);
+    me.holder = (LEASE > 0 -> p : 0);
     me.promise_ticks = PROMISE;
     primaries[p].confirmed_round = primaries[p].confirmed_round | only(self) & required(p);
     primaries[p].confirmed_term = primaries[p].confirmed_term | (replicas[p].role == TAKING_OVER -> only(self) : 0)
 }
 
-#define may_borrow_from(p) (may_receive_from(p) && replicas[p].role == SERVING && primaries[p].lease_ticks > 0 && \
-                            has(primaries[p].in_sync, self))
+#define may_borrow_from(p) (LOANS && may_receive_from(p) && replicas[p].role == SERVING && \
+                            primaries[p].lease_ticks > 0 && has(primaries[p].in_sync, self))
 
-/* Lease rule 5. A real backup counts the loan from its request, so a delay only shortens the loan. */
+/* Loan rule 1. A real backup counts the loan from its request, so a delay only shortens the loan. */
 inline borrow_from(p) {
     receive_from(p);
     me.loan_ticks = primaries[p].lease_ticks;
     primaries[p].borrowers = primaries[p].borrowers | only(self);
+    replicas[p].holder = p;
     replicas[p].promise_ticks = primaries[p].lease_ticks + MARGIN
 }
 
-/* Lease rule 7. Only the end of a round proposes the learner, so its promise outlasts every lease that was given without it. */
+/* The learner's promise may be older than the lease, so the lease ends (T15). A loan cannot be taken back, so with loans
+ * only the end of a round proposes the learner (loan rule 4). */
 #define may_add_learner(l) (me.role == SERVING && l != self && lead.learners == 0 && !has(lead.in_sync, l))
+#define has_confirmed_log(l) (replicas[l].term == me.term && replicas[l].log == me.log)
 inline add_learner(l) {
     lead.learners = only(l);
     lead.confirmed_round = lead.confirmed_round & ~only(l);
-    lead.proposed = (planted(ADD_WITHOUT_PROMISE) && replicas[l].log == me.log -> only(l) : 0)
+    lead.lease_ticks = (planted(KEEP_LEASE_FOR_LEARNER) -> lead.lease_ticks : 0);
+    lead.proposed = ((!LOANS || planted(PROPOSE_DURING_LOAN)) && has_confirmed_log(l) -> only(l) : 0)
 }
 
 /* ---- The end of a round ---- */
 
-/* Lease rule 3. A replica holds no lease or loan of an earlier term if it has confirmed this term, or if it is provably dead. */
+/* T15. A replica holds no lease or loan of an earlier term if it has confirmed this term, or if it is provably dead. */
 #define holds_nothing(r) (r >= REPLICAS || r == self || has(lead.confirmed_term, r) || replicas[r].role == DOWN || \
                           planted(TRUST_SUSPICION) && !has(in_sync, r))
-#define old_leases_have_ended (me.promise_ticks == 0 || holds_nothing(0) && holds_nothing(1) && holds_nothing(2) || \
-                               planted(SERVE_DURING_PROMISE) || \
-                               planted(TRUST_LAST_PRIMARYS_DEATH) && replicas[last_primary].role == DOWN)
+#define promise_has_ended (me.promise_ticks == 0 || holds_nothing(me.holder) && \
+                           (!LOANS || planted(EXIT_ENDS_LOANS) || holds_nothing(0) && holds_nothing(1) && holds_nothing(2)))
+#define earlier_promise_has_ended (me.earlier_promise_ticks == 0 || \
+                                   planted(EXIT_ENDS_EARLIER_PROMISE) && replicas[me.holder].role == DOWN)
+#define old_leases_have_ended (promise_has_ended && earlier_promise_has_ended || planted(SERVE_DURING_PROMISE))
 
 #define round_is_confirmed (is_subset(required(self), lead.confirmed_round) || planted(SERVE_UNEQUAL) && me.role == TAKING_OVER)
 #define may_end_round (is_primary(self) && round_is_confirmed && (me.role == SERVING || old_leases_have_ended))
 
-/* A lease takes the place of the leader check that a higher fence asks for (T9). */
+/* T9. No lease takes the place of the leader check that a higher fence asks for. */
 inline raise_fence() {
     for (i : 0 .. REPLICAS - 1) {
-        primaries[i].knows_fence = primaries[i].lease_ticks > 0 || primaries[i].knows_fence && planted(SKIP_FENCE);
+        primaries[i].knows_fence = primaries[i].knows_fence && planted(SKIP_FENCE) ||
+                                   primaries[i].lease_ticks > 0 && planted(LEASE_CHECKS_FENCE);
         primaries[i].round_knows_fence = false
     };
     i = 0
@@ -224,14 +239,11 @@ inline end_round() {
     lead.proposed = lead.learners;
     lead.lease_ticks = (planted(LEASE_FROM_REPLY) -> LEASE : lead.round_ticks);
     lead.saw_lease = planted(JUDGE_BEFORE_PAUSE) && lead.lease_ticks > 0;
-    lead.knows_fence = lead.round_knows_fence || lead.lease_ticks > 0;
+    lead.knows_fence = lead.round_knows_fence;
     if
     :: me.role == TAKING_OVER ->
-        me.role = SERVING; me.promise_ticks = 0; lead.confirmed_term = 0;
-        if
-        :: !planted(FENCE_DURING_PROMISE) -> raise_fence()
-        :: else
-        fi
+        me.role = SERVING; me.promise_ticks = 0; me.earlier_promise_ticks = 0; lead.confirmed_term = 0;
+        raise_fence()
     :: else
     fi;
     begin_round()
@@ -257,7 +269,6 @@ proctype replica(byte self) {
     :: d_step { may_add_learner(first_peer) -> add_learner(first_peer) }
     :: d_step { may_add_learner(second_peer) -> add_learner(second_peer) }
     :: d_step { planted(COUNT_EARLIER_REPLY) && me.role == SERVING -> lead.read_must_see = acknowledged }
-    :: d_step { planted(FENCE_DURING_PROMISE) && me.role == TAKING_OVER -> raise_fence() }
     od
 }
 
@@ -281,7 +292,7 @@ inline accept_proposal(p) {
                                      (leader != primary || members != in_sync))
 inline choose(leader, members) {
     if
-    :: leader != primary -> term++; last_primary = (planted(TRUST_LAST_PRIMARYS_DEATH) -> primary : 0); primary = leader
+    :: leader != primary -> term++; primary = leader
     :: else
     fi;
     in_sync = members;
@@ -310,6 +321,8 @@ inline advance_clocks(hosts) {
         if
         :: has(hosts, i) ->
             replicas[i].promise_ticks = less_one(replicas[i].promise_ticks);
+            replicas[i].earlier_promise_ticks = less_one(replicas[i].earlier_promise_ticks);
+            replicas[i].holder = (replicas[i].promise_ticks > 0 -> replicas[i].holder : 0);
             replicas[i].loan_ticks = less_one(replicas[i].loan_ticks);
             primaries[i].round_ticks = less_one(primaries[i].round_ticks);
             primaries[i].lease_ticks = less_one(primaries[i].lease_ticks);
@@ -334,23 +347,24 @@ proctype clocks() {
 
 /* ---- The reads that need no message ---- */
 
-/* The read is of the newest versions under a lease or a loan, or at a new snapshot whose fence the primary knows.
- * A primary waits for its unconfirmed records (T6), and a borrower for those that it has not applied (lease rule 5). */
+/* A primary waits for its unconfirmed records (T6), and a borrower for those that it has not applied (loan rule 1). */
 #define is_settled(r) (replicas[r].log == replicas[r].applied)
-#define answers_at_once(r) ((primaries[r].lease_ticks > 0 || primaries[r].saw_lease || primaries[r].knows_fence) && is_settled(r) || \
-                            replicas[r].loan_ticks > 0 && (is_settled(r) || planted(BORROWER_IGNORES_LOG)))
+#define answers_newest(r) ((primaries[r].lease_ticks > 0 || primaries[r].saw_lease) && is_settled(r) || \
+                           replicas[r].loan_ticks > 0 && (is_settled(r) || planted(BORROWER_IGNORES_LOG)))
+#define answers_at_new_snapshot(r) (primaries[r].knows_fence && is_settled(r))
 /* A primary with a lease gives a read index at once, and the backup answers when it has applied that far (T11). */
 #define gives_index(p, r) (p < REPLICAS && primaries[p].lease_ticks > 0 && \
                            (is_subset(replicas[p].log, replicas[r].applied) || planted(SKIP_READ_INDEX)))
 #define is_stale(r) (r < REPLICAS && replicas[r].applied != acknowledged && \
-                     (answers_at_once(r) || gives_index(0, r) || gives_index(1, r) || gives_index(2, r)))
+                     (answers_at_new_snapshot(r) || \
+                      !WRONG_CLOCKS && (answers_newest(r) || gives_index(0, r) || gives_index(1, r) || gives_index(2, r))))
 
 /* The controller may promote any member of the in-sync set, so each of them must have every acknowledged record. */
 #define lacks_commit(r) (r < REPLICAS && has(in_sync, r) && !is_subset(acknowledged, replicas[r].log))
 
 proctype invariants() {
     if
-    :: d_step { !WRONG_CLOCKS && (is_stale(0) || is_stale(1) || is_stale(2)) -> check(no_stale_read, false) }
+    :: d_step { is_stale(0) || is_stale(1) || is_stale(2) -> check(no_stale_read, false) }
     :: d_step { lacks_commit(0) || lacks_commit(1) || lacks_commit(2) -> check(no_lost_commit, false) }
     fi
 }

@@ -11,7 +11,7 @@ import time
 import pymysql
 import pytest
 
-from live import BUILD, Cluster, wait_until
+from live import BUILD, Cluster
 
 ACCOUNTS = 50
 ER_LOCK_DEADLOCK = 1213
@@ -66,21 +66,6 @@ def pay_and_count(cursor, times):
 def test_local_daemons_talk_through_shared_memory(cluster):
     links = {node["name"]: node["detail"]["shared_memory_peers"] for node in cluster.status()}
     assert links == {"meta1": 0, "store1": 2, "store2": 2, "sql1": 2}, links
-
-
-def published_terms_read(cluster):
-    return next(node["detail"]["published_term_reads"] for node in cluster.status() if node["role"] == "sql")
-
-
-def test_a_local_backup_confirms_the_leader_without_a_request(cluster, cursor):
-    def every_read_uses_the_published_term():
-        before = published_terms_read(cluster)
-        for i in range(ACCOUNTS):
-            cursor.execute("SELECT money FROM account WHERE bank = 1 AND id = %s", (i,))
-        return published_terms_read(cluster) - before >= ACCOUNTS
-
-    # The first reads after the start may still send a request, so a later round may pass instead.
-    assert wait_until(every_read_uses_the_published_term)
 
 
 def pay_until_the_backup_reads(cluster, cursor):

@@ -82,10 +82,10 @@ UPDATE = "UPDATE t SET n = n + 1 WHERE id = {key}"
 # Each entry has a name, tessera_read, the statement, and the one before it. Then come the possible round trips from the
 # zone of the primaries and from another one. The strict ones come first, while no snapshot is renewed in the background.
 STATEMENTS = [
-    ("strict point select", "strict", POINT, None, {1}, {1}),
-    ("strict scan", "strict", SCAN, None, {1}, {2}),
+    ("strict point select", "strict", POINT, None, {0}, {1}),
+    ("strict scan", "strict", SCAN, None, {0}, {2}),
     ("locking select in a transaction", "strict", POINT + " FOR UPDATE", "BEGIN", {0}, {1}),
-    ("autocommit update of one row", "strict", UPDATE, None, {2}, {3}),
+    ("autocommit update of one row", "strict", UPDATE, None, {1}, {2}),
     ("commit in all shards", "strict", "COMMIT", "UPDATE t SET n = n + 1", {1}, {2}),
     ("nearest point select", "nearest", POINT, None, {0}, {0}),
     ("nearest scan", "nearest", SCAN, None, {0}, {0}),

@@ -148,6 +148,7 @@ static void node_open(struct test_cluster *test_cluster, struct test_cluster_nod
                                   .memory_bytes = TEST_CLUSTER_MEMORY,
                                   .source = &node->chunks.source,
                                   .log_segment_bytes = 1u << 20,
+                                  .lease_us = STORE_LEASE_US,
                                   .seed = node->node};
     struct cluster_options sql = {.node = node->node,
                                   .node_name = slice_of_text(name),

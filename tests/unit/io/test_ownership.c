@@ -111,8 +111,11 @@ Test(ownership, a_link_in_the_place_of_the_temporary_file_is_replaced) {
 Test(ownership, a_linked_liveness_page_is_not_mapped) {
     run("mkdir other && ln -s ../other/page data/page");
     (void)liveness_hold("other/page");
-    cr_assert_not_null(liveness_map("other/page"));
-    cr_assert_null(liveness_map("data/page"));
+    struct liveness_watcher *watcher = liveness_watcher_open(loop_open(), NULL, NULL);
+    liveness_watch(watcher, "data/page", 1);
+    run("test $(grep -c other/page /proc/$PPID/maps) = 1");
+    liveness_watch(watcher, "other/page", 1);
+    run("test $(grep -c other/page /proc/$PPID/maps) = 2");
 }
 
 static void job_done(struct disk_job *job) { (void)job; }

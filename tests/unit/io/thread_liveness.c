@@ -1,14 +1,11 @@
 /* thread_liveness.c: tests for liveness pages. Every watcher must detect a killed process, but not
- * a paused one. The process's notices must stay readable while it is paused, and vanish when it
- * dies. */
+ * a paused one. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/limits.h"
-#include "io/file.h"
 #include "io/liveness.h"
 
 static void on_dead(void *context, uint64_t tag) { *(uint64_t *)context += tag; }
@@ -20,9 +17,7 @@ static pid_t child_start(const char *path) {
     pid_t pid = fork();
     CHECK(pid >= 0);
     if (pid == 0) {
-        struct liveness_page *liveness_page = liveness_hold(path);
-        liveness_post(liveness_page, 7, 70);
-        liveness_post(liveness_page, LIVENESS_NOTICES_MAX, 1);
+        (void)liveness_hold(path);
         CHECK(write(pipe_fds[1], "x", 1) == 1);
         for (;;) pause();
     }
@@ -30,20 +25,6 @@ static pid_t child_start(const char *path) {
     close(pipe_fds[0]);
     close(pipe_fds[1]);
     return pid;
-}
-
-/* A copy of a live process's page looks like a page after a power failure, and must not be mapped
- * (LIVENESS-5). */
-static void copy_is_not_read(const char *path) {
-    char copy_path[80];
-    struct slice bytes;
-    snprintf(copy_path, sizeof copy_path, "%s.copy", path);
-    CHECK(file_read(path, MIB, &bytes) == STATUS_OK);
-    FILE *copy = fopen(copy_path, "w");
-    CHECK(copy != NULL && fwrite(bytes.data, bytes.size, 1, copy) == 1 && fclose(copy) == 0);
-    CHECK(liveness_map(copy_path) == NULL);
-    unlink(copy_path);
-    free((void *)(uintptr_t)bytes.data);
 }
 
 int main(void) {
@@ -57,20 +38,13 @@ int main(void) {
     liveness_watch(watcher, path, 1);
     liveness_watch(watcher, path, 10);
     liveness_watch(watcher, "/nowhere", 100);
-    const struct liveness_page *page = liveness_map(path);
-    CHECK(page != NULL && liveness_map("/nowhere") == NULL);
-    copy_is_not_read(path);
     kill(pid, SIGSTOP);
     loop_turn(loop, clock_monotonic_us() + 50000);
     CHECK(sum == 0);
-    CHECK(liveness_notice(page, 7) == 70);
-    CHECK(liveness_notice(page, 6) == 0 && liveness_notice(page, LIVENESS_NOTICES_MAX) == 0);
     uint64_t killed_us = clock_monotonic_us();
     kill(pid, SIGKILL);
     while (sum != 11) loop_turn(loop, UINT64_MAX);
     printf("dead after %lu us\n", (unsigned long)(clock_monotonic_us() - killed_us));
-    CHECK(liveness_notice(page, 7) == 0);
-    liveness_unmap(page);
     waitpid(pid, NULL, 0);
     liveness_watcher_close(watcher);
     loop_close(loop);

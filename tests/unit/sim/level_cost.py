@@ -41,7 +41,7 @@ def bounds(tiny, small, large):
     few, many = (max(most(parts[part], "periodic") * 1e6 / parts[part]["us"] for part in ("update_non_index", "read_write"))
                  for parts in (tiny, large))
     yield "low watermarks and horizons of a daemon in a second", many, MESSAGE_FACTOR_MAX * few
-    # The system shard of the large cluster is saturated, which must not hold the clients back (FLOOR-4).
+    # The system shard of the large cluster is saturated, which must not hold the clients back (FLOOR-2).
     few, many = (hosts * parts["busy"]["us"] / parts["busy"]["transactions"] for hosts, parts in ((16, small), (144, large)))
     yield "busy: microseconds between two commits of a host", many, WORK_FACTOR_MAX * few
 

@@ -66,6 +66,8 @@ foreach row : [
     ['spills',       4501, 4508,  4,  1, 1],
     ['mixed-moves',  3801, 3806,  6,  0, 0],
     ['damaged-moves', 4601, 4604, 4,  0, 0],
+    ['leases',       4701, 4708,  4,  1, 0],
+    ['wrong-clocks', 4801, 4808,  4,  0, 0],
 ]
     world = row[0]
     first = row[1]

@@ -53,6 +53,7 @@ shard_tests = {
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',
     'replica/copy': 'replica/test_copy.c',
+    'replica/leader_lease': 'replica/test_leader_lease.c',
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',

@@ -97,6 +97,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
     arena_open(&arena, &world->chunks, 0);
     effects_open(&effects, &arena);
     struct store_options options = {.node = (uint16_t)(WORLD_NODE_FIRST + node_index),
+                                    .lease_us = STORE_LEASE_US,
                                     .node_name = SLICE_LITERAL("store"),
                                     .node_address = SLICE_LITERAL("here"),
                                     .registration_nonce = ++world->nonce,

@@ -34,7 +34,7 @@ static void set_up(void) {
 
 static void tear_down(void) { test_cluster_close(test_cluster); }
 
-TestSuite(leader_check, .init = set_up, .fini = tear_down);
+TestSuite(lease, .init = set_up, .fini = tear_down);
 TestSuite(spread, .init = set_up, .fini = tear_down);
 
 static void read_each(struct test_cluster_fiber *fiber) {
@@ -83,17 +83,15 @@ static uint64_t work_with_busy(uint8_t first_percent, uint8_t other_percent) {
     return backup_reads() - before;
 }
 
-Test(leader_check, a_latest_read_needs_no_leader_check_by_the_primary) {
+Test(lease, one_leader_check_serves_all_reads_of_a_moment) {
+    test_cluster_run_for(test_cluster, 2000000);
+    memset(sent, 0, sizeof sent);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
-    cr_assert_eq(sent[MESSAGE_CHECK_LEADER], ROWS * (STORES - 1));
-    cr_assert_eq(sent[MESSAGE_APPEND], 0);
-}
-
-Test(leader_check, an_unconfirmed_read_is_repeated_with_a_leader_check_by_the_primary) {
-    lost_kind = MESSAGE_LEADER_CHECKED;
+    cr_assert_eq(sent[MESSAGE_READ], ROWS);
+    const uint64_t append_count = sent[MESSAGE_APPEND];
+    cr_assert(append_count > 0 && append_count <= STORES * (STORES - 1), "%lu", append_count);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
-    cr_assert_gt(sent[MESSAGE_READ], ROWS);
-    cr_assert_geq(sent[MESSAGE_APPEND], ROWS * (STORES - 1));
+    cr_assert_eq(sent[MESSAGE_APPEND], append_count);
 }
 
 Test(spread, backups_read_while_their_primary_alone_is_hot) {

@@ -10,7 +10,7 @@ struct scene {
     struct test_cluster *cluster;
     int64_t next_id;
     uint8_t lost_kind; /* Such messages between storage daemons are lost. */
-    uint32_t fetch_count, check_count, round_count;
+    uint32_t fetch_count;
     uint32_t abort_count, missing_count;
 };
 
@@ -19,8 +19,6 @@ static bool watch(struct test_cluster *test_cluster, const struct message *messa
     const struct message_header *header = &message->header;
     if (!node_is_storage(header->from_node)) return false;
     scene->fetch_count += header->kind == MESSAGE_FETCH;
-    scene->check_count += header->kind == MESSAGE_CHECK_LEADER;
-    scene->round_count += header->kind == MESSAGE_FENCED && !header->caller_checks_leader;
     return header->kind == scene->lost_kind;
 }
 
@@ -66,23 +64,11 @@ static uint64_t commit_everywhere(struct scene *scene) {
     return scene->cluster->now_us - before_us;
 }
 
-Test(floor, a_daemon_fetches_one_for_all_its_shards_and_checks_the_leader_itself) {
+Test(floor, a_daemon_fetches_one_for_all_its_shards) {
     struct scene scene;
     scene_open(&scene);
     cr_assert_eq(commit_everywhere(&scene), 0);
     cr_assert_eq(scene.fetch_count, NODE_COUNT);
-    cr_assert_eq(scene.check_count, NODE_COUNT);
-    cr_assert_eq(scene.round_count + scene.abort_count, 0);
-    test_cluster_close(scene.cluster);
-}
-
-Test(floor, the_primary_checks_its_leadership_if_a_backup_is_silent_towards_the_daemon) {
-    struct scene scene;
-    scene_open(&scene);
-    scene.lost_kind = MESSAGE_LEADER_CHECKED;
-    cr_assert_gt(commit_everywhere(&scene), 0, "the primary's reply alone is no floor");
-    cr_assert_eq(commit_everywhere(&scene), 0);
-    cr_assert_eq(scene.round_count, 2 * NODE_COUNT);
     cr_assert_eq(scene.abort_count, 0);
     test_cluster_close(scene.cluster);
 }

@@ -171,9 +171,10 @@ Test(branch, is_listed_until_its_decision_is_confirmed) {
     commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
     world_send(world, commit);
     struct message *list = world_request(world, MESSAGE_BRANCHES, 1);
-    list->header.caller_checks_leader = 1; /* the leader check succeeds without the backup */
-    list->header.config_version = world->shards[0].version;
-    cr_assert_gt(world_ask(world, list)->branch_list.list.size, 0);
+    cr_assert_null(world_ask(world, list), "the list is made now, and waits for a leader check");
+    world->drops = NULL;
+    world_run_for(world, 300000);
+    cr_assert_gt(world_answer(world, list)->branch_list.list.size, 0);
     world_close(world);
 }
 

@@ -1,0 +1,132 @@
+/* leader_lease.c: the times of a primary's lease and of a replica's promises. leader_lease.h has
+ * the rules. */
+#include "storage/replica/leader_lease.h"
+
+#include "base/format_level.h"
+#include "base/planted.h"
+#include "storage/state/state.h"
+
+#define RENEWED_FOR_US 1000000 /* LEADER-LEASE-6 */
+
+static_assert(STORE_LEASE_US <= STORE_PROMISE_US / 10 * 9, "two clocks may differ by a tenth");
+
+struct leader_lease *leader_lease_open(struct shard *shard) {
+    struct leader_lease *lease = arena_new(&shard->store->store_arena, struct leader_lease);
+    lease->earlier_promise_until_us = shard->store->now_us + STORE_PROMISE_US; /* LEADER-LEASE-4 */
+    return lease;
+}
+
+/* Release 0.10 gives no promises. A new primary learns its term from a configuration, which has at
+ * least the level by which an earlier primary has taken a lease (E7). */
+static bool cluster_has_leases(const struct store_common *store) {
+    return store->configuration->format_level >= FORMAT_LEVEL_0_11;
+}
+
+/* ---- the primary ---- */
+
+bool leader_lease_use(struct shard *shard) {
+    shard->lease->wanted_until_us = shard->store->now_us + RENEWED_FOR_US;
+    return shard->store->now_us < shard->lease->until_us;
+}
+
+uint64_t leader_lease_renewal_deadline(const struct shard *shard) {
+    const struct leader_lease *lease = shard->lease;
+    if (lease->until_us == 0 || lease->round != 0) return UINT64_MAX;
+    const uint64_t at_us = lease->until_us - shard->store->options.lease_us / 2;
+    return at_us < lease->wanted_until_us ? at_us : UINT64_MAX;
+}
+
+/* Of several rounds in flight, the oldest one counts. That only shortens the lease
+ * (LEADER-LEASE-1). */
+void leader_lease_on_round_begun(struct shard *shard, uint64_t round) {
+    struct leader_lease *lease = shard->lease;
+    if (lease->round != 0 || shard->store->options.lease_us == 0 ||
+        !cluster_has_leases(shard->store))
+        return;
+    lease->round = round;
+    lease->round_begun_us = shard->store->now_us;
+}
+
+void leader_lease_on_round_confirmed(struct shard *shard, uint64_t round) {
+    struct leader_lease *lease = shard->lease;
+    if (lease->round == 0 || round < lease->round) return;
+    if (PLANTED(LEASE_FROM_REPLY)) lease->round_begun_us = shard->store->now_us;
+    lease->until_us = lease->round_begun_us + shard->store->options.lease_us;
+    lease->round = 0;
+}
+
+void leader_lease_end(struct shard *shard) { shard->lease->until_us = shard->lease->round = 0; }
+
+/* ---- promises ---- */
+
+static bool holder_is(const struct lease_holder *holder, uint16_t node, uint32_t incarnation) {
+    return holder->node == node && holder->incarnation == incarnation;
+}
+
+void leader_lease_promise(struct shard *shard, const struct message_header *append) {
+    struct leader_lease *lease = shard->lease;
+    if (append->term != lease->holder.term) {
+        lease->earlier_promise_until_us =
+            MAX(lease->earlier_promise_until_us, lease->promise_until_us);
+        lease->holder = (struct lease_holder){.node = append->from_node,
+                                              .incarnation = append->from_incarnation,
+                                              .term = append->term};
+    }
+    /* The APPENDs of a process may arrive after the news of its exit. */
+    lease->promise_until_us =
+        lease->holder.has_exited ? 0 : shard->store->now_us + STORE_PROMISE_US;
+}
+
+void leader_lease_on_exit(struct shard *shard, uint16_t node, uint32_t incarnation) {
+    struct leader_lease *lease = shard->lease;
+    if (!holder_is(&lease->holder, node, incarnation)) return;
+    lease->holder.has_exited = true;
+    lease->promise_until_us = 0;
+    store_want_turn_end(shard->store); /* A new primary may now confirm its term. */
+}
+
+void leader_lease_on_term_accepted(struct shard *shard, uint16_t node, uint32_t incarnation) {
+    if (holder_is(&shard->lease->holder, node, incarnation)) shard->lease->promise_until_us = 0;
+}
+
+/* A daemon leaves its group only after each shard has a primary that serves (E1). */
+static bool group_has_other_member(const struct shard *shard) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        const struct configuration_node *node = &configuration->nodes[i];
+        if (node->group == shard->configured.group && node->node != shard->store->options.node)
+            return true;
+    }
+    return false;
+}
+
+static bool holder_seems_dead(const struct shard *shard) {
+    const struct configuration_node *node =
+        configuration_node_find(shard->store->configuration, shard->lease->holder.node);
+    return node != NULL && !node->is_live;
+}
+
+void leader_lease_take_over(struct shard *shard) {
+    struct leader_lease *lease = shard->lease;
+    CHECK(lease->until_us == 0 && lease->round == 0); /* LEADER-LEASE-2 */
+    if (lease->holder.term != 0 &&
+        shard_log_term(shard, shard->log.confirmed) >= lease->holder.term)
+        lease->earlier_promise_until_us = 0; /* LEADER-LEASE-4 */
+    if (PLANTED(TRUST_SUSPICION) && holder_seems_dead(shard)) lease->promise_until_us = 0;
+    const bool may_have_holder =
+        shard->term > 1 && cluster_has_leases(shard->store) && group_has_other_member(shard);
+    if (!may_have_holder || PLANTED(SERVE_DURING_PROMISE))
+        lease->promise_until_us = lease->earlier_promise_until_us = 0;
+}
+
+bool leader_lease_await_promises(struct shard *shard) {
+    if (leader_lease_promise_deadline(shard) <= shard->store->now_us)
+        shard->lease->promise_until_us = shard->lease->earlier_promise_until_us = 0;
+    return leader_lease_promise_deadline(shard) != UINT64_MAX;
+}
+
+uint64_t leader_lease_promise_deadline(const struct shard *shard) {
+    const uint64_t until_us =
+        MAX(shard->lease->promise_until_us, shard->lease->earlier_promise_until_us);
+    return until_us == 0 ? UINT64_MAX : until_us;
+}
