@@ -403,8 +403,9 @@ static void read_ledger(struct workload_client *client) {
     if (kv.status == STATUS_OK) {
         history->reads++;
         if (before == HISTORY_COMMITTED && have.row.size == 0) {
-            history_loss(history, FOUND_LOST, "ledger row %ld was acknowledged but is missing",
-                         (long)id);
+            /* A wrong clock can make this read stale. The audit still requires the row. */
+            history_loss(history, history->has_wrong_clocks ? FOUND_STALE : FOUND_LOST,
+                         "ledger row %ld was acknowledged but is missing", (long)id);
         }
         if (before == HISTORY_ABSENT && have.row.size > 0) {
             history_violation(history, FOUND_GHOST, "ledger row %ld exists although it was aborted",
