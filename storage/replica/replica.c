@@ -470,7 +470,9 @@ void replica_on_peer(struct shard *shard, const struct peer *peer_event, struct 
         if (peer->node != peer_event->node) continue;
         if (peer_event->peer_state == PEER_OPEN) {
             peer->is_closed = false;
-            peer->asked_us = 0; /* the messages in flight on the old connection are lost */
+            /* The messages on the old connection are lost. Only a probe gets the report of a sync
+             * again, for which a commit in several shards may wait (D5). */
+            peer->asked_us = peer->synced < peer->confirmed ? shard->store->now_us : 0;
             replica_go_back(peer, replica_has(peer));
             peer->round_sent = 0;
             store_want_turn_end(shard->store);

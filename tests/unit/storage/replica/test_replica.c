@@ -392,6 +392,32 @@ Test(replica, a_latest_read_is_not_answered_without_a_leader_check) {
     world_close(world);
 }
 
+/* The fake disk syncs at once, so the report of the sync is part of the first CONFIRM. */
+static bool drop_sync_reports(struct shard_world *world, const struct message *message) {
+    (void)world;
+    if (message->header.kind == MESSAGE_CONFIRM)
+        ((struct message *)(uintptr_t)message)->confirm.synced_position = 0;
+    return false;
+}
+
+Test(replica, a_sync_report_that_was_lost_with_its_connection_is_asked_for_again) {
+    struct shard_world *world = world_open_durable(2, 2, DURABILITY_REPLICATED);
+    world_create_table(world);
+    world_run_for(world, 1000000);
+    world->drops = drop_sync_reports;
+    const struct world_write write = {.shard = 2, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
+    cr_assert_eq(world_write(world, &write), STATUS_OK);
+    world_run(world);
+    const uint32_t primary = (uint32_t)world_primary(world, 2);
+    const struct shard *shard = world_shard(world, primary, 2);
+    cr_assert_lt(shard->replication->durable, shard->log.appended);
+    world->drops = NULL;
+    world_connect(world, 1 - primary);
+    world_run_for(world, 2 * REPLICA_PROBE_US);
+    cr_assert_eq(shard->replication->durable, shard->log.appended);
+    world_close(world);
+}
+
 /* While a backup is silent, replies pile up waiting for a leader check. They must use bounded
  * memory, and further reads must be refused at once (LEADER-CHECK-3). */
 Test(replica, a_full_queue_of_leader_checks_refuses_the_request) {
