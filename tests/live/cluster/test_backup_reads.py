@@ -93,3 +93,16 @@ def test_reads_return_to_the_primary_when_the_backup_stops(cluster, cursor, load
             cursor.execute(COUNT)
             assert cursor.fetchone()[0] == 0, "money is missing"
     assert load.poll() is None, "a reader got an error"
+
+
+def test_skip_leases_makes_each_read_ask_the_backup():
+    read_count = 300
+
+    def sent_by_stores():
+        return sum(node["detail"]["sent_messages"] for node in cluster.status() if node["role"] == "storage")
+
+    with Cluster("--skip-leases") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
+        before = sent_by_stores()
+        cluster.mysql("SELECT id FROM d.t WHERE id = 1;" * read_count)
+        assert sent_by_stores() - before >= 3 * read_count, "each read needs an APPEND, a CONFIRM and its reply"
