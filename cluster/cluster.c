@@ -49,7 +49,8 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->retry_at_us = UINT64_MAX;
     random_open_secure(&cluster->random, options->entropy, options->seed);
     leader_open(&cluster->leader, options->timeout_scale);
-    route_open(&cluster->route, options->source);
+    route_open(&cluster->route, options->source, options->node);
+    cluster->route.ignores_distance = options->ignores_distance;
     reach_open(&cluster->reach, options->node);
     rpc_table_open(&cluster->rpcs, options->source);
     recalls_open(&cluster->recalls);

@@ -52,6 +52,8 @@ struct cluster_options {
     /* How many commits are not lazy after a request has waited for one (X22). Tests lower it, so
      * that requests often meet lazy commits. 0 selects the normal number. */
     uint32_t prompt_commit_count;
+    /* Tests set this to make an arbitrary replica count as the nearest, even on one host (T16). */
+    bool ignores_distance;
     uint8_t format_level_max; /* Tests set this to stand in for another release. */
     uint32_t timeout_scale;   /* The factor for all failure timeouts (N7). 0 means 1. */
 };

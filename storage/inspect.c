@@ -11,6 +11,7 @@
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/leader_lease.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/shard/hand_over.h"
@@ -419,9 +420,12 @@ bool inspect_lease_at(const struct store *store, uint32_t place, struct inspect_
     const struct shard *shard = store->shards[place];
     *lease_out = (struct inspect_lease){
         .shard = shard->id,
-        .term = shard->term,
+        .term = shard->term - !shard_leads(shard), /* A backup's lease is of an earlier term. */
         .has_confirmed_term = shard_leads(shard) && shard->log.confirmed >= shard->term_position,
-        .until_us = shard->lease->until_us};
+        .until_us = shard->lease->until_us,
+        .loan_until_us = shard->loans->term == shard->term ? shard->loans->until_us : 0,
+        .confirmed_position = shard->log.confirmed,
+        .matched_position = shard->following->matched};
     return true;
 }
 

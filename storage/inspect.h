@@ -141,12 +141,13 @@ struct inspect_trees inspect_trees_of(const struct store *store, struct task_dis
 /* Does that for one fragment, and returns the difference. */
 const char *inspect_tree_difference(const struct fragment *fragment, struct task_disk *disk,
                                     struct arena *arena);
-/* The lease of one replica (T15). */
+/* The lease and the loan of one replica (T15, T16). */
 struct inspect_lease {
     uint16_t shard;
     uint32_t term;
     bool has_confirmed_term; /* It is the primary, and has confirmed a record of its term. */
-    uint64_t until_us;
+    uint64_t until_us, loan_until_us;
+    uint64_t confirmed_position, matched_position; /* The second is 0 on a primary. */
 };
 /* Describes the store's replica at index `place`. Returns false if there is no such replica. */
 bool inspect_lease_at(const struct store *store, uint32_t place, struct inspect_lease *lease_out);

@@ -7,6 +7,7 @@
 #ifndef WIRE_REPLICATE_H
 #define WIRE_REPLICATE_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 /* APPEND: primary -> replica. It carries record_count log records, starting at first_position, and
@@ -15,12 +16,15 @@
  * confirmed_position, so the receiver may apply that much (R3). The reply echoes `round`, which
  * proves to the primary that it had not been replaced when it sent this message (T10), and includes
  * a promise (T15). The replica syncs its log up to urgent_position at once, because a transaction
- * waits for that (D5). */
+ * waits for that (D5). `borrowers` lists a u16 node and a u32 incarnation for each replica that may
+ * have a loan (T16). */
 #define APPEND_FIELDS(F)                                                                           \
     F(u64, round)                                                                                  \
     F(u64, first_position)                                                                         \
     F(u32, previous_term)                                                                          \
-    F(u64, confirmed_position) F(u64, urgent_position) F(u32, record_count) F(bytes, records)
+    F(u64, confirmed_position)                                                                     \
+    F(u64, urgent_position) F(u32, record_count) F(bytes, records)                                 \
+        F(bytes, borrowers, FORMAT_LEVEL_0_11)
 /* CONFIRM: replica -> primary, the reply to APPEND. With the status OK, the replica has stored the
  * log up to `position` and knew no higher term when it received `round`. Stored means synced in the
  * durability mode `sync`, and written in the mode `replicated`. The log is synced up to
@@ -72,9 +76,20 @@
 
 /* READ_INDEX: backup -> primary. The backup has received reads at snapshots up to `snapshot`, and
  * asks for a read index, as a follower does in Raft (T11). The reply, READ_INDEX_REPLY, says that
- * every commit which those reads may see is in the log up to `position`. */
-#define READ_INDEX_FIELDS(F)       F(u64, snapshot)
-#define READ_INDEX_REPLY_FIELDS(F) F(u8, status) F(u64, position)
+ * every commit which those reads may see is in the log up to `position`.
+ *
+ * If for_node is not 0, the reply goes to that backup and repeats the snapshot, and no read waits
+ * until the log is applied. The system shard then may send the request too (T17). */
+#define READ_INDEX_FIELDS(F) F(u64, snapshot) F(u16, for_node, FORMAT_LEVEL_0_11)
+#define READ_INDEX_REPLY_FIELDS(F)                                                                 \
+    F(u8, status) F(u64, position) F(u64, snapshot, FORMAT_LEVEL_0_11)
+
+/* LOAN: in-sync backup -> primary. It asks for a share of the primary's lease, or gives up the
+ * loans of all its requests so far (T16). The request id is the time on the backup's clock.
+ * LOAN_GRANTED repeats that id, and says how long after it the loan ends. */
+#define LOAN_FIELDS(F)         F(u8, action, FORMAT_LEVEL_0_11)
+#define LOAN_GRANTED_FIELDS(F) F(u32, duration_us, FORMAT_LEVEL_0_11)
+enum loan_action { LOAN_REQUEST = 1, LOAN_RETURN = 2 };
 
 /* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has
  * the status OK once the replica can answer reads at `snapshot` without any other node (E8). */
@@ -178,6 +193,8 @@ MESSAGE_STRUCT(copy_read, COPY_READ_FIELDS)
 MESSAGE_STRUCT(copy_piece, COPY_PIECE_FIELDS)
 MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
+MESSAGE_STRUCT(loan, LOAN_FIELDS)
+MESSAGE_STRUCT(loan_granted, LOAN_GRANTED_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)
 MESSAGE_STRUCT(read_index_reply, READ_INDEX_REPLY_FIELDS)
 MESSAGE_STRUCT(cover, COVER_FIELDS)

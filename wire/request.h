@@ -78,6 +78,8 @@
  *     byte_limit  Bounds the size of one reply, not of the whole scan.
  *     resume      The cursor from the previous reply, or empty in the first request.
  *     until       The cursor at which the scan ends, or empty.
+ * wait_policy With READ_AT_BACKUP, WAIT_NOWAIT makes the backup refuse the read instead of waiting
+ *                 until it has applied its log (T16).
  *     may_yield   If it is 1, the sender needs all rows. A snapshot read then goes on for many
  *                 steps, until its reply is full (T13).
  *     omits_lost  If it is 1, a scan omits the rows that no replica can read (R17).
@@ -412,13 +414,17 @@ enum listed_wait_kind {
  * is TABLE_GONE if a read would get OLD_SCHEMA. A table with an undecided change is left out.
  *
  * With wants_floor, timestamp_seen in the reply's header is a floor for an XA COMMIT (S1).
+ *
+ * `backups` lists a u16 shard and a u16 node for each backup that should get a read index for the
+ * snapshot (T17).
  */
-#define SNAPSHOT_COPIES_MAX 256
-#define TABLE_GONE          UINT64_MAX
+#define SNAPSHOT_COPIES_MAX  256
+#define SNAPSHOT_BACKUPS_MAX 64
+#define TABLE_GONE           UINT64_MAX
 #define SNAPSHOT_FIELDS(F)                                                                         \
     F(u32, incarnation)                                                                            \
     F(u32, count)                                                                                  \
-    F(u64, sequence) F(bytes, copies) F(u8, wants_floor)
+    F(u64, sequence) F(bytes, copies) F(u8, wants_floor) F(bytes, backups, FORMAT_LEVEL_0_11)
 #define SNAPSHOT_REPLY_FIELDS(F)                                                                   \
     F(u8, status)                                                                                  \
     F(u64, snapshot)                                                                               \

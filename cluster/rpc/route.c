@@ -7,8 +7,8 @@
 
 #include "wire/link_plan.h"
 
-void route_open(struct route *route, struct chunk_source *source) {
-    *route = (struct route){0};
+void route_open(struct route *route, struct chunk_source *source, uint16_t own_node) {
+    *route = (struct route){.own_node = own_node};
     arena_open(&route->arenas[0], source, 0);
     arena_open(&route->arenas[1], source, 0);
     map_open(&route->open, source);
@@ -27,12 +27,46 @@ static bool node_is_reachable(const struct route *route, uint16_t node) {
     return found != NULL && found->is_live && route_is_open(route, node);
 }
 
+enum distance { DISTANCE_HOST, DISTANCE_ZONE, DISTANCE_FAR };
+
+/* Nodes without a host record all count as one host. */
+static enum distance node_distance(const struct cluster_configuration *configuration,
+                                   const struct host_record *own, uint16_t node) {
+    if (own == NULL || host_nodes_have(&own->nodes, node)) return DISTANCE_HOST;
+    const struct host_record *host =
+        host_of_node(configuration->hosts, configuration->host_count, node);
+    return host != NULL && hosts_share_zone(own, host) ? DISTANCE_ZONE : DISTANCE_FAR;
+}
+
+static const struct configuration_replica *
+replica_find_nearest(const struct route *route, const struct configuration_shard *shard) {
+    const struct cluster_configuration *configuration = route->configuration;
+    const struct host_record *own =
+        host_of_node(configuration->hosts, configuration->host_count, route->own_node);
+    if (route->ignores_distance && shard->replica_count > 0)
+        return &shard->replicas[route->own_node % shard->replica_count];
+    const struct configuration_replica *best = NULL;
+    uint32_t best_cost = 2 * DISTANCE_FAR;
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        uint16_t node = shard->replicas[i].node;
+        uint32_t cost = 2 * node_distance(configuration, own, node) + (node != shard->primary);
+        if (cost >= best_cost) continue;
+        best = &shard->replicas[i];
+        best_cost = cost;
+    }
+    return best;
+}
+
 static struct route_shard route_shard_of(const struct route *route,
                                          const struct configuration_shard *shard) {
     bool is_reachable = node_is_reachable(route, shard->primary);
     bool has_all_backups = is_reachable && shard->replica_count > 1;
     for (uint32_t i = 0; i < shard->replica_count && has_all_backups; i++)
         has_all_backups = node_is_reachable(route, shard->replicas[i].node);
+    const struct configuration_replica *nearest = replica_find_nearest(route, shard);
+    const bool has_near_backup = nearest != NULL && shard->primary != 0 &&
+                                 nearest->node != shard->primary &&
+                                 node_is_reachable(route, nearest->node);
     return (struct route_shard){.shard = shard->shard,
                                 .node = shard->primary,
                                 .incarnation = shard->primary_incarnation,
@@ -40,12 +74,18 @@ static struct route_shard route_shard_of(const struct route *route,
                                 .version = shard->version,
                                 .is_reachable = is_reachable,
                                 .has_all_backups = has_all_backups,
-                                .configured = shard};
+                                .has_near_backup = has_near_backup,
+                                .read_index_credit = ROUTE_READ_INDEX_CREDIT,
+                                .configured = shard,
+                                .nearest = nearest};
 }
 
 static void route_fill_shards(struct route *route) {
-    for (uint32_t i = 0; i < route->configuration->shard_count; i++)
+    route->has_near_backups = false;
+    for (uint32_t i = 0; i < route->configuration->shard_count; i++) {
         route->shards[i] = route_shard_of(route, &route->configuration->shards[i]);
+        route->has_near_backups |= route->shards[i].has_near_backup;
+    }
 }
 
 /* Puts a map that the caller holds into a slot, and releases the slot's previous map. */
@@ -143,7 +183,7 @@ bool route_may_send(const struct route *route, uint16_t own_node, uint16_t node)
     return route_is_open(route, node) || link_is_on_demand(route->configuration, own_node, node);
 }
 
-const struct route_shard *route_shard_find(const struct route *route, uint16_t shard) {
+struct route_shard *route_shard_find(const struct route *route, uint16_t shard) {
     if (route->configuration == NULL) return NULL;
     uint32_t count = route->configuration->shard_count;
     if (shard >= 1 && shard <= count && route->shards[shard - 1].shard == shard)

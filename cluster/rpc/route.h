@@ -14,6 +14,8 @@
 #include "cluster/rpc/route_map.h"
 #include "cluster/table.h"
 
+#define ROUTE_READ_INDEX_CREDIT 8
+
 struct route_shard {
     uint16_t shard;
     uint16_t node; /* The node of the primary, or 0 while the shard has none. */
@@ -22,10 +24,19 @@ struct route_shard {
     bool is_reachable; /* The shard has a live primary, and the connection to it is open. */
     /* The shard has at least one backup, and all its replicas are reachable. */
     bool has_all_backups;
+    /* The nearest replica is a backup, and the connection to it is open. */
+    bool has_near_backup;
+    /* How many more snapshots bring that backup a read index, unless it is read again (T17). */
+    uint8_t read_index_credit;
     const struct configuration_shard *configured;
+    /* The nearest in-sync replica within this daemon's zone, or NULL. The primary wins a tie. */
+    const struct configuration_replica *nearest;
 };
 
 struct route {
+    uint16_t own_node;
+    bool has_near_backups;
+    bool ignores_distance; /* See struct cluster_options. */
     /* NULL until the first configuration has arrived. */
     struct cluster_configuration *configuration;
     struct arena arenas[2]; /* Successive configurations use these two arenas alternately. */
@@ -38,7 +49,7 @@ struct route {
     struct map open;
 };
 
-void route_open(struct route *route, struct chunk_source *source);
+void route_open(struct route *route, struct chunk_source *source, uint16_t own_node);
 void route_close(struct route *route);
 
 /* Decodes and installs a configuration. Returns OLD_MAP if it is not newer than the current one,
@@ -58,7 +69,7 @@ static inline bool route_is_open(const struct route *route, uint16_t node) {
 bool route_may_send(const struct route *route, uint16_t own_node, uint16_t node);
 
 /* Returns the route to the shard's primary, or NULL if there is no such shard. */
-const struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
+struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
 /* Returns a route to the in-sync replica with index `place` instead of the primary. The shard must
  * have has_all_backups set. */
 static inline struct route_shard route_to_replica(const struct route_shard *shard, uint32_t place) {

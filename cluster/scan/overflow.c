@@ -34,11 +34,9 @@ struct overflow {
 
 /* ---- parts ---- */
 
-enum part_source { FROM_PRIMARY, FROM_NEAREST };
-
-/* Returns FROM_NEAREST if that was wanted, and the request has gone to a backup (E8). */
-static enum part_source part_request(const struct overflow *overflow, struct slice points,
-                                     enum part_source wanted, struct rpc *rpc) {
+/* Returns the replica to which the request has gone, which may be the primary in any case. */
+static enum read_target part_request(const struct overflow *overflow, struct slice points,
+                                     enum read_target wanted, struct rpc *rpc) {
     const struct scan_part *part = overflow->part;
     const struct scan_spec *spec = &part->scan->spec;
     struct txn *txn = overflow->txn;
@@ -46,9 +44,8 @@ static enum part_source part_request(const struct overflow *overflow, struct sli
     const uint32_t place = map->place_of_bucket[overflow->bucket]; /* OVERFLOW-4 */
     const struct txn_shard *entry = txn_shard_find_used(txn, map->shards[place]);
     struct route_shard backup;
-    bool is_at_backup =
-        wanted == FROM_NEAREST && entry == NULL &&
-        nearest_choose_backup(txn->cluster, map->shards[place], txn->snapshot, &backup);
+    bool is_at_backup = wanted == TARGET_NEAR_BACKUP && entry == NULL &&
+                        nearest_choose_backup(txn, map->shards[place], &backup);
     struct message *message =
         is_at_backup ? rpc_to_backup(txn->cluster, rpc, MESSAGE_READ, &backup)
                      : rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
@@ -66,14 +63,16 @@ static enum part_source part_request(const struct overflow *overflow, struct sli
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
         .table_id = scan_table_id(spec->table, part->partition),
         .lock_wait_ms = txn->options.lock_wait_ms,
-        .flags = READ_PART | (is_at_backup ? READ_AT_BACKUP : 0),
+        .flags = READ_PART,
         .position_kind = POSITION_POINTS,
         .positions = arena_copy(txn->cluster->out->arena, points),
     };
+    const enum read_target target = is_at_backup ? TARGET_NEAR_BACKUP : TARGET_PRIMARY;
+    read_set_target(&message->read, target);
     txn->read_count++;
     txn_count_request(txn);
     txn_note_request(txn, map->shards[place]);
-    return is_at_backup ? FROM_NEAREST : FROM_PRIMARY;
+    return target;
 }
 
 /* Requests one piece of a long row's separately stored values, and retries until a replica returns
@@ -82,15 +81,12 @@ static enum status part_await(const struct overflow *overflow, struct slice poin
                               struct rpc *rpc) {
     uint64_t since_us = 0;
     struct reroute reroute = {0};
-    bool is_nearest =
-        overflow->txn->reads_nearest && overflow->part->replica_flag == READ_AT_BACKUP;
-    for (enum part_source source = is_nearest ? FROM_NEAREST : FROM_PRIMARY;;
-         source = FROM_PRIMARY) {
-        source = part_request(overflow, points, source, rpc);
+    for (enum read_target target = overflow->part->target;; target = TARGET_PRIMARY) {
+        target = part_request(overflow, points, target, rpc);
         enum status status = rpc_wait(overflow->txn->cluster, rpc);
         if (status != STATUS_CANCELLED) status = txn_request_status(overflow->txn, rpc);
         if (status == STATUS_OK) return STATUS_OK;
-        if (source == FROM_NEAREST && status != STATUS_CANCELLED) continue;
+        if (target != TARGET_PRIMARY && status != STATUS_CANCELLED) continue;
         const struct txn_refusal refusal = {rpc, status, false};
         status = status == STATUS_OLD_MAP ? txn_await_route(overflow->txn, &reroute)
                                           : txn_on_refusal(overflow->txn, &refusal, &since_us);

@@ -123,9 +123,9 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
     part->ordinals = split->ordinals;
     part->buckets = split->buckets;
     part->reroute.refusal_count = 0;
-    part->has_more = part->has_head = part->is_prefetching = part->avoids_nearest = false;
+    part->has_more = part->has_head = part->is_prefetching = part->avoids_backups = false;
     part->requests_keys = false;
-    part->replica_flag = 0;
+    part->target = TARGET_PRIMARY;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = part->until = SLICE_EMPTY;
     part->since_us = 0;
@@ -255,8 +255,8 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
     read->lock_mode = (uint8_t)spec->lock_mode;
     read->wait_policy = (uint8_t)spec->wait_policy;
     read->lock_wait_ms = txn->options.lock_wait_ms;
-    read->flags =
-        (uint8_t)(spec->flags | part->replica_flag | (part->requests_keys ? READ_WITH_KEYS : 0));
+    read->flags = (uint8_t)(spec->flags | (part->requests_keys ? READ_WITH_KEYS : 0));
+    read_set_target(read, part->target);
     read->lock_flags = scan->lock_flags;
     read->may_yield = spec->has_long_reads;
     read->position_kind = (uint8_t)spec->position_kind;
@@ -291,11 +291,15 @@ static void part_forget_rpc(struct scan_part *part) {
         rpc_forget(txn->cluster, &part->rpc);
 }
 
-static bool part_choose_backup(const struct scan_part *part, struct route_shard *backup_out) {
+static enum read_target part_choose_backup(const struct scan_part *part,
+                                           struct route_shard *backup_out) {
     const struct txn *txn = part->scan->txn;
-    if (!txn->reads_nearest) return read_balancer_choose(txn->cluster, part->shard, backup_out);
-    return !part->avoids_nearest &&
-           nearest_choose_backup(txn->cluster, part->shard, txn->snapshot, backup_out);
+    if (part->avoids_backups) return TARGET_PRIMARY;
+    if (txn->cluster->route.has_near_backups && nearest_choose_backup(txn, part->shard, backup_out))
+        return TARGET_NEAR_BACKUP;
+    return !txn->reads_nearest && read_balancer_choose(txn->cluster, part->shard, backup_out)
+               ? TARGET_IDLE_BACKUP
+               : TARGET_PRIMARY;
 }
 
 /* Starts the RPC for the next READ of this part's shard. It goes to the primary, or to a backup if
@@ -303,10 +307,11 @@ static bool part_choose_backup(const struct scan_part *part, struct route_shard 
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    bool is_at_backup = entry == NULL && !scan_is_locking(part->scan) &&
-                        !txn_reads_dirty(part->scan->txn) && part_choose_backup(part, &backup);
-    part->replica_flag = is_at_backup ? READ_AT_BACKUP : 0;
-    if (is_at_backup) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
+    const bool needs_primary =
+        entry != NULL || scan_is_locking(part->scan) || txn_reads_dirty(part->scan->txn);
+    part->target = needs_primary ? TARGET_PRIMARY : part_choose_backup(part, &backup);
+    if (part->target != TARGET_PRIMARY)
+        return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
     return rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
 }
 
@@ -314,7 +319,7 @@ static struct message *part_address(struct scan_part *part, const struct txn_sha
  * (txn_request_status). */
 static enum status part_bypass(struct scan_part *part) {
     part->rpc.state = RPC_IDLE;
-    part->replica_flag = 0;
+    part->target = TARGET_PRIMARY;
     part->state = PART_REQUESTED;
     return STATUS_OK;
 }
@@ -679,8 +684,8 @@ static enum status part_moved(struct scan_part *part) {
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
     /* The backup has refused the read, so send it to the primary instead (SCAN-9). */
-    if (part->replica_flag == READ_AT_BACKUP) {
-        part->avoids_nearest = true;
+    if (part->target != TARGET_PRIMARY) {
+        part->avoids_backups = true;
         read_balancer_on_refusal(scan->txn->cluster, part->shard);
         part->state = PART_IDLE;
         return STATUS_OK;

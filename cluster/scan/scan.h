@@ -23,6 +23,15 @@ enum scan_part_state {
     PART_DONE,
 };
 
+/* A read goes to a backup because that is nearer (T16), or less busy than the primary (T11). */
+enum read_target { TARGET_PRIMARY, TARGET_NEAR_BACKUP, TARGET_IDLE_BACKUP };
+
+static inline void read_set_target(struct read *read, enum read_target target) {
+    if (target == TARGET_PRIMARY) return;
+    read->flags |= READ_AT_BACKUP;
+    read->wait_policy = target == TARGET_NEAR_BACKUP ? WAIT_NOWAIT : WAIT_TIMEOUT;
+}
+
 /* The stream of requests and replies between a scan and one shard, for one partition. */
 struct scan_part {
     struct list_link link; /* In cluster->free_parts while the part is unused. */
@@ -51,9 +60,8 @@ struct scan_part {
     /* The current reply may have long rows whose values overflow.c must still fetch, or rows that
      * it must still filter. They are returned one at a time (SCAN-10). */
     bool is_unfinished;
-    /* READ_AT_BACKUP if the last request went to a backup, and otherwise 0. */
-    uint8_t replica_flag;
-    bool avoids_nearest; /* A backup has refused a request of this part. */
+    enum read_target target; /* The replica to which the last request has gone. */
+    bool avoids_backups;     /* A backup has refused a request of this part. */
     struct slice positions;
     uint32_t position_count;
     /* For each key or range that was sent to this shard, its index in scan_spec.positions. NULL if

@@ -94,6 +94,11 @@ static enum status bundle_exchange(struct shard_bundle *bundle, struct scan **sc
     return status == STATUS_UNAVAILABLE ? STATUS_OK : status; /* SCAN-BUNDLE-1 */
 }
 
+static bool part_is_refused_nearby(const struct scan_part *part) {
+    return part->target == TARGET_NEAR_BACKUP && part->rpc.state == RPC_ANSWERED &&
+           rpc_status(&part->rpc) == STATUS_BUSY;
+}
+
 static enum status bundle_send(struct shard_bundle *bundle, enum scan_extent extent) {
     struct scan *scans[BUNDLE_READS_MAX] = {0};
     enum status status = STATUS_OK;
@@ -108,6 +113,10 @@ static enum status bundle_send(struct shard_bundle *bundle, enum scan_extent ext
             status = scan_open_targets(bundle->txn, read->spec, &targets, bundle->arena, &scans[i]);
     }
     if (status == STATUS_OK) status = bundle_exchange(bundle, scans);
+    if (status == STATUS_OK && part_is_refused_nearby(scans[0]->parts[0])) {
+        scans[0]->parts[0]->avoids_backups = true; /* SCAN-9 */
+        status = bundle_exchange(bundle, scans);
+    }
     for (uint32_t i = 0; i < bundle->count && scans[i] != NULL; i++) scan_close(scans[i]);
     /* A table that is newer than the snapshot is an error only if its scan runs. */
     return status == STATUS_OLD_SNAPSHOT ? STATUS_OK : status;

@@ -7,9 +7,10 @@
 #include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
-#define RENEW_US  10000
-#define SHARD_US  200 /* NEAREST-6 */
-#define UNUSED_US 10000000
+#define RENEW_US      10000
+#define SHARD_US      200 /* NEAREST-6 */
+#define READ_INDEX_US 100 /* NEAREST-7 */
+#define UNUSED_US     10000000
 /* A renewal goes on without the replicas that have not answered within this time. */
 #define COVER_US 400000
 
@@ -28,7 +29,6 @@ struct nearest_shard {
     struct rpc rpc;
     struct configuration_replica replica; /* Its node is 0 if the zone has no replica. */
     uint64_t covered;                     /* The newest snapshot that the replica has covered. */
-    uint64_t revision;                    /* The configuration from which the replica was chosen. */
 };
 
 void nearest_open(struct nearest *nearest, struct chunk_source *source) {
@@ -42,36 +42,6 @@ void nearest_close(struct nearest *nearest) { map_close(&nearest->shards); }
 
 /* ---- the nearest replica ---- */
 
-enum distance { DISTANCE_HOST, DISTANCE_ZONE, DISTANCE_FAR };
-
-/* Nodes without a host record all count as one host. */
-static enum distance node_distance(const struct cluster_configuration *configuration,
-                                   const struct host_record *own, uint16_t node) {
-    if (own == NULL || host_nodes_have(&own->nodes, node)) return DISTANCE_HOST;
-    const struct host_record *host =
-        host_of_node(configuration->hosts, configuration->host_count, node);
-    return host != NULL && hosts_share_zone(own, host) ? DISTANCE_ZONE : DISTANCE_FAR;
-}
-
-/* Returns the nearest in-sync replica within the zone. The primary wins a tie, because it covers a
- * snapshot without any message. */
-static struct configuration_replica replica_choose(const struct cluster *cluster,
-                                                   const struct configuration_shard *shard) {
-    const struct cluster_configuration *configuration = cluster->route.configuration;
-    const struct host_record *own =
-        host_of_node(configuration->hosts, configuration->host_count, cluster->options.node);
-    struct configuration_replica best = {0};
-    uint32_t best_cost = 2 * DISTANCE_FAR;
-    for (uint32_t i = 0; i < shard->replica_count; i++) {
-        uint16_t node = shard->replicas[i].node;
-        uint32_t cost = 2 * node_distance(configuration, own, node) + (node != shard->primary);
-        if (cost >= best_cost) continue;
-        best = shard->replicas[i];
-        best_cost = cost;
-    }
-    return best;
-}
-
 /* Returns the shard's record, with the replica that the present configuration suggests. */
 static struct nearest_shard *shard_refresh(struct cluster *cluster,
                                            const struct route_shard *route) {
@@ -83,9 +53,8 @@ static struct nearest_shard *shard_refresh(struct cluster *cluster,
         map_put(&nearest->shards, route->shard, shard);
         list_push_last(&nearest->all_shards, &shard->link);
     }
-    if (shard->revision == cluster->route.configuration->revision) return shard;
-    shard->revision = cluster->route.configuration->revision;
-    struct configuration_replica chosen = replica_choose(cluster, route->configured);
+    const struct configuration_replica chosen =
+        route->nearest != NULL ? *route->nearest : (struct configuration_replica){0};
     if (chosen.node != shard->replica.node || chosen.incarnation != shard->replica.incarnation)
         shard->covered = 0;
     shard->replica = chosen;
@@ -102,16 +71,47 @@ static struct route_shard shard_route(const struct cluster *cluster,
     return route;
 }
 
-bool nearest_choose_backup(const struct cluster *cluster, uint16_t shard_id, uint64_t snapshot,
-                           struct route_shard *backup_out) {
-    const struct nearest_shard *shard = map_find(&cluster->nearest.shards, shard_id);
-    const struct route_shard *primary = route_shard_find(&cluster->route, shard_id);
-    if (shard == NULL || primary == NULL || shard->covered < snapshot) return false; /* NEAREST-5 */
-    const struct configuration_replica *listed =
-        configuration_replica_find(primary->configured, shard->replica.node);
-    if (listed == NULL || listed->incarnation != shard->replica.incarnation) return false;
-    *backup_out = shard_route(cluster, shard, primary);
-    return backup_out->is_reachable && backup_out->node != primary->node;
+static bool backup_has_covered(const struct txn *txn, const struct route_shard *route) {
+    const struct nearest_shard *shard = map_find(&txn->cluster->nearest.shards, route->shard);
+    return shard != NULL && txn->snapshot != 0 && shard->covered >= txn->snapshot &&
+           shard->replica.node == route->nearest->node &&
+           shard->replica.incarnation == route->nearest->incarnation;
+}
+
+/* The daemon's own reads stay at the primaries, so that an idle cluster renews no loans. */
+static bool txn_reads_near(const struct txn *txn) {
+    return txn->options.is_of_client && cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_11;
+}
+
+bool nearest_choose_backup(const struct txn *txn, uint16_t shard, struct route_shard *backup_out) {
+    struct route_shard *route = route_shard_find(&txn->cluster->route, shard);
+    if (route == NULL || !route->has_near_backup) return false;
+    if (!txn->reads_nearest || !backup_has_covered(txn, route)) { /* NEAREST-5 */
+        if (!txn_reads_near(txn)) return false;
+        if (txn->snapshot != 0) route->read_index_credit = ROUTE_READ_INDEX_CREDIT;
+    }
+    *backup_out = route_to_replica(route, (uint32_t)(route->nearest - route->configured->replicas));
+    backup_out->is_reachable = true;
+    return true;
+}
+
+struct slice nearest_list_backups(const struct txn *txn) {
+    struct cluster *cluster = txn->cluster;
+    struct nearest *nearest = &cluster->nearest;
+    if (!txn_reads_near(txn)) return SLICE_EMPTY;
+    struct buffer list = buffer_of(cluster->out->arena);
+    const uint64_t burst_us = SNAPSHOT_BACKUPS_MAX * READ_INDEX_US;
+    nearest->listed_us = MAX(nearest->listed_us, cluster->now_us - MIN(cluster->now_us, burst_us));
+    for (uint32_t i = 0; i < cluster->route.configuration->shard_count; i++) {
+        struct route_shard *route = &cluster->route.shards[i];
+        if (!route->has_near_backup || route->read_index_credit == 0) continue;
+        if (nearest->listed_us + READ_INDEX_US > cluster->now_us) break; /* NEAREST-7 */
+        nearest->listed_us += READ_INDEX_US;
+        route->read_index_credit--;
+        pack_u16(&list, route->shard);
+        pack_u16(&list, route->nearest->node);
+    }
+    return buffer_slice(&list);
 }
 
 /* ---- the kept snapshots ---- */

@@ -19,10 +19,14 @@
  *       the dictionary is the same as then. An older one could precede the creation of a table.
  *   (NEAREST-4) A transaction that finds no suitable snapshot takes a new one, as a strict read
  *       does. The daemon keeps that one too, for the session's next reads.
- *   (NEAREST-5) A read goes to a backup only if that backup has covered the read's snapshot, and
- *       otherwise to the primary. This is only a matter of latency, because a backup checks again.
+ *   (NEAREST-5) A read goes to the nearest backup if that has covered the read's snapshot. So does
+ *       any other read of a client from format level 19 on (T16, T17). This is only a matter of
+ *       latency, because a backup checks again.
  *   (NEAREST-6) Renewals slow down as the number of shards grows, so that a daemon sends at most
  *       one COVER message in SHARD_US on average.
+ *   (NEAREST-7) A snapshot brings a read index only to the backups that were read at one of the
+ *       last few snapshots, and only to one in READ_INDEX_US on average, because the system shard
+ *       sends a message for each. Any other backup asks for its index when a read arrives.
  */
 #ifndef CLUSTER_TXN_NEAREST_H
 #define CLUSTER_TXN_NEAREST_H
@@ -55,7 +59,8 @@ struct nearest {
     /* When a transaction last asked for a snapshot, and when the last renewal and its COVER
      * requests began. */
     uint64_t used_us, renewed_us, covering_since_us;
-    uint64_t due_us; /* When nearest_on_step has work, or UINT64_MAX. */
+    uint64_t due_us;    /* When nearest_on_step has work, or UINT64_MAX. */
+    uint64_t listed_us; /* Each listed backup advances it, up to the present (NEAREST-7). */
     /* The transactions that got a kept snapshot, and those that had to take one. */
     uint64_t shared_count, missed_count;
 };
@@ -67,9 +72,11 @@ void nearest_close(struct nearest *nearest);
  * new one, and passes it to nearest_keep with the time at which it has asked for it. */
 bool nearest_share(struct txn *txn);
 void nearest_keep(struct txn *txn, uint64_t requested_us);
-/* Returns whether a backup in this daemon's zone has covered the snapshot, and if so its route. */
-bool nearest_choose_backup(const struct cluster *cluster, uint16_t shard, uint64_t snapshot,
-                           struct route_shard *backup_out);
+/* Returns whether a non-locking read should go to a backup that is nearer than the primary, and if
+ * so its route. The READ must then have the wait policy WAIT_NOWAIT. */
+bool nearest_choose_backup(const struct txn *txn, uint16_t shard, struct route_shard *backup_out);
+/* Returns the field `backups` of the transaction's SNAPSHOT request. */
+struct slice nearest_list_backups(const struct txn *txn);
 
 /* Handles the reply to a COVER request, or its loss. */
 void nearest_on_answer(struct cluster *cluster, struct rpc *rpc);

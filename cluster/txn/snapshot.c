@@ -46,6 +46,12 @@ static void snapshot_retry(struct cluster *cluster) {
     cluster_retry_by(cluster, snapshots->retry_at_us);
 }
 
+/* Lets the snapshot bring read indexes to the backups that the transaction will read at (T17). */
+static void snapshot_add_backups(struct message *request, const struct txn *txn) {
+    if (txn->cluster->route.has_near_backups && request->snapshot.backups.size == 0)
+        request->snapshot.backups = nearest_list_backups(txn);
+}
+
 static void snapshot_send(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     CHECK(snapshots->rpc.state != RPC_SENT && list_is_empty(&snapshots->requested));
@@ -65,6 +71,8 @@ static void snapshot_send(struct cluster *cluster) {
         .incarnation = cluster->incarnation, .count = count, .sequence = ++snapshots->sequence};
     message->snapshot.wants_floor = wants_floor;
     message->snapshot.copies = table_copies_list(cluster);
+    LIST_EACH(link, &snapshots->waiting)
+    snapshot_add_backups(message, CONTAINER_OF(link, struct pending_snapshot, link)->txn);
     snapshots->sent_time_us = cluster_time_us(cluster);
     arena_reset(&snapshots->reply_arena);
     list_append(&snapshots->requested, &snapshots->waiting);
@@ -78,6 +86,7 @@ void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_
     if (snapshots->unsent != NULL) { /* Join the request that has not been sent yet (SNAPSHOT-1). */
         snapshots->unsent->snapshot.count++;
         snapshots->unsent->snapshot.wants_floor |= pending_snapshot->wants_floor;
+        snapshot_add_backups(snapshots->unsent, pending_snapshot->txn);
         pending_snapshot->state = PENDING_REQUESTED;
         list_push_last(&snapshots->requested, &pending_snapshot->link);
         return;

@@ -22,8 +22,9 @@
  *       TERM record of a primary that has finished making the logs equal (R4).
  *   (CHECKER-10) No primary has a lease once a primary of a later term has confirmed a record
  *       (T15).
+ *   (CHECKER-11) A backup with a loan has stored every record that any replica has confirmed (T16).
  *
- * CHECKER-4, CHECKER-6, CHECKER-9 and CHECKER-10 look inside the nodes. The other checks see only
+ * CHECKER-4, CHECKER-6 and CHECKER-9 to CHECKER-11 look inside the nodes. The other checks see only
  * the effects of a step, so they do not depend on how the node implements a rule.
  */
 #ifndef SIM_CHECKER_CHECKER_H
@@ -56,6 +57,10 @@ struct checker {
     struct checker_lease {
         uint32_t confirmed_term; /* The highest term whose primary has confirmed a record. */
         uint16_t holder;         /* The last node that was seen with a lease, or 0. */
+        /* The last position that a primary has confirmed in the newest term, and the nodes that
+         * were last seen with a loan. */
+        uint64_t confirmed_position;
+        uint16_t borrowers[GROUP_NODES_MAX];
     } leases[CHECKER_SHARDS_MAX];
     struct checker_store {
         uint64_t touched, backup_reads, pieces_read, commits_held, cold_reads;

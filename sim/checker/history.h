@@ -64,7 +64,7 @@ enum history_outcome {
     F(DICTIONARY, "dictionary")   /* the dictionary differs or went back */                        \
     F(TERM, "term")               /* an old term was served (CHECKER-1) */                         \
     F(LEADER, "leader")           /* a term has two primaries (CHECKER-2) */                       \
-    F(LEASE, "lease")             /* a lease has outlasted its term (CHECKER-10) */                \
+    F(LEASE, "lease")             /* a lease or a loan lasts too long (CHECKER-10) */              \
     F(ENDED, "ended")             /* a node stopped by itself (CHECKER-3) */                       \
     F(STEP, "long step")          /* a step did too much work (CHECKER-4) */                       \
     F(SIZE, "size")               /* a message or write is too big (CHECKER-5) */                  \

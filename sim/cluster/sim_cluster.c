@@ -129,6 +129,39 @@ static void check_lease(struct sim_cluster *sim_cluster, uint16_t node, uint16_t
                               node, shard, lease.term, confirmed_term);
 }
 
+/* Checks CHECKER-11 for a node. Returns whether it has a loan of the shard. */
+static bool check_loan(struct sim_cluster *sim_cluster, uint16_t node, uint16_t shard) {
+    const struct store *store = sim_machine_of(sim_cluster->sim, node);
+    const uint64_t confirmed = sim_cluster->checker.leases[shard].confirmed_position;
+    struct inspect_lease lease;
+    for (uint32_t place = 0; store != NULL && inspect_lease_at(store, place, &lease); place++) {
+        if (lease.shard != shard || lease.loan_until_us <= sim_now(sim_cluster->sim)) continue;
+        if (lease.matched_position < confirmed)
+            history_violation(&sim_cluster->history, FOUND_LEASE,
+                              "node %u has a loan of shard %u, but lacks the confirmed record %lu",
+                              node, shard, (unsigned long)confirmed);
+        return true;
+    }
+    return false;
+}
+
+static void check_loans(struct sim_cluster *sim_cluster, uint16_t node,
+                        const struct inspect_lease *lease) {
+    struct checker_lease *known = &sim_cluster->checker.leases[lease->shard];
+    if (lease->has_confirmed_term && lease->term == known->confirmed_term)
+        known->confirmed_position = lease->confirmed_position;
+    uint16_t *own = NULL;
+    for (uint32_t i = 0; i < GROUP_NODES_MAX; i++) {
+        uint16_t *borrower = &known->borrowers[i];
+        if (*borrower == node ||
+            (*borrower != 0 && !check_loan(sim_cluster, *borrower, lease->shard)))
+            *borrower = 0;
+        if (*borrower == 0) own = borrower;
+    }
+    if (own != NULL && lease->loan_until_us != 0 && check_loan(sim_cluster, node, lease->shard))
+        *own = node;
+}
+
 static void check_leases(struct sim_cluster *sim_cluster, uint16_t node) {
     const struct store *store = sim_machine_of(sim_cluster->sim, node);
     struct inspect_lease lease;
@@ -138,6 +171,7 @@ static void check_leases(struct sim_cluster *sim_cluster, uint16_t node) {
             known->confirmed_term = lease.term;
             check_lease(sim_cluster, known->holder, lease.shard);
         }
+        check_loans(sim_cluster, node, &lease);
         if (lease.until_us <= sim_now(sim_cluster->sim)) continue;
         known->holder = node;
         if (lease.term < known->confirmed_term) check_lease(sim_cluster, node, lease.shard);

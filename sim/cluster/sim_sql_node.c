@@ -498,6 +498,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .batch_rows = node->sim_cluster->options.step_rows,
                                       .part_bytes = node->sim_cluster->options.value_part_bytes};
     options.prompt_commit_count = node->sim_cluster->options.prompt_commit_count;
+    options.ignores_distance = node->sim_cluster->options.has[FEATURE_NEAR_BACKUPS];
     options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);

@@ -30,6 +30,7 @@ const struct sim_world sim_worlds[] = {
     {"controllers", "controllers"},
     {"failovers", "failovers"},
     {"leases", "leases replicas two-daemons link-cuts minorities pauses"},
+    {"loans", "leases near-backups two-daemons quick-restarts minorities pauses"},
     {"wrong-clocks", "wrong-clocks replicas two-daemons link-cuts minorities pauses"},
     {"takeovers", "failovers controllers several-hosts"},
     {"mixed", "mixed"},

@@ -1,4 +1,4 @@
-/* link_cut.c: cuts single links for seconds at a time. Most cuts are random. Two scenarios are
+/* link_cut.c: cuts single links for seconds at a time. Most cuts are random. Three scenarios are
  * scripted, because random choice would hardly ever produce them. */
 #include "sim/fault/link_cut.h"
 
@@ -111,8 +111,31 @@ static void declare_dead_unnoticed(struct link_cuts *cuts) {
     link_cuts_heal_all(cuts);
 }
 
+/* Has the controller declare a storage node dead that goes on renewing its leases and loans. At
+ * that moment, another member of its group restarts, so a new primary begins while they last (T15,
+ * T16).
+ */
+static void restart_beside_suspect(struct link_cuts *cuts) {
+    struct sim_cluster *sim_cluster = cuts->sim_cluster;
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint64_t group = sim_cluster_group(sim_cluster, 0);
+    if (__builtin_popcountll(group) < 2) return;
+    sim_run_for(sim, WARM_UP_US);
+    const uint32_t suspect = some_process_of(cuts, group), deaths = sim_cluster_deaths(sim_cluster);
+    uint32_t restarted = suspect;
+    while (restarted == suspect) restarted = some_process_of(cuts, group);
+    link_cut(cuts, suspect, sim_cluster_process_of_leader(sim_cluster), CUT_US_MAX);
+    const uint64_t end_us = sim_now(sim) + DETECTION_US;
+    while (sim_cluster_deaths(sim_cluster) == deaths && sim_step(sim, end_us)) {}
+    sim_kill(sim, restarted);
+    sim_start(sim, restarted);
+    sim_run_for(sim, UNNOTICED_US);
+    link_cuts_heal_all(cuts);
+}
+
 void link_cuts_begin(struct link_cuts *cuts) {
     const struct sim_cluster_options *options = sim_cluster_options(cuts->sim_cluster);
+    if (options->has[FEATURE_QUICK_RESTARTS]) restart_beside_suspect(cuts);
     if (!options->has[FEATURE_LINK_CUTS] ||
         !(options->has[FEATURE_XA] || options->has[FEATURE_NAMED_LOCKS]))
         return;

@@ -19,8 +19,8 @@ struct link_cuts {
 };
 
 void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster);
-/* Runs scripted network partitions that are likely to expose bugs in XA and named locks, which
- * takes some seconds. The cluster should be healthy, because other faults would only stop the
+/* Runs scripted network partitions that are likely to expose bugs in leases, XA and named locks,
+ * which takes some seconds. The cluster should be healthy, because other faults would only stop the
  * clients. */
 void link_cuts_begin(struct link_cuts *cuts);
 /* Heals the network links whose time of being cut is over, and may cut another link. */

@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "storage/log/redo.h"
 #include "storage/replica/leader_lease.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
@@ -247,6 +248,7 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
     following->round = MAX(following->round, append->round);
     following->heard_us = shard->store->now_us;
     leader_lease_promise(shard, &message->header);
+    if (append->borrowers.size > 0) loan_note_borrowers(shard, append->borrowers);
     uint64_t previous = append->first_position - 1;
     bool agrees = previous <= shard->log.appended &&
                   (previous == 0 || shard_log_term(shard, previous) == append->previous_term);

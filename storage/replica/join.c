@@ -10,9 +10,12 @@
  * If a part of a copy is lost, the learner joins again. README.md describes the design under
  * "Catching up".
  */
+#include "base/planted.h"
 #include "storage/log/redo.h"
 #include "storage/lsm/hole.h"
+#include "storage/replica/leader_check.h"
 #include "storage/replica/leader_lease.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -56,7 +59,7 @@ void replica_take_over(struct shard *shard) {
 }
 
 void replica_step_down(struct shard *shard) {
-    leader_lease_end(shard);
+    if (!PLANTED(HAND_OVER_KEEPS_LEASE)) leader_lease_end(shard);
     replication_close(shard);
     CHECK(shard->replication->peer_count == 0);
 }
@@ -138,7 +141,7 @@ bool replica_may_propose(const struct shard *shard, const struct replica_peer *p
      * record of earlier terms (DURABLE-2). */
     uint64_t durable = MAX(shard->replication->durable, shard->term_position);
     return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed &&
-           peer->synced >= durable;
+           peer->synced >= durable && peer->round_confirmed >= peer->admitting_round;
 }
 
 void replica_propose(struct shard *shard, struct replica_peer *peer, struct effects *out) {
@@ -219,6 +222,10 @@ void replica_promote(struct shard *shard, struct replica_peer *peer, struct effe
     /* This peer too must now confirm a running check that we still lead (REPLICA-3). */
     peer->round_sent = peer->round_confirmed;
     leader_lease_end(shard); /* LEADER-LEASE-2 */
+    if (shard_has_borrowers(shard)) {
+        peer->admitting_round = shard->replication->round + 1; /* LOAN-4 */
+        leader_check_want(shard);
+    }
     store_want_turn_end(shard->store);
     replica_propose(shard, peer, out);
 }

@@ -6,13 +6,12 @@
 #include "base/planted.h"
 #include "storage/state/state.h"
 
-#define RENEWED_FOR_US 1000000 /* LEADER-LEASE-6 */
-
 static_assert(STORE_LEASE_US <= STORE_PROMISE_US / 10 * 9, "two clocks may differ by a tenth");
 
 struct leader_lease *leader_lease_open(struct shard *shard) {
     struct leader_lease *lease = arena_new(&shard->store->store_arena, struct leader_lease);
-    lease->earlier_promise_until_us = shard->store->now_us + STORE_PROMISE_US; /* LEADER-LEASE-4 */
+    if (!PLANTED(FORGET_PROMISE)) /* LEADER-LEASE-4 */
+        lease->earlier_promise_until_us = shard->store->now_us + STORE_PROMISE_US;
     return lease;
 }
 
@@ -22,11 +21,18 @@ static bool cluster_has_leases(const struct store_common *store) {
     return store->configuration->format_level >= FORMAT_LEVEL_0_11;
 }
 
+bool leader_lease_is_enabled(const struct shard *shard) {
+    return shard->store->options.lease_us != 0 && cluster_has_leases(shard->store);
+}
+
 /* ---- the primary ---- */
 
 bool leader_lease_use(struct shard *shard) {
-    shard->lease->wanted_until_us = shard->store->now_us + RENEWED_FOR_US;
-    return shard->store->now_us < shard->lease->until_us;
+    struct leader_lease *lease = shard->lease;
+    uint64_t now_us = shard->store->now_us;
+    if (PLANTED(JUDGE_BEFORE_PAUSE)) now_us = lease->wanted_until_us - LEASE_RENEWED_FOR_US;
+    lease->wanted_until_us = shard->store->now_us + LEASE_RENEWED_FOR_US;
+    return now_us < lease->until_us;
 }
 
 uint64_t leader_lease_renewal_deadline(const struct shard *shard) {
@@ -40,9 +46,7 @@ uint64_t leader_lease_renewal_deadline(const struct shard *shard) {
  * (LEADER-LEASE-1). */
 void leader_lease_on_round_begun(struct shard *shard, uint64_t round) {
     struct leader_lease *lease = shard->lease;
-    if (lease->round != 0 || shard->store->options.lease_us == 0 ||
-        !cluster_has_leases(shard->store))
-        return;
+    if (lease->round != 0 || !leader_lease_is_enabled(shard)) return;
     lease->round = round;
     lease->round_begun_us = shard->store->now_us;
 }
@@ -52,6 +56,7 @@ void leader_lease_on_round_confirmed(struct shard *shard, uint64_t round) {
     if (lease->round == 0 || round < lease->round) return;
     if (PLANTED(LEASE_FROM_REPLY)) lease->round_begun_us = shard->store->now_us;
     lease->until_us = lease->round_begun_us + shard->store->options.lease_us;
+    lease->granting_round = lease->round;
     lease->round = 0;
 }
 

@@ -30,11 +30,14 @@
 
 #include "wire/message.h"
 
+#define LEASE_RENEWED_FOR_US 1000000 /* LEADER-LEASE-6 */
+
 struct shard;
 
 struct leader_lease {
-    /* As a primary: the end of the lease, and the round that will renew it, or 0 if none does. */
-    uint64_t until_us;
+    /* As a primary: the end of the lease, the round that has given it, and the round that will
+     * renew it, or 0 if none does. */
+    uint64_t until_us, granting_round;
     uint64_t round, round_begun_us;
     uint64_t wanted_until_us; /* LEADER-LEASE-6 */
     /* As any other replica: the last primary from which it has accepted an APPEND. */
@@ -48,6 +51,8 @@ struct leader_lease {
 };
 
 struct leader_lease *leader_lease_open(struct shard *shard);
+/* Returns whether this daemon takes leases and loans. */
+bool leader_lease_is_enabled(const struct shard *shard);
 
 /* ---- the primary ---- */
 

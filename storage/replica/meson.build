@@ -9,5 +9,6 @@ sources = files(
     'pace.c',
     'leader_check.c',
     'leader_lease.c',
+    'loan.c',
     'replica.c',
 )

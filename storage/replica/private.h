@@ -10,6 +10,8 @@ struct replica_peer *replica_add(struct shard *shard, uint16_t node, uint32_t in
                                  enum replica_peer_state state);
 /* Removes the peers in REPLICA_GONE. This invalidates all pointers to peers. */
 void replica_forget_gone(struct shard *shard);
+/* Returns whether commits wait for this process (REPLICA-1). */
+bool replica_requires(const struct shard *shard, uint16_t node, uint32_t incarnation);
 /* Returns the position up to which the peer has the log, whether durably or not. */
 uint64_t replica_has(const struct replica_peer *peer);
 /* Returns whether the next record for the peer is still in memory. */

@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "storage/replica/leader_check.h"
 #include "storage/replica/leader_lease.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -91,6 +92,15 @@ uint64_t replica_required(const struct shard *shard) {
         if (replica_is_required(peer)) nodes |= BIT(peer->node % 64);
     }
     return nodes;
+}
+
+bool replica_requires(const struct shard *shard, uint16_t node, uint32_t incarnation) {
+    for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
+        const struct replica_peer *peer = &shard->replication->peers[i];
+        if (peer->node == node && peer->incarnation == incarnation)
+            return replica_is_required(peer);
+    }
+    return false;
 }
 
 bool replica_is_alone(const struct shard *shard) { return replica_required(shard) == 0; }
@@ -208,7 +218,7 @@ void replica_advance(struct shard *shard) {
      * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
     if (is_term_kept && position > shard->log.confirmed && !leader_lease_await_promises(shard) &&
-        pace_admits(shard)) {
+        !(shard_has_borrowers(shard) && loan_await_borrowers(shard)) && pace_admits(shard)) {
         if (shard->log.confirmed < replication->awaited) store_want_turn_end(shard->store);
         shard_log_confirm(shard, position);
         if (replication->peer_count > 0 && replication->tell_us == 0)
@@ -300,6 +310,7 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
                               .previous_term = shard_log_term(shard, peer->sent),
                               .confirmed_position = replica_may_apply(shard, peer),
                               .urgent_position = replication->urgent};
+    if (shard_has_borrowers(shard)) append->borrowers = loan_list_borrowers(shard, out->arena);
     peer->told = append->confirmed_position;
     peer->is_polled = false;
     peer->urged = replication->urgent;
@@ -425,6 +436,7 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     if (now_us >= pace_deadline(shard)) pace_release(shard);
     if (now_us >= leader_lease_promise_deadline(shard) && !leader_lease_await_promises(shard))
         store_want_turn_end(shard->store);
+    if (now_us >= loan_deadline(shard)) (void)loan_await_borrowers(shard);
     if (now_us >= leader_lease_renewal_deadline(shard)) leader_check_want(shard);
     if (replication->tell_us == 0 || now_us < replication->tell_us) return;
     replication->tell_us = 0;
@@ -453,6 +465,7 @@ uint64_t replica_deadline(const struct shard *shard) {
     earliest = deadline_min(
         earliest, deadline_min(pace_deadline(shard), leader_lease_promise_deadline(shard)));
     earliest = deadline_min(earliest, leader_lease_renewal_deadline(shard));
+    if (shard_has_borrowers(shard)) earliest = deadline_min(earliest, loan_deadline(shard));
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         earliest = deadline_min(earliest, replica_probe_deadline(peer));

@@ -118,8 +118,9 @@ struct replica_peer {
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
      * confirmed (REPLICA-3). */
     uint64_t round_sent, round_confirmed;
-    uint64_t asked_us;  /* since when a reply is outstanding, or 0 if none is */
-    uint64_t probed_us; /* when the interval to the next probe begins (REPLICA-7) */
+    uint64_t admitting_round; /* A learner is proposed only after this round (LOAN-4). */
+    uint64_t asked_us;        /* since when a reply is outstanding, or 0 if none is */
+    uint64_t probed_us;       /* when the interval to the next probe begins (REPLICA-7) */
     /* When the primary last asked the controller to add or remove this peer, or 0 if it has not
      * since the peer's state changed. */
     uint64_t proposed_us;

@@ -141,7 +141,7 @@ void request_wait_in(struct list *list, struct request *request, enum request_wa
 
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
     CHECK(request->wait == REQUEST_OUTCOME || request->wait == REQUEST_BUCKET ||
-          request->wait == REQUEST_DISK);
+          request->wait == REQUEST_DISK || request->wait == REQUEST_COVER);
     deadline_arm(&queue->timeout, &request->timeout, at_us);
 }
 

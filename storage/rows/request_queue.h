@@ -109,7 +109,7 @@ void request_give(struct request_queue *queue, struct request *request);
 void request_begin_long_wait(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
-/* Sets the deadline of a request that waits for an outcome, a bucket or the disk.
+/* Sets the deadline of a request that waits for an outcome, a bucket, the disk or a read index.
  * request_expire_next returns the request at that time, unless it became ready or was freed
  * before. */
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us);

@@ -18,6 +18,7 @@
 #include "storage/replica/copy_fetch.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/leader_lease.h"
+#include "storage/replica/loan.h"
 #include "storage/report/compare.h"
 #include "storage/report/table_sizes.h"
 #include "storage/shard/bulk.h"
@@ -124,6 +125,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->follower_reads = follower_reads_open(shard);
     shard->leader_check = leader_check_open(shard);
     shard->lease = leader_lease_open(shard);
+    shard->loans = arena_new(&store->store_arena, struct loans);
     shard->durable = durable_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
     shard->comparison = compare_open(shard);
@@ -205,6 +207,7 @@ void shard_settle(struct shard *shard, struct effects *out) {
     if (shard_leads(shard)) {
         durable_send_covered(shard, out);
         leader_check_send_confirmed(shard, out);
+        if (shard_has_borrowers(shard)) loan_grant(shard, out);
         participant_on_round(shard, out);
         if (shard->binlog.appended.stage == SHARD_BINLOG_ON) feed_switch(shard, out);
         if (shard->feed != NULL) feed_serve(shard, out);
@@ -427,7 +430,10 @@ void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct e
 
 void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects *out) {
     CHECK(peer->peer_state >= PEER_OPEN && peer->peer_state <= PEER_DEAD);
-    if (peer->peer_state == PEER_DEAD) leader_lease_on_exit(shard, peer->node, peer->incarnation);
+    if (peer->peer_state == PEER_DEAD) {
+        leader_lease_on_exit(shard, peer->node, peer->incarnation);
+        loan_on_exit(shard, peer->node, peer->incarnation);
+    }
     replica_on_peer(shard, peer, out);
     hand_over_on_peer(shard, peer);
     if (peer->peer_state == PEER_OPEN) system_on_peer_open(shard);

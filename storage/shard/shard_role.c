@@ -19,6 +19,7 @@
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/replica.h"
 #include "storage/shard/bulk.h"
 #include "storage/shard/hand_over.h"
@@ -255,6 +256,7 @@ static void shard_follow(struct shard *shard, enum shard_role role, struct effec
     CHECK(role < SHARD_EQUALISING);
     if (shard_leads(shard)) shard_step_down(shard, out);
     if (shard->role.state == role) return;
+    if (shard->role.state == SHARD_BACKUP) loan_return(shard, out);
     machine_move(&shard->role, (uint8_t)role);
     backup_replica_rejoin(shard);
 }

@@ -35,6 +35,7 @@ struct replication;
 struct following;
 struct leader_check;
 struct leader_lease;
+struct loans;
 struct durable;
 struct participants;
 struct failover;
@@ -114,6 +115,7 @@ struct shard {
     struct follower_reads *follower_reads;
     struct leader_check *leader_check;
     struct leader_lease *lease;
+    struct loans *loans;
     struct durable *durable;
     struct orphan_resolver *orphan_resolver;
     struct comparison *comparison;

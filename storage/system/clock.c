@@ -187,6 +187,21 @@ static void clock_end_sharing(struct shard *shard) {
         system->clock.shared_snapshot = 0;
 }
 
+/* Asks the primaries to send a read index for the snapshot to the backups that the SQL daemon will
+ * read at, so that the index travels together with the snapshot (T17). */
+static void clock_request_read_indexes(struct shard *shard, struct slice backups, uint64_t snapshot,
+                                       struct effects *out) {
+    struct reader list = reader_of(backups);
+    for (uint32_t i = 0; i < SNAPSHOT_BACKUPS_MAX && reader_left(&list) >= 4; i++) {
+        const uint16_t shard_id = reader_u16(&list), backup = reader_u16(&list);
+        const uint16_t primary = store_primary_of(shard->store, shard_id);
+        if (primary == 0 || backup == 0) continue;
+        struct message *request = shard_message(shard, MESSAGE_READ_INDEX, primary, shard_id, out);
+        request->header.fence = clock_fence(shard);
+        request->read_index = (struct read_index){.snapshot = snapshot, .for_node = backup};
+    }
+}
+
 static void clock_on_snapshot(struct shard *shard, const struct message *message,
                               struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
@@ -210,6 +225,8 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);
+    if (message->snapshot.backups.size > 0)
+        clock_request_read_indexes(shard, message->snapshot.backups, snapshot, out);
     /* No timestamp exceeds the true counter (T3), so a higher one shows that the lease rests on a
      * wrong clock. A daemon thus always sees its own commits, which an index backfill needs
      * (V14). */
@@ -268,9 +285,11 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
     }
     wait->message = *message;
     arena_open(&wait->copy_arena, shard->system->source, 0);
-    if (is_snapshot && message->snapshot.copies.size > 0) {
+    if (is_snapshot && message->snapshot.copies.size + message->snapshot.backups.size > 0) {
         struct slice copies = slice_part(message->snapshot.copies, 0, SNAPSHOT_COPIES_MAX * 8);
         wait->message.snapshot.copies = arena_copy(&wait->copy_arena, copies);
+        struct slice backups = slice_part(message->snapshot.backups, 0, SNAPSHOT_BACKUPS_MAX * 4);
+        wait->message.snapshot.backups = arena_copy(&wait->copy_arena, backups);
     }
     list_push_last(&clock->waiting, &wait->link);
     store_want_turn_end(shard->store);

@@ -3,6 +3,7 @@
  *
  *     reads:  arrived --request a read index--> batch --reached--> ready --> answered
  *     batch:  NONE -> ASKED -> APPLYING -> NONE        (one batch at a time)
+ *     near reads:  arrived --a loan, or a read index that is stored--> answered or refused
  *
  *   (FOLLOWER-READ-1) A batch may run when the log is applied up to its read index, and every
  *       PREPARE up to there is decided. A backup keeps a prepared transaction only as a log record,
@@ -22,6 +23,11 @@
  *   (FOLLOWER-READ-7) A read waits for blocks as on a primary (L7). If the disk is slow or memory
  *       is lacking, it is refused, because the primary can serve it too. Nor does it wait for
  *       a large commit that the backup applies in quanta, or for the backlog after a restart.
+ *   (FOLLOWER-READ-8) A near read comes here to save a round trip, so it never waits until the log
+ *       is applied. It is refused if a pending write touches it (T16). That test replaces
+ *       FOLLOWER-READ-1 and FOLLOWER-READ-3.
+ *   (FOLLOWER-READ-9) A read index holds for all snapshots up to its own, whichever node has asked
+ *       for it, but only within its term (T17).
  */
 #include "storage/txn/follower_read.h"
 
@@ -29,10 +35,12 @@
 #include "storage/lsm/cursor.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
+#include "storage/replica/loan.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
 #include "storage/txn/participant_join.h"
+#include "storage/txn/pending_writes.h"
 #include "wire/bundle.h"
 #include "wire/pack.h"
 
@@ -42,6 +50,7 @@
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
 #define BACKLOG_RECORDS   64 /* No read waits for more confirmed records than this. */
+#define INDEX_COUNT_MAX   8
 
 enum { NONE, ASKED, APPLYING };
 
@@ -63,6 +72,14 @@ struct follower_reads {
      * primary (FOLLOWER-READ-2). */
     uint64_t snapshot_covered;
     uint64_t count;
+    struct list near; /* the near reads that wait for a read index, or for the log up to it */
+    struct pending_writes pending;
+    /* The read indexes of index_term above snapshot_covered, in ascending order. */
+    struct snapshot_index {
+        uint64_t snapshot, position;
+    } indexes[INDEX_COUNT_MAX];
+    uint32_t index_count, index_term;
+    uint64_t near_snapshot, near_asked_us; /* the last request of an index for near reads */
 };
 
 struct follower_reads *follower_reads_open(struct shard *shard) {
@@ -73,11 +90,15 @@ struct follower_reads *follower_reads_open(struct shard *shard) {
     list_open(&reads->batch);
     for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) list_open(&reads->disk_waiting[i]);
     list_open(&reads->covers);
+    list_open(&reads->near);
     machine_open(&reads->machine, states, NONE);
     return reads;
 }
 
-void follower_reads_close(struct follower_reads *reads) { request_queue_close(&reads->queue); }
+void follower_reads_close(struct follower_reads *reads) {
+    pending_writes_close(&reads->pending, reads->queue.source);
+    request_queue_close(&reads->queue);
+}
 
 uint64_t follower_read_count(const struct shard *shard) { return shard->follower_reads->count; }
 
@@ -121,6 +142,20 @@ static bool rows_are_consistent(const struct shard *shard, const struct read *re
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
 
+static bool read_is_near(const struct read *read) { return read->wait_policy == WAIT_NOWAIT; }
+
+/* Returns OK if the rows allow a read of the newest versions, and otherwise its refusal. */
+static enum status read_check_newest(struct shard *shard, const struct message *message,
+                                     struct arena *scratch) {
+    if (read_is_near(&message->read))
+        return pending_writes_touch(&shard->follower_reads->pending, shard, message, scratch)
+                   ? STATUS_BUSY
+                   : STATUS_OK;
+    if (rows_are_consistent(shard, &message->read)) return STATUS_OK;
+    /* A snapshot would not help while a large commit is applied (FOLLOWER-READ-7). */
+    return shard->jobs[JOB_APPLY].queue != NULL ? STATUS_BUSY : STATUS_TOO_LARGE;
+}
+
 /* Queues a read that waits for blocks or has yielded. Returns false if too many reads wait. */
 static bool read_suspend(struct run *run, enum run_result result) {
     struct follower_reads *reads = run->shard->follower_reads;
@@ -141,12 +176,12 @@ static bool read_suspend(struct run *run, enum run_result result) {
 static void read_run(struct shard *shard, const struct message *message, struct request *request,
                      struct effects *out) {
     struct run run = {.shard = shard, .message = message, .request = request, .out = out};
-    if (!backup_serves(shard, message->header.term)) {
-        shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
-    } else if (message->read.snapshot == 0 && !rows_are_consistent(shard, &message->read)) {
-        /* A snapshot would not help while a large commit is applied (FOLLOWER-READ-7). */
-        const bool is_applying = shard->jobs[JOB_APPLY].queue != NULL;
-        shard_refuse(shard, message, is_applying ? STATUS_BUSY : STATUS_TOO_LARGE, out);
+    enum status status =
+        backup_serves(shard, message->header.term) ? STATUS_OK : STATUS_WRONG_PRIMARY;
+    if (status == STATUS_OK && message->read.snapshot == 0)
+        status = read_check_newest(shard, message, out->arena);
+    if (status != STATUS_OK) {
+        shard_refuse(shard, message, status, out);
     } else {
         lsm_set_class(shard->store->lsm, WORK_SHORT); /* until run_must_yield knows better */
         const enum run_result result = participant_read(&run).result;
@@ -193,15 +228,113 @@ static bool read_wait(struct shard *shard, const struct message *message) {
     return true;
 }
 
+/* ---- near reads ---- */
+
+/* Drops the read indexes of other terms, and those whose snapshots are covered by now. */
+static void indexes_trim(struct shard *shard) {
+    struct follower_reads *reads = shard->follower_reads;
+    if (reads->index_term != shard->term) reads->index_count = 0; /* FOLLOWER-READ-9 */
+    reads->index_term = shard->term;
+    const uint64_t settled = pending_writes_settled_position(&reads->pending, shard);
+    while (reads->index_count > 0 && reads->indexes[0].position <= settled) {
+        reads->snapshot_covered = MAX(reads->snapshot_covered, reads->indexes[0].snapshot);
+        memmove(reads->indexes, reads->indexes + 1, --reads->index_count * sizeof *reads->indexes);
+    }
+}
+
+static void indexes_add(struct shard *shard, struct snapshot_index index) {
+    struct follower_reads *reads = shard->follower_reads;
+    indexes_trim(shard);
+    if (reads->index_count > 0 && index.snapshot <= reads->indexes[reads->index_count - 1].snapshot)
+        return;
+    /* A later index serves the reads of the one that it replaces, although less soon. */
+    reads->index_count = MIN(reads->index_count + 1, (uint32_t)INDEX_COUNT_MAX);
+    reads->indexes[reads->index_count - 1] = index;
+    if (!list_is_empty(&reads->near)) store_want_turn_end(shard->store);
+}
+
+/* Returns the read index for a snapshot, or UINT64_MAX if none has arrived. */
+static uint64_t indexes_find(const struct follower_reads *reads, uint64_t snapshot) {
+    if (snapshot <= reads->snapshot_covered || PLANTED(SKIP_NEAR_INDEX)) return 0;
+    for (uint32_t i = 0; i < reads->index_count; i++)
+        if (reads->indexes[i].snapshot >= snapshot) return reads->indexes[i].position;
+    return UINT64_MAX;
+}
+
+/* Returns OK if a near read may run, END if it must wait for its read index, or its refusal. */
+static enum status near_admit(struct shard *shard, const struct message *message,
+                              struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
+    if (!backup_serves(shard, message->header.term)) return STATUS_WRONG_PRIMARY;
+    if (message->read.snapshot == 0) return loan_use(shard, out) ? STATUS_OK : STATUS_BUSY;
+    indexes_trim(shard);
+    if (read_is_covered(shard, message, out->arena)) return STATUS_OK;
+    if (shard->following->term != shard->term ||
+        shard->following->matched < indexes_find(reads, message->read.snapshot))
+        return STATUS_END;
+    return pending_writes_touch(&reads->pending, shard, message, out->arena) ? STATUS_BUSY
+                                                                             : STATUS_OK;
+}
+
+static bool near_wait(struct shard *shard, const struct message *message) {
+    struct follower_reads *reads = shard->follower_reads;
+    struct request *request = request_take(&reads->queue, message);
+    if (request == NULL) return false;
+    request_wait_in(&reads->near, request, REQUEST_COVER);
+    request_wait_until(&reads->queue, request, shard->store->now_us + PATIENCE_US);
+    store_want_turn_end(shard->store);
+    return true;
+}
+
+/* The index has usually been sent with the snapshot, but this backup cannot know that. */
+static void near_request_index(struct shard *shard, uint64_t snapshot, struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
+    const uint64_t now_us = shard->store->now_us;
+    if (snapshot <= reads->near_snapshot && now_us < reads->near_asked_us + PATIENCE_US) return;
+    reads->near_snapshot = snapshot;
+    reads->near_asked_us = now_us;
+    shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out)
+        ->read_index = (struct read_index){snapshot, shard->store->options.node};
+}
+
+static void near_settle(struct shard *shard, struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
+    uint64_t snapshot = 0;
+    LIST_EACH(link, &reads->near) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        const struct message *message = request->message;
+        const enum status status = near_admit(shard, message, out);
+        if (status == STATUS_OK) {
+            request_make_ready(&reads->queue, request);
+        } else if (status != STATUS_END) {
+            shard_refuse(shard, message, status, out);
+            request_give(&reads->queue, request);
+        } else if (indexes_find(reads, message->read.snapshot) == UINT64_MAX) {
+            snapshot = MAX(snapshot, message->read.snapshot);
+            times_raise_fence(&shard->times, message->header.fence);
+        }
+    }
+    if (snapshot != 0) near_request_index(shard, snapshot, out);
+}
+
+/* ---- requests ---- */
+
 void follower_read_on_request(struct shard *shard, const struct message *message,
                               struct effects *out) {
     const struct read *read = &message->read;
-    if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX) {
-        shard_refuse(shard, message, STATUS_INVALID, out);
-    } else if (read_is_covered(shard, message, out->arena)) {
+    enum status status = STATUS_END;
+    if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX)
+        status = STATUS_INVALID;
+    else if (read_is_covered(shard, message, out->arena))
+        status = STATUS_OK;
+    else if (read_is_near(read))
+        status = near_admit(shard, message, out);
+    if (status == STATUS_OK) {
         shard->participants->work_left = shard->store->options.step_rows;
         read_run(shard, message, NULL, out);
-    } else if (!read_wait(shard, message)) {
+    } else if (status != STATUS_END) {
+        shard_refuse(shard, message, status, out);
+    } else if (!(read_is_near(read) ? near_wait(shard, message) : read_wait(shard, message))) {
         shard_refuse(shard, message, STATUS_BUSY, out);
     }
 }
@@ -283,16 +416,28 @@ static void batch_ask(struct shard *shard, struct effects *out) {
 
 void follower_read_on_read_index(struct shard *shard, const struct message *message,
                                  struct effects *out) {
-    struct message answer;
-    if (message->read_index.snapshot > TIMESTAMP_MAX) return;
+    const struct read_index *request = &message->read_index;
+    const struct configuration_replica *backup =
+        configuration_replica_find(&shard->configured, request->for_node);
+    if (request->snapshot > TIMESTAMP_MAX) return;
+    if (request->for_node != 0 && (backup == NULL || backup->node == shard->store->options.node))
+        return;
     /* Later commits must stay invisible to the backup replica's readers (T2). */
-    times_raise_max_read(&shard->times, message->read_index.snapshot);
+    times_raise_max_read(&shard->times, request->snapshot);
     times_raise_fence(&shard->times, message->header.fence);
-    lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
-    if (shard->chains->ahead_bytes > 0) durable_confirm_early(shard); /* And for these parts. */
-    shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
+    struct message answer;
+    if (request->for_node != 0) {
+        answer = (struct message){
+            .header = shard_header(shard, MESSAGE_READ_INDEX_REPLY, backup->node, shard->id)};
+        answer.header.to_incarnation = backup->incarnation;
+        answer.read_index_reply.snapshot = request->snapshot;
+    } else {
+        lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
+        if (shard->chains->ahead_bytes > 0) durable_confirm_early(shard); /* And for these parts. */
+        replica_announce_soon(shard);
+        shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
+    }
     answer.read_index_reply.position = shard->log.appended;
-    replica_announce_soon(shard);
     leader_check_answer(shard, &answer,
                         leader_check_of_fence(shard, message->header.fence, ANSWER_UNDER_LEASE),
                         out);
@@ -300,13 +445,16 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
 
 void follower_read_on_read_index_reply(struct shard *shard, const struct message *message) {
     struct follower_reads *reads = shard->follower_reads;
+    const struct read_index_reply *reply = &message->read_index_reply;
+    if (reply->snapshot != 0 && backup_serves(shard, message->header.term))
+        indexes_add(shard, (struct snapshot_index){reply->snapshot, reply->position});
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
-    if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term) {
+    if (reply->status != STATUS_OK || message->header.term != reads->term) {
         reads->is_refused = true;
         store_want_turn_end(shard->store);
         return;
     }
-    reads->position = message->read_index_reply.position;
+    reads->position = reply->position;
     machine_move(&reads->machine, APPLYING);
     store_want_turn_end(shard->store);
 }
@@ -372,7 +520,8 @@ static void batch_settle(struct shard *shard, struct effects *out) {
     }
     machine_move(&reads->machine, NONE);
     /* A primary may be deposed unawares, so it must not cache the result (FOLLOWER-READ-6). */
-    if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot;
+    if (!shard_is_primary(shard))
+        reads->snapshot_covered = MAX(reads->snapshot_covered, reads->snapshot);
     LIST_EACH(link, &reads->batch) {
         request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
     }
@@ -392,7 +541,7 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
     if (!list_is_empty(&queue->ready)) store_want_turn_end(shard->store);
 }
 
-/* Ends the waits for the disk that are over. The oldest read runs at once (LSM-CURSOR-2). */
+/* Ends the waits that are over. The oldest read runs at once (LSM-CURSOR-2). */
 static void reads_wake(struct shard *shard, struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
     request_promote_oldest(shard, reads->disk_waiting);
@@ -421,6 +570,7 @@ void follower_read_work(struct shard *shard, struct effects *out) {
     if (!replica_covers(shard, shard->term)) reads_refuse(shard, &reads->covers, out);
     bool has_waiting = !list_is_empty(&reads->arrived) || !list_is_empty(&reads->covers);
     if (reads->machine.state == NONE && has_waiting) batch_ask(shard, out);
+    near_settle(shard, out);
     reads_wake(shard, out);
     reads_run_ready(shard, out);
 }
@@ -433,11 +583,9 @@ void follower_read_continue(struct shard *shard, struct request *request, struct
 
 uint64_t follower_read_deadline(const struct shard *shard) {
     const struct follower_reads *reads = shard->follower_reads;
-    const uint64_t disk_us = list_is_empty(&reads->disk_waiting[WORK_SHORT]) &&
-                                     list_is_empty(&reads->disk_waiting[WORK_LONG])
-                                 ? UINT64_MAX
-                                 : deadline_earliest_us(&reads->queue.timeout);
-    if (reads->machine.state == NONE) return disk_us;
+    if (list_is_empty(&reads->queue.all)) return UINT64_MAX;
+    const uint64_t timeout_us = deadline_earliest_us(&reads->queue.timeout);
+    if (reads->machine.state == NONE) return timeout_us;
     bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
-    return MIN(disk_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
+    return MIN(timeout_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
 }

@@ -1,5 +1,5 @@
 /* storage/txn/follower_read.h: follower reads. An in-sync backup serves non-locking reads to
- * relieve a busy primary (T11).
+ * relieve a busy primary (T11), or because it is nearer to the SQL daemon (T16, T17).
  *
  *     READ --> backup --READ_INDEX: largest snapshot--> primary raises its max read timestamp
  *                     <--reply: the end of its log-----

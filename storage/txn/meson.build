@@ -1,5 +1,6 @@
 sources = files(
     'follower_read.c',
+    'pending_writes.c',
     'branch.c',
     'bucket_use.c',
     'carry.c',

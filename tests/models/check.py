@@ -62,7 +62,8 @@ MODELS = {
             "BORROWER_IGNORES_LOG": ("two-loans", "no_stale_read"),
             "REMOVE_BORROWER": ("two-loans", "no_stale_read"),
             "FORGET_LOANS": ("two-loans", "no_stale_read"),
-            "EXIT_ENDS_LOANS": ("three-loans", "no_stale_read"),
+            "FORGET_BORROWERS": ("three-loans", "no_stale_read"),
+            "LEND_BEFORE_ROUND": ("three-loans", "no_stale_read"),
             "PROPOSE_DURING_LOAN": ("learner-loans", "no_stale_read"),
         }),
     "commit": Model(

@@ -25,7 +25,7 @@
  *   SNAPSHOTS     The number of snapshots that the reader takes, one after the other.
  *   FAILOVERS     The number of new primaries.
  *   ORPHANS       If it is 1, the shards may resolve a transaction at any time, as if its SQL daemon had failed.
- *   LOANS         If it is 1, backups answer newest reads by themselves (loan rule 1 of README.md).
+ *   LOANS         If it is 1, backups answer newest reads by themselves (T16).
  *   WRONG_CLOCKS  If it is 1, a replaced primary of the system shard trusts its lease, and hands out old floors.
  *                 Commits may then contradict real time, but each snapshot must be atomic and repeatable.
  *   FAULT         One of the planted faults, or NO_FAULT. */

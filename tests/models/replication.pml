@@ -1,7 +1,7 @@
 /* replication.pml: a model of one shard's replication, failover, leader checks and leases, for the model checker Spin.
  *
- * The model covers the rules R1 to R4, T9 to T11 and T15 of docs/internals/protocol/. With LOANS, it also covers the loan
- * rules of README.md. check.py lists the instances and the planted faults.
+ * The model covers the rules R1 to R4, T9 to T11, T15 and T16 of docs/internals/protocol/. Labels such as LOAN-2 refer to
+ * storage/replica/loan.h. check.py lists the instances and the planted faults.
  *
  * Each d_step is one step of a daemon or of the controller. Spin tries the steps in every order, and any step may be put
  * off forever. That covers paused daemons and lost messages. A backup reads a message straight from the primary's state.
@@ -36,7 +36,7 @@ mtype:fault = {
     SKIP_FENCE, COUNT_EARLIER_REPLY, SKIP_READ_INDEX,
     LEASE_FROM_REPLY, SKIP_MARGIN, JUDGE_BEFORE_PAUSE, SERVE_DURING_PROMISE, FORGET_PROMISE, TRUST_SUSPICION,
     EXIT_ENDS_EARLIER_PROMISE, HAND_OVER_KEEPS_LEASE, KEEP_LEASE_FOR_LEARNER, LEASE_CHECKS_FENCE,
-    BORROWER_IGNORES_LOG, REMOVE_BORROWER, FORGET_LOANS, EXIT_ENDS_LOANS, PROPOSE_DURING_LOAN
+    BORROWER_IGNORES_LOG, REMOVE_BORROWER, FORGET_LOANS, FORGET_BORROWERS, LEND_BEFORE_ROUND, PROPOSE_DURING_LOAN
 };
 #define planted(fault) (FAULT == fault)
 
@@ -59,9 +59,11 @@ typedef replica_state {
     byte log;
     byte applied;
     byte holder;                    /* The last primary from which the replica has accepted a message. */
-    byte promise_ticks;             /* The promise to `holder`, or that of a lender to its borrowers. */
+    byte promise_ticks;             /* The promise to `holder`. */
     byte earlier_promise_ticks;     /* The promises to all earlier primaries. */
     byte loan_ticks;
+    byte borrowers;                 /* The other replicas that may have a loan, for at most `borrower_ticks`. */
+    byte borrower_ticks;
 };
 
 /* A replica clears all of this when it stops being the primary. */
@@ -73,7 +75,7 @@ typedef primary_state {
     byte confirmed_term;     /* The replicas that have confirmed a message while this primary takes over. */
     byte round_ticks;        /* The rest of the lease that the round will give. */
     byte lease_ticks;
-    byte borrowers;          /* Their loans end before the primary's own `promise_ticks`. */
+    byte named_borrowers;    /* The borrowers that the round of the lease has named (LOAN-2). */
     bool knows_fence;        /* No fence was raised since the last successful leader check began (T9). */
     bool round_knows_fence;
     bool saw_lease;          /* Only JUDGE_BEFORE_PAUSE remembers an earlier reading of the clock. */
@@ -105,12 +107,12 @@ inline check(property, holds) {
 
 /* A replica gives up its lease and its loan when it learns of a higher term. */
 inline enter_term(new_term) {
-    me.promise_ticks = (planted(FORGET_LOANS) && me.role == SERVING -> 0 : me.promise_ticks);
+    me.borrowers = (planted(FORGET_LOANS) && me.role == SERVING -> 0 : me.borrowers);
     me.role = BACKUP;
     me.term = new_term;
     me.loan_ticks = 0;
     lead.lease_ticks = (planted(HAND_OVER_KEEPS_LEASE) && has(in_sync, self) -> lead.lease_ticks : 0);
-    lead.in_sync = 0; lead.learners = 0; lead.proposed = 0; lead.borrowers = 0;
+    lead.in_sync = 0; lead.learners = 0; lead.proposed = 0; lead.named_borrowers = 0;
     lead.confirmed_round = 0; lead.confirmed_term = 0; lead.round_ticks = 0; lead.read_must_see = 0;
     lead.knows_fence = false; lead.round_knows_fence = false; lead.saw_lease = false
 }
@@ -140,7 +142,7 @@ inline crash() {
     crash_count++;
     enter_term(me.term);
     me.role = DOWN;
-    me.holder = 0; me.promise_ticks = 0; me.earlier_promise_ticks = 0
+    me.holder = 0; me.promise_ticks = 0; me.earlier_promise_ticks = 0; me.borrowers = 0; me.borrower_ticks = 0
 }
 
 /* T15. The daemon cannot know what it has promised before its restart. */
@@ -151,10 +153,9 @@ inline restart() {
 
 /* ---- Replication ---- */
 
-/* R1, and loan rule 2 for the borrowers. */
+/* R1 */
 #define required(p) ((planted(DROP_SILENT_BACKUP) -> 0 : primaries[p].in_sync) | \
-                     (planted(REQUIRE_LEARNER_LATE) && primaries[p].proposed -> 0 : primaries[p].learners) | \
-                     (planted(REMOVE_BORROWER) -> 0 : primaries[p].borrowers))
+                     (planted(REQUIRE_LEARNER_LATE) && primaries[p].proposed -> 0 : primaries[p].learners))
 
 inline append_record() {
     me.log = me.log | only(write_count);
@@ -164,6 +165,11 @@ inline append_record() {
 
 #define may_receive_from(p) (p != self && me.role != DOWN && is_primary(p) && \
                              (replicas[p].term >= me.term || planted(SKIP_TERM_CHECK) && me.role == BACKUP))
+
+inline list_borrowers(r, members) {
+    replicas[r].borrowers = replicas[r].borrowers | (members);
+    replicas[r].borrower_ticks = ((members) != 0 -> PROMISE : replicas[r].borrower_ticks)
+}
 
 /* The backup makes its log equal to the primary's (R4), applies what is confirmed (R3), and promises (T15).
  * A primary that serves has waited for all earlier leases. */
@@ -179,46 +185,54 @@ inline receive_from(p) {
     me.earlier_promise_ticks = (replicas[p].role == SERVING -> 0 : me.earlier_promise_ticks);
     me.holder = (LEASE > 0 -> p : 0);
     me.promise_ticks = PROMISE;
+    list_borrowers(self, (planted(FORGET_BORROWERS) -> 0 : replicas[p].borrowers & ~only(self)));
     primaries[p].confirmed_round = primaries[p].confirmed_round | only(self) & required(p);
     primaries[p].confirmed_term = primaries[p].confirmed_term | (replicas[p].role == TAKING_OVER -> only(self) : 0)
 }
 
-#define may_borrow_from(p) (LOANS && may_receive_from(p) && replicas[p].role == SERVING && \
-                            primaries[p].lease_ticks > 0 && has(primaries[p].in_sync, self))
-
-/* Loan rule 1. A real backup counts the loan from its request, so a delay only shortens the loan. */
-inline borrow_from(p) {
-    receive_from(p);
-    me.loan_ticks = primaries[p].lease_ticks;
-    primaries[p].borrowers = primaries[p].borrowers | only(self);
-    replicas[p].holder = p;
-    replicas[p].promise_ticks = primaries[p].lease_ticks + MARGIN
+/* LOAN-2. A backup's request begins a round, which names it. */
+#define may_name_borrower(b) (LOANS && me.role == SERVING && has(lead.in_sync, b) && !has(me.borrowers, b))
+inline name_borrower(b) {
+    list_borrowers(self, only(b));
+    lead.named_borrowers = lead.named_borrowers | (planted(LEND_BEFORE_ROUND) -> only(b) : 0);
+    begin_round()
 }
 
-/* The learner's promise may be older than the lease, so the lease ends (T15). A loan cannot be taken back, so with loans
- * only the end of a round proposes the learner (loan rule 4). */
+#define may_borrow_from(p) (LOANS && may_receive_from(p) && replicas[p].term == me.term && primaries[p].lease_ticks > 0 && \
+                            has(primaries[p].named_borrowers & primaries[p].in_sync, self))
+
+/* LOAN-1. A real backup counts the loan from its request, so a delay only shortens the loan. */
+inline borrow_from(p) {
+    me.loan_ticks = primaries[p].lease_ticks;
+    list_borrowers(p, only(self))
+}
+
+/* The learner's promise may be older than the lease, so the lease ends (T15). A loan cannot be taken back, so with
+ * borrowers only the end of a round proposes the learner (LOAN-4). */
 #define may_add_learner(l) (me.role == SERVING && l != self && lead.learners == 0 && !has(lead.in_sync, l))
 #define has_confirmed_log(l) (replicas[l].term == me.term && replicas[l].log == me.log)
 inline add_learner(l) {
     lead.learners = only(l);
     lead.confirmed_round = lead.confirmed_round & ~only(l);
     lead.lease_ticks = (planted(KEEP_LEASE_FOR_LEARNER) -> lead.lease_ticks : 0);
-    lead.proposed = ((!LOANS || planted(PROPOSE_DURING_LOAN)) && has_confirmed_log(l) -> only(l) : 0)
+    lead.proposed = ((me.borrowers == 0 || planted(PROPOSE_DURING_LOAN)) && has_confirmed_log(l) -> only(l) : 0)
 }
 
 /* ---- The end of a round ---- */
 
-/* T15. A replica holds no lease or loan of an earlier term if it has confirmed this term, or if it is provably dead. */
-#define holds_nothing(r) (r >= REPLICAS || r == self || has(lead.confirmed_term, r) || replicas[r].role == DOWN || \
+/* T15. A replica holds no lease of an earlier term if it has confirmed this term, or if it is provably dead. */
+#define holds_nothing(r) (r == self || has(lead.confirmed_term, r) || replicas[r].role == DOWN || \
                           planted(TRUST_SUSPICION) && !has(in_sync, r))
-#define promise_has_ended (me.promise_ticks == 0 || holds_nothing(me.holder) && \
-                           (!LOANS || planted(EXIT_ENDS_LOANS) || holds_nothing(0) && holds_nothing(1) && holds_nothing(2)))
+#define promise_has_ended (me.promise_ticks == 0 || holds_nothing(me.holder))
 #define earlier_promise_has_ended (me.earlier_promise_ticks == 0 || \
                                    planted(EXIT_ENDS_EARLIER_PROMISE) && replicas[me.holder].role == DOWN)
 #define old_leases_have_ended (promise_has_ended && earlier_promise_has_ended || planted(SERVE_DURING_PROMISE))
 
 #define round_is_confirmed (is_subset(required(self), lead.confirmed_round) || planted(SERVE_UNEQUAL) && me.role == TAKING_OVER)
-#define may_end_round (is_primary(self) && round_is_confirmed && (me.role == SERVING || old_leases_have_ended))
+/* LOAN-3 */
+#define is_left_out(r) (r < REPLICAS && has(me.borrowers & ~required(self), r) && replicas[r].role != DOWN)
+#define awaits_borrower ((is_left_out(0) || is_left_out(1) || is_left_out(2)) && !planted(REMOVE_BORROWER))
+#define may_end_round (is_primary(self) && round_is_confirmed && !awaits_borrower && (me.role == SERVING || old_leases_have_ended))
 
 /* T9. No lease takes the place of the leader check that a higher fence asks for. */
 inline raise_fence() {
@@ -237,6 +251,7 @@ inline end_round() {
     acknowledged = acknowledged | me.log;
     check(no_stale_read, is_subset(lead.read_must_see, me.log));
     lead.proposed = lead.learners;
+    lead.named_borrowers = me.borrowers;
     lead.lease_ticks = (planted(LEASE_FROM_REPLY) -> LEASE : lead.round_ticks);
     lead.saw_lease = planted(JUDGE_BEFORE_PAUSE) && lead.lease_ticks > 0;
     lead.knows_fence = lead.round_knows_fence;
@@ -265,6 +280,8 @@ proctype replica(byte self) {
 
     :: d_step { is_primary(self) -> begin_round() }
     :: d_step { me.role == SERVING && write_count < WRITES -> append_record() }
+    :: d_step { may_name_borrower(first_peer) -> name_borrower(first_peer) }
+    :: d_step { may_name_borrower(second_peer) -> name_borrower(second_peer) }
     :: d_step { may_end_round -> end_round() }
     :: d_step { may_add_learner(first_peer) -> add_learner(first_peer) }
     :: d_step { may_add_learner(second_peer) -> add_learner(second_peer) }
@@ -326,7 +343,9 @@ inline advance_clocks(hosts) {
             replicas[i].loan_ticks = less_one(replicas[i].loan_ticks);
             primaries[i].round_ticks = less_one(primaries[i].round_ticks);
             primaries[i].lease_ticks = less_one(primaries[i].lease_ticks);
-            primaries[i].borrowers = (replicas[i].promise_ticks > 0 -> primaries[i].borrowers : 0)
+            replicas[i].borrower_ticks = less_one(replicas[i].borrower_ticks);
+            replicas[i].borrowers = (replicas[i].borrower_ticks > 0 -> replicas[i].borrowers : 0);
+            primaries[i].named_borrowers = primaries[i].named_borrowers & replicas[i].borrowers
         :: else
         fi
     };
@@ -347,7 +366,7 @@ proctype clocks() {
 
 /* ---- The reads that need no message ---- */
 
-/* A primary waits for its unconfirmed records (T6), and a borrower for those that it has not applied (loan rule 1). */
+/* A primary waits for its unconfirmed records (T6), and a borrower for those that it has not applied (T16). */
 #define is_settled(r) (replicas[r].log == replicas[r].applied)
 #define answers_newest(r) ((primaries[r].lease_ticks > 0 || primaries[r].saw_lease) && is_settled(r) || \
                            replicas[r].loan_ticks > 0 && (is_settled(r) || planted(BORROWER_IGNORES_LOG)))

@@ -125,8 +125,9 @@ def test_a_nearest_read_uses_its_own_zone_and_sees_its_own_commits(machines):
     assert wait_until(lambda: value(cursor) == 100)
     before = backup_reads(c1)
     assert wait_until(lambda: [value(cursor) for _ in range(50)] == [100] * 50 and backup_reads(c1) >= before + 50)
-    before = backup_reads(c1)
-    assert value(cursor, "SELECT /*+ SET_VAR(tessera_read = strict) */ n FROM t WHERE id = 1") == 100 and backup_reads(c1) == before
+    for count in range(101, 120):
+        a1.mysql(f"UPDATE d.t SET n = {count} WHERE id = 1")
+        assert value(cursor, "SELECT /*+ SET_VAR(tessera_read = strict) */ n FROM t WHERE id = 1") == count
     a1.tool("zone", "prefer", "--none")
     assert report(b1)["zones"]["preferred"] == ""
 

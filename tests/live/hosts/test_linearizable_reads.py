@@ -1,4 +1,5 @@
-"""Tests that reads by key are linearizable on every host, while the primaries' hosts are cut off, paused and killed (T10, T15).
+"""Tests that reads by key are linearizable on every host, while hosts are cut off, paused and killed (T10, T15 to T17).
+Each of three hosts has a primary and two backups, so each fault meets both a lease and loans.
 
 Each key is a counter that only rises. Its reads are then linearizable if none is below a value that any client had written or read
 before the read began, and none is above the values that had been sent when it ended.
@@ -12,12 +13,12 @@ import pymysql
 import pytest
 
 from hosts import Hosts, needs_hosts
-from live import paused, wait_until
+from live import wait_until
 
 pytestmark = [needs_hosts, pytest.mark.real_timeouts]
-CONTROLLER_HOST, DATA_HOSTS = 1, (2, 3, 4)
+DATA_HOSTS = (1, 2, 3)
+CONTROLLER_PORT = 7400
 KEY_COUNT = 6
-SYSTEM_SHARD = 1
 
 
 class Counters:
@@ -81,10 +82,32 @@ class Counters:
             thread.join()
 
 
+def leader_of(host):
+    """Returns the number of the leading controller's host and that controller's report, as this host sees them."""
+    for node in host.status()["nodes"]:
+        if node["detail"].get("meta", {}).get("state") == "leading":
+            return int(node["host"].split(".")[2]), node["detail"]["meta"]
+    return None, {"nodes": [], "shards": []}
+
+
+def in_sync_stores(host):
+    """Returns {shard: the names of its in-sync replicas, with the primary first}."""
+    _, report = leader_of(host)
+    names = {node["node"]: node["name"] for node in report["nodes"]}
+    return {shard["shard"]: [names[node] for node in sorted(shard["in_sync"], key=lambda node: node != shard["primary"])]
+            for shard in report["shards"]}
+
+
+def backup_read_count(host):
+    return sum(shard["backup_reads"] for node in host.status()["nodes"] if node["name"] == f"store{host.number}"
+               for shard in node["detail"]["store"]["shards"])
+
+
 @contextlib.contextmanager
-def cut_from_the_controller(hosts, number, _store):
-    """The primary goes on renewing its lease, and its own SQL daemon does not learn of the failover."""
-    hosts.cut(number, CONTROLLER_HOST)
+def cut_from_the_controller(hosts, number, leader):
+    """The host goes on renewing its leases and loans, and its own SQL daemon does not learn of the failover."""
+    hosts.add_rule(number, leader, f"ipproto tcp dport {CONTROLLER_PORT} blackhole")
+    hosts.add_rule(leader, number, f"ipproto tcp sport {CONTROLLER_PORT} blackhole")
     try:
         yield
     finally:
@@ -92,39 +115,54 @@ def cut_from_the_controller(hosts, number, _store):
 
 
 @contextlib.contextmanager
-def cut_from_all(hosts, number, _store):
-    hosts.cut(number, *{CONTROLLER_HOST, *DATA_HOSTS} - {number})
+def cut_from_all(hosts, number, _leader):
+    hosts.cut(number, *set(DATA_HOSTS) - {number})
     try:
         yield
     finally:
         hosts.heal()
 
 
-def pause(hosts, number, store):
-    return paused([hosts[number].pid(store), hosts[number].pid(store.replace("store", "sql"))])
+@contextlib.contextmanager
+def pause(hosts, number, _leader):
+    host = hosts[number]
+    pids = " ".join(str(node["pid"]) for node in host.status()["nodes"] if node["name"] in (f"store{number}", f"sql{number}"))
+    host.run("sh", "-c", f"kill -STOP {pids}")
+    try:
+        yield
+    finally:
+        host.run("sh", "-c", f"kill -CONT {pids}")
 
 
 @contextlib.contextmanager
-def kill(hosts, number, store):
-    hosts[number].kill(store)
+def kill(hosts, number, _leader):
+    hosts[number].power_off()
     yield
-    hosts[number].start(store)
+    hosts[number].power_on()
+    hosts[number].tool("up", "--background")
 
 
 def test_no_read_is_stale():
-    with Hosts(4) as hosts:
-        hosts.start_cluster(stores=DATA_HOSTS, sql=DATA_HOSTS)
+    with Hosts(len(DATA_HOSTS)) as hosts:
+        hosts[1].tool("up", "--background", "--address", hosts[1].address, "--storage", "1", "--replicas", "1", "--shards", "3",
+                      "--sql", "1", "--memory", "192M")
+        for number in DATA_HOSTS[1:]:
+            hosts[number].join(hosts[1].invite())
+        hosts[1].tool("replicas", "3")
+        assert hosts.await_etcd()
         for sql in ("CREATE DATABASE d", "CREATE TABLE d.counters (id INT PRIMARY KEY, n INT NOT NULL)",
                     "INSERT INTO d.counters VALUES " + ", ".join(f"({key}, 0)" for key in range(KEY_COUNT))):
-            hosts[DATA_HOSTS[0]].query(sql)
+            hosts[1].query(sql)
         with Counters(hosts) as counters:
             for fault in (cut_from_the_controller, pause, cut_from_all, kill, cut_from_the_controller):
-                assert wait_until(lambda: all(len(in_sync) == len(DATA_HOSTS) for _, _, in_sync in hosts.shards().values()), 120), hosts.shards()
+                assert wait_until(lambda: {len(names) for names in in_sync_stores(hosts[1]).values()} == {len(DATA_HOSTS)}, 120)
                 counters.await_progress(DATA_HOSTS)
-                store = hosts.shards()[SYSTEM_SHARD][1]
-                number = DATA_HOSTS[int(store.removeprefix("store")) - 1]
-                with fault(hosts, number, store):
-                    assert wait_until(lambda: store not in {primary for _, primary, _ in hosts.shards().values()}), hosts.shards()
+                leader, _ = leader_of(hosts[1])
+                primaries = [int(names[0].removeprefix("store")) for _, names in sorted(in_sync_stores(hosts[1]).items())]
+                number = next(number for number in (*primaries, *DATA_HOSTS) if number != leader)
+                assert set(primaries) == {number} or wait_until(lambda: backup_read_count(hosts[number]) > 0)
+                with fault(hosts, number, leader):
+                    assert wait_until(lambda: f"store{number}" not in sum(in_sync_stores(hosts[leader]).values(), []), 60)
                     counters.await_progress(set(DATA_HOSTS) - {number})
             counters.await_progress(DATA_HOSTS)
         assert not counters.wrong, f"FINDING wrong data: {counters.wrong[:5]}"

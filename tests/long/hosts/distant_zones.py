@@ -9,6 +9,7 @@ import itertools
 import os
 import statistics
 import sys
+import threading
 import time
 
 import pymysql
@@ -82,14 +83,16 @@ UPDATE = "UPDATE t SET n = n + 1 WHERE id = {key}"
 # Each entry has a name, tessera_read, the statement, and the one before it. Then come the possible round trips from the
 # zone of the primaries and from another one. The strict ones come first, while no snapshot is renewed in the background.
 STATEMENTS = [
-    ("strict point select", "strict", POINT, None, {0}, {1}),
-    ("strict scan", "strict", SCAN, None, {0}, {2}),
+    ("strict point select", "strict", POINT, None, {0}, {0}),
+    ("strict point select after an own commit", "strict", POINT, UPDATE, {0}, {1}),
+    ("strict scan", "strict", SCAN, None, {0}, {1}),
+    ("strict scan at a snapshot", "strict", SCAN, "START TRANSACTION WITH CONSISTENT SNAPSHOT", {0}, {0}),
     ("locking select in a transaction", "strict", POINT + " FOR UPDATE", "BEGIN", {0}, {1}),
     ("autocommit update of one row", "strict", UPDATE, None, {1}, {2}),
     ("commit in all shards", "strict", "COMMIT", "UPDATE t SET n = n + 1", {1}, {2}),
     ("nearest point select", "nearest", POINT, None, {0}, {0}),
     ("nearest scan", "nearest", SCAN, None, {0}, {0}),
-    ("nearest select after an own commit", "nearest", POINT, UPDATE, {0, 1, 2}, {1, 2, 3}),
+    ("nearest select after an own commit", "nearest", POINT, UPDATE, {0, 1, 2}, {1, 2}),
 ]
 
 
@@ -145,6 +148,30 @@ def read_under_writes(hosts):
     print(f"     {slow} of {len(latencies)} reads took a round trip's time, and the stalest was {1000 * max(lags):.0f} ms behind")
     expect(max(lags) < AGE_SECONDS_MAX, "a read was too stale")
     expect(slow <= len(latencies) // 20 or not JUDGES_TIMES, "nearest reads wait for other zones")
+
+
+def read_beside_writes(hosts):
+    """Measures strict reads of the lower keys while the primaries' zone writes the upper ones, in both shards."""
+    is_over = threading.Event()
+
+    def write(key):
+        writer = session(hosts[1], "strict")
+        while not is_over.is_set():
+            writer.execute(f"UPDATE t SET n = n + 1 WHERE id BETWEEN {key} AND {key + 3}")
+
+    writers = [threading.Thread(target=write, args=(key,)) for key in range(ROW_COUNT // 2, ROW_COUNT, 4)]
+    for writer in writers:
+        writer.start()
+    try:
+        reader = session(hosts[3], "strict")
+        latencies = [seconds for _ in range(11) for seconds in seconds_of(reader, POINT)][ROW_COUNT // 2:]
+    finally:
+        is_over.set()
+        for writer in writers:
+            writer.join()
+    slow = sum(seconds >= ROUND_TRIP_SECONDS for seconds in latencies)
+    print(f"     {slow} of {len(latencies)} reads took a round trip's time")
+    expect(slow <= len(latencies) // 20 or not JUDGES_TIMES, "reads by key wait for the writes of other keys")
 
 
 def cut_off_a_zone(hosts):
@@ -208,6 +235,7 @@ def main():
     with Hosts(len(ZONES)) as hosts:
         build(hosts)
         cases.run("statements make the documented round trips", count_round_trips, hosts)
+        cases.run("strict reads by key stay in the zone while other keys are written", read_beside_writes, hosts)
         cases.run("nearest reads stay in the zone under writes", read_under_writes, hosts)
         cases.run("a zone that is cut off stops answering within a second", cut_off_a_zone, hosts)
         cases.run("the loss of the primaries' zone is one failover and loses nothing", lose_a_zone, hosts, cases)

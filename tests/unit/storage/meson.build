@@ -54,6 +54,7 @@ shard_tests = {
     'move/export': 'move/test_export.c',
     'replica/copy': 'replica/test_copy.c',
     'replica/leader_lease': 'replica/test_leader_lease.c',
+    'replica/loan': 'replica/test_loan.c',
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',
