@@ -103,6 +103,9 @@ struct waiter {
     uint64_t charged_until_us; /* `waits` covers the current wait up to this time. */
     /* The latest period for which waiter_refine has been told the reasons. */
     uint64_t refined_from_us, refined_until_us;
+    /* The sum of waits.round_trip_count over all statements. It is never cleared, because a request
+     * may be sent ahead for a later statement. */
+    uint64_t round_trip_clock;
     struct wait_times waits; /* The owner of the waiter clears them (WAIT-8). */
 };
 

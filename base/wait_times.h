@@ -47,6 +47,8 @@ const char *wait_reason_state(enum wait_reason reason);
 /* No moment is counted for two reasons, so the sum never exceeds the elapsed time. */
 struct wait_times {
     uint32_t reasons; /* A bit for each reason whose time may be nonzero. */
+    /* The sequential round trips to other hosts within these waits (cluster/rpc/host_trips.h). */
+    uint32_t round_trip_count;
     uint64_t us[WAIT_REASON_COUNT];
 };
 
@@ -57,6 +59,7 @@ static inline void wait_times_add(struct wait_times *times, enum wait_reason rea
 static inline void wait_times_clear(struct wait_times *times) {
     for (; times->reasons != 0; times->reasons &= times->reasons - 1)
         times->us[__builtin_ctz(times->reasons)] = 0;
+    times->round_trip_count = 0;
 }
 /* Returns what MySQL calls the lock time. */
 static inline uint64_t wait_times_lock_us(const struct wait_times *times) {

@@ -402,6 +402,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     /* The previous configuration stays readable until the one after this arrives. */
     const struct cluster_configuration *before = cluster->route.configuration;
     if (route_take(&cluster->route, pushed->configuration, pushed->revision) != STATUS_OK) return;
+    host_trips_on_configuration(&cluster->host_trips, cluster->route.configuration);
     if (cluster->incarnation != 0 && cluster_incarnation_is_over(cluster, cluster->incarnation)) {
         cluster_reregister(cluster);
     } else {

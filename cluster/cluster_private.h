@@ -12,6 +12,7 @@
 #include "cluster/quota/private.h"
 #include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/follower_read.h"
+#include "cluster/rpc/host_trips.h"
 #include "cluster/rpc/reach.h"
 #include "cluster/rpc/recall.h"
 #include "cluster/rpc/route.h"
@@ -107,6 +108,7 @@ struct cluster {
     uint64_t write_commit_abort_count;
     uint16_t write_commit_debts[64];
     uint64_t reroute_count; /* The requests that were repeated because buckets had moved. */
+    struct host_trips host_trips;
 };
 
 /* Queues a message to a node, with the header's addresses filled in. No reply is tracked, so use

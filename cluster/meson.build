@@ -3,6 +3,7 @@ cluster_sources = files(
     'binlog/client.c',
     'rpc/rpc.c',
     'rpc/rpc_time.c',
+    'rpc/host_trips.c',
     'txn/branch.c',
     'txn/bulk.c',
     'txn/cached_run.c',

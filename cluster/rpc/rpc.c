@@ -99,6 +99,7 @@ static struct message *rpc_to_replica(struct cluster *cluster, struct rpc *rpc,
     rpc->node = route->node;
     rpc->term = route->term;
     rpc->version = route->version;
+    if (cluster->host_trips.has_hosts) host_trips_on_send(rpc);
     struct message *message = cluster_message_to_shard(cluster, kind, route);
     message->header.request_id = rpc->id;
     return message;
@@ -130,6 +131,7 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
     }
     rpc_take_slot(&cluster->rpcs, rpc);
     rpc->state = RPC_SENT;
+    if (cluster->host_trips.has_hosts) host_trips_on_send(rpc);
     struct message *message = cluster_message(cluster, kind, node);
     message->header.request_id = rpc->id;
     return message;
@@ -208,6 +210,7 @@ struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message
     /* A shard can refuse any request with DONE. */
     if (kind != rpc->answer_kind && kind != MESSAGE_DONE) return NULL;
     rpc->answer = *message;
+    if (cluster->host_trips.has_hosts) host_trips_on_reply(cluster, rpc);
     struct slice *waits = message_waits(&rpc->answer);
     if (waits != NULL && waits->size > 0) {
         rpc_time_on_waits(rpc, *waits, cluster->now_us);

@@ -50,6 +50,7 @@ struct rpc {
     /* The shard's term and configuration version when the request was sent. */
     uint32_t term, version;
     uint64_t since_us;     /* When the request was sent. */
+    uint64_t sent_clock;   /* The waiter's round_trip_clock at that time (host_trips.h). */
     struct waiter *waiter; /* The fiber to wake if the owner is RPC_OF_FIBER. */
     /* The arena into which the reply's variable-length fields are copied. If it is NULL, those
      * fields are left empty. */

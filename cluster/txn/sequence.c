@@ -369,8 +369,11 @@ static enum status allocation_run(struct cluster *cluster, struct counter *count
                                                     : cluster_scaled(cluster, REQUEST_TIMEOUT_US));
     while (status == STATUS_OK && allocation->state != ALLOCATION_GRANTED) {
         if (intact != intact_table_id_min(cluster)) return STATUS_ABORTED;
+        const uint64_t sent_clock = allocation->waiter->round_trip_clock;
         allocation_queue(cluster, counter, allocation);
         status = allocation_suspend(allocation, is_brief ? until_us : UINT64_MAX);
+        if (allocation->state == ALLOCATION_GRANTED)
+            host_trips_on_shared_reply(cluster, allocation->waiter, sent_clock);
         if (allocation->state == ALLOCATION_REFUSED) status = allocation->refusal;
         if (allocation->state != ALLOCATION_IDLE || status != STATUS_OK) break;
         status = cluster->now_us >= until_us

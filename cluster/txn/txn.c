@@ -210,6 +210,7 @@ static enum wait_reason snapshot_wait_reason(const struct cluster *cluster) {
 static enum status txn_fetch_snapshot(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
+    const uint64_t sent_clock = txn->waiter->round_trip_clock;
     snapshot_request(cluster, &txn->pending_snapshot);
     uint64_t deadline_before = txn->waiter->deadline_us;
     uint64_t deadline_us = reach_give_up_us(cluster, cluster->now_us);
@@ -223,6 +224,7 @@ static enum status txn_fetch_snapshot(struct txn *txn) {
     }
     txn->waiter->deadline_us = deadline_before;
     if (status != STATUS_OK) snapshot_cancel(&txn->pending_snapshot);
+    if (txn->snapshot != 0) host_trips_on_shared_reply(cluster, txn->waiter, sent_clock);
     return txn->snapshot != 0 ? STATUS_OK : status;
 }
 

@@ -369,7 +369,7 @@ static void print_rules(struct tree *tree, uint64_t rules_used) {
     }
 }
 
-/* Prints how many milliseconds the statement has waited for each reason. */
+/* Prints how many milliseconds the statement has waited for each reason, and its round trips. */
 static void print_waits(struct tree *tree, const struct wait_times *waits) {
     const char *before = "\nWaits (ms): ";
     for (enum wait_reason reason = 0; reason < WAIT_REASON_COUNT; reason++) {
@@ -378,6 +378,8 @@ static void print_waits(struct tree *tree, const struct wait_times *waits) {
                       (double)waits->us[reason] / 1e3);
         before = ", ";
     }
+    if (waits->round_trip_count > 0)
+        buffer_printf(&tree->out, "\nRound trips to other hosts: %u", waits->round_trip_count);
 }
 
 static enum status explain_tree(struct execution *execution, struct exec_result *result) {

@@ -102,6 +102,7 @@ static void entry_write(struct sql_server *server, const struct slow_entry *entr
     append_count("Rows_affected", record->counts[STATEMENT_ROWS_AFFECTED], &out);
     append_count("Shards", record->counts[STATEMENT_SHARDS], &out);
     append_count("Shard_requests", record->counts[STATEMENT_REQUESTS], &out);
+    append_count("Host_round_trips", entry->waits->round_trip_count, &out);
     append_waits(entry->waits, &out);
     if (entry->database.size > 0) {
         buffer_printf(&out, "\nuse ");

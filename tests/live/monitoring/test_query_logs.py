@@ -61,7 +61,7 @@ def test_a_slow_statement_is_logged_on_its_own_daemon(scene, root):
     assert entry["client"].startswith("root[root] @ localhost [")
     assert abs(datetime.datetime.fromisoformat(entry["time"]) - datetime.datetime.now(datetime.UTC)).total_seconds() < 600
     assert status_of(root, "Slow_queries") > before
-    assert scene.is_mysql or (entry["Shards"] == 4 and slow_entries(root) == [])
+    assert scene.is_mysql or (entry["Shards"] == 4 and entry["Host_round_trips"] == 0 and slow_entries(root) == [])
 
 
 def test_the_variables_choose_the_statements(scene, root):

@@ -29,6 +29,7 @@ cluster_tests = [
     'txn/reroute',
     'txn/round_trips',
     'txn/row_cache',
+    'rpc/host_trips',
     'rpc/reach',
     'rpc/refusal',
     'rpc/route_map',
