@@ -616,6 +616,8 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
                     cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version);
     json_add_number(json, "open_transactions", cluster->low_watermark.open_count);
     json_add_number(json, "commits", cluster->commit_count);
+    json_add_number(json, "recent_write_commits",
+                    recent_commits_count(&cluster->recent_commits, cluster->now_us));
     json_add_number(json, "aborts", cluster->abort_count);
     struct json_builder commit_times = json_build_object(json->arena);
     json_add_histogram(&commit_times, "with_write", &cluster->with_write_commits);

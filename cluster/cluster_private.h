@@ -9,6 +9,7 @@
 #include "cluster/dictionary/schema.h"
 #include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
+#include "cluster/monitor/recent_commits.h"
 #include "cluster/quota/private.h"
 #include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/follower_read.h"
@@ -108,6 +109,7 @@ struct cluster {
     uint64_t write_commit_abort_count;
     uint16_t write_commit_debts[64];
     uint64_t reroute_count; /* The requests that were repeated because buckets had moved. */
+    struct recent_commits recent_commits;
     struct host_trips host_trips;
 };
 

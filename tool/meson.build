@@ -140,6 +140,7 @@ tool_sources = files(
     'status/logs.c',
     'status/probe.c',
     'status/status.c',
+    'status/status_advice.c',
     'status/status_backups.c',
     'status/status_binlog.c',
     'status/status_blockers.c',

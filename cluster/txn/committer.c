@@ -135,6 +135,8 @@ static void committer_report(struct committer *committer, uint64_t timestamp) {
     struct committer_result *result = committer->result;
     committer->result = NULL;
     if (result == NULL) return;
+    if (timestamp != 0 && committer->has_written)
+        recent_commits_add(&cluster->recent_commits, result->waiter);
     result->timestamp = timestamp;
     result_move(result, RESULT_CERTAIN);
 }
@@ -441,6 +443,7 @@ static void committer_held(struct committer *committer) {
     committer->retry_at_us = committer->cluster->now_us + HELD_US;
     committer_move(committer, COMMITTER_HELD);
     if (result == NULL) return;
+    recent_commits_add(&committer->cluster->recent_commits, result->waiter);
     result->timestamp = 1;
     result_move(result, RESULT_CERTAIN);
 }

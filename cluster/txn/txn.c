@@ -811,6 +811,7 @@ void txn_committed_with_write(struct txn *txn, uint64_t since_us) {
     txn->shard_count = 0;
     txn->phase = TXN_PHASE_COMMITTED;
     txn->cluster->commit_count++;
+    recent_commits_add(&txn->cluster->recent_commits, txn->waiter);
     histogram_add(&txn->cluster->with_write_commits, txn->waiter->now_us - since_us);
 }
 

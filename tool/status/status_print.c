@@ -378,6 +378,8 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
     }
+    const char *advice = report_zone_advice(report);
+    if (advice[0] != '\0') printf("\nadvice: %s\n", advice);
     report_print_zones(report);
     const char *warning = report_hosts_warning(report);
     if (warning[0] != '\0') printf("\n%s", warning);
@@ -473,6 +475,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     if (rebalancing_of(report) != NULL) json_add(&json, "rebalancing", rebalancing_of(report));
     json_add(&json, "skewed_tables", &skewed);
     if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
+    json_add_text(&json, "zone_advice", report_zone_advice(report));
     if (report_binlog(report) != NULL) json_add(&json, "binlog", report_binlog(report));
     if (report->backups != NULL) json_add(&json, "backups", report->backups);
     if (json_array_length(restores_of(report)) > 0)

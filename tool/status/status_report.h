@@ -98,6 +98,11 @@ const struct json *node_replica(const struct node_state *node, const struct json
  * backup schedule. */
 void report_interpret(struct status_report *report);
 
+/* ---- status_advice.c ---- */
+
+/* Returns sentences that advise a preferred zone for the primaries, or "". */
+const char *report_zone_advice(struct status_report *report);
+
 /* ---- status_binlog.c ---- */
 
 /* Returns the leading controller's report on the binlog, or NULL. */

@@ -104,29 +104,9 @@ def backup_read_count(host):
 
 
 @contextlib.contextmanager
-def cut_from_the_controller(hosts, number, leader):
-    """The host goes on renewing its leases and loans, and its own SQL daemon does not learn of the failover."""
-    hosts.add_rule(number, leader, f"ipproto tcp dport {CONTROLLER_PORT} blackhole")
-    hosts.add_rule(leader, number, f"ipproto tcp sport {CONTROLLER_PORT} blackhole")
-    try:
-        yield
-    finally:
-        hosts.heal()
-
-
-@contextlib.contextmanager
-def cut_from_all(hosts, number, _leader):
-    hosts.cut(number, *set(DATA_HOSTS) - {number})
-    try:
-        yield
-    finally:
-        hosts.heal()
-
-
-@contextlib.contextmanager
-def pause(hosts, number, _leader):
-    host = hosts[number]
-    pids = " ".join(str(node["pid"]) for node in host.status()["nodes"] if node["name"] in (f"store{number}", f"sql{number}"))
+def paused(host, *kinds):
+    names = {f"{kind}{host.number}" for kind in kinds}
+    pids = " ".join(str(node["pid"]) for node in host.status()["nodes"] if node["name"] in names)
     host.run("sh", "-c", f"kill -STOP {pids}")
     try:
         yield
@@ -135,7 +115,33 @@ def pause(hosts, number, _leader):
 
 
 @contextlib.contextmanager
-def kill(hosts, number, _leader):
+def cut_from_the_controllers(hosts, number):
+    """The host goes on renewing its leases and loans, and its own SQL daemon does not learn of the failover."""
+    with paused(hosts[number], "meta"):
+        for other in set(DATA_HOSTS) - {number}:
+            hosts.add_rule(number, other, f"ipproto tcp dport {CONTROLLER_PORT} blackhole")
+            hosts.add_rule(other, number, f"ipproto tcp sport {CONTROLLER_PORT} blackhole")
+        try:
+            yield
+        finally:
+            hosts.heal()
+
+
+@contextlib.contextmanager
+def cut_from_all(hosts, number):
+    hosts.cut(number, *set(DATA_HOSTS) - {number})
+    try:
+        yield
+    finally:
+        hosts.heal()
+
+
+def pause(hosts, number):
+    return paused(hosts[number], "store", "sql")
+
+
+@contextlib.contextmanager
+def kill(hosts, number):
     hosts[number].power_off()
     yield
     hosts[number].power_on()
@@ -146,22 +152,24 @@ def test_no_read_is_stale():
     with Hosts(len(DATA_HOSTS)) as hosts:
         hosts[1].tool("up", "--background", "--address", hosts[1].address, "--storage", "1", "--replicas", "1", "--shards", "3",
                       "--sql", "1", "--memory", "192M")
+        hosts[1].tool("scale", "--pause")
         for number in DATA_HOSTS[1:]:
             hosts[number].join(hosts[1].invite())
         hosts[1].tool("replicas", "3")
+        hosts[1].tool("scale", "--resume")
         assert hosts.await_etcd()
         for sql in ("CREATE DATABASE d", "CREATE TABLE d.counters (id INT PRIMARY KEY, n INT NOT NULL)",
                     "INSERT INTO d.counters VALUES " + ", ".join(f"({key}, 0)" for key in range(KEY_COUNT))):
             hosts[1].query(sql)
         with Counters(hosts) as counters:
-            for fault in (cut_from_the_controller, pause, cut_from_all, kill, cut_from_the_controller):
+            for fault in (cut_from_the_controllers, pause, cut_from_all, kill, cut_from_the_controllers):
                 assert wait_until(lambda: {len(names) for names in in_sync_stores(hosts[1]).values()} == {len(DATA_HOSTS)}, 120)
                 counters.await_progress(DATA_HOSTS)
                 leader, _ = leader_of(hosts[1])
                 primaries = [int(names[0].removeprefix("store")) for _, names in sorted(in_sync_stores(hosts[1]).items())]
                 number = next(number for number in (*primaries, *DATA_HOSTS) if number != leader)
                 assert set(primaries) == {number} or wait_until(lambda: backup_read_count(hosts[number]) > 0)
-                with fault(hosts, number, leader):
+                with fault(hosts, number):
                     assert wait_until(lambda: f"store{number}" not in sum(in_sync_stores(hosts[leader]).values(), []), 60)
                     counters.await_progress(set(DATA_HOSTS) - {number})
             counters.await_progress(DATA_HOSTS)

@@ -18,6 +18,7 @@ cluster_tests = [
     'dictionary/jobs',
     'dictionary/new_shard',
     'expiry/insert_limit',
+    'monitor/recent_commits',
     'rpc/sql_peer',
     'temp_table/temp_table',
     'txn/low_watermark',

@@ -9,6 +9,7 @@ foreach name : [
     'host/founding',
     'host/promotion',
     'host/etcd_turnover',
+    'status/advice',
     'status/redact',
     'status/roles',
 ]
