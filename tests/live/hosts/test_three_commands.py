@@ -1,14 +1,58 @@
 """Grows a cluster from one host to three with `tessera up`, `invite` and `join`, under load."""
+import re
+
 import pytest
 
 import ledger
 from hosts import SQL_PORT, HostLoad, Hosts, needs_hosts
+from live import wait_until
 
 pytestmark = [needs_hosts, pytest.mark.real_timeouts]
 
 
 def hosts_with_rows(host):
     return {node["host"] for node in host.status()["nodes"] if node["shards"]}
+
+
+def prefer_zone_of(host):
+    """Moves all primaries to the host, whose zone has its name. Returns the status when they are there."""
+    def has_moved():
+        return all(shard["role"] != "primary" for node in host.status()["nodes"] if node["host"] != host.address
+                   for shard in node["detail"].get("store", {}).get("shards", []))
+
+    host.tool("zone", "prefer", host.name)
+    assert wait_until(has_moved, 60) and host.hosts.settle()
+    return host.status()
+
+
+def round_trips_from(host):
+    """Returns the round trips of a read by key in EXPLAIN ANALYZE, and those of an UPDATE in the slow log."""
+    with host.connect(database="ledger") as connection, connection.cursor() as cursor:
+        cursor.execute("UPDATE visits SET n = n + 1 WHERE id = 1")  # The first use of a table may make further requests.
+        cursor.execute("EXPLAIN ANALYZE SELECT n FROM visits WHERE id = 1")
+        read = re.search(r"\nRound trips to other hosts: (\d+)\n", cursor.fetchone()[0])
+        cursor.execute("SET GLOBAL slow_query_log = ON, SESSION long_query_time = 0")
+        cursor.execute("UPDATE visits SET n = n + 2 WHERE id = 1")
+        cursor.execute("FLUSH SLOW LOGS")
+        cursor.execute("SELECT @@slow_query_log_file")
+        written = re.findall(r" Host_round_trips: (\d+).*\n.*\n.*\nUPDATE visits", host.run("cat", cursor.fetchone()[0]))
+        return int(read[1]) if read else 0, int(written[-1])
+
+
+def check_advice_and_round_trips(hosts):
+    """The first host has made all writes so far. One of the next two has the other replicas, and one has none."""
+    first = hosts[1]
+    other, without_rows = sorted((hosts[2], hosts[3]), key=lambda host: host.address not in hosts_with_rows(first))
+    for host in (first, other, without_rows):
+        first.tool("zone", "label", host.address, host.name)
+    first.query("CREATE TABLE ledger.visits (id INT PRIMARY KEY, n INT)")
+    with first.connect(database="ledger") as connection, connection.cursor() as cursor:
+        for key in range(1000):
+            cursor.execute("INSERT INTO visits VALUES (%s, 0)", (key,))
+    assert "`tessera zone prefer host1`" in prefer_zone_of(other)["zone_advice"]
+    assert re.search(r"\nadvice: \d+% of the recent writes come from the zone host1", without_rows.tool("status"))
+    assert prefer_zone_of(first)["zone_advice"] == ""
+    assert (round_trips_from(first), round_trips_from(without_rows)) == ((0, 1), (1, 2))
 
 
 def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(check):
@@ -31,6 +75,7 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(
         assert not any(client.refused for client in load.clients)
         assert len(hosts_with_rows(hosts[3])) == 2
         assert "indispensable" not in hosts[3].tool("status")
+        check_advice_and_round_trips(hosts)
 
         assert "the token has expired" in hosts[4].join(expired, check=False)
         stranger = [*invitation[:2], "0" * 32 + invitation[2][32:]]
