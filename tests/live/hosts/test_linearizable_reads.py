@@ -103,21 +103,23 @@ def backup_read_count(host):
                for shard in node["detail"]["store"]["shards"])
 
 
+def pids_of(host, *kinds):
+    return [str(node["pid"]) for node in host.status()["nodes"] if node["name"] in {f"{kind}{host.number}" for kind in kinds}]
+
+
 @contextlib.contextmanager
-def paused(host, *kinds):
-    names = {f"{kind}{host.number}" for kind in kinds}
-    pids = " ".join(str(node["pid"]) for node in host.status()["nodes"] if node["name"] in names)
-    host.run("sh", "-c", f"kill -STOP {pids}")
+def paused(host, pids):
+    host.run("sh", "-c", f"kill -STOP {' '.join(pids)}")
     try:
         yield
     finally:
-        host.run("sh", "-c", f"kill -CONT {pids}")
+        host.run("sh", "-c", f"kill -CONT {' '.join(pids)}")
 
 
 @contextlib.contextmanager
 def cut_from_the_controllers(hosts, number):
     """The host goes on renewing its leases and loans, and its own SQL daemon does not learn of the failover."""
-    with paused(hosts[number], "meta"):
+    with paused(hosts[number], pids_of(hosts[number], "meta")):
         for other in set(DATA_HOSTS) - {number}:
             hosts.add_rule(number, other, f"ipproto tcp dport {CONTROLLER_PORT} blackhole")
             hosts.add_rule(other, number, f"ipproto tcp sport {CONTROLLER_PORT} blackhole")
@@ -137,15 +139,17 @@ def cut_from_all(hosts, number):
 
 
 def pause(hosts, number):
-    return paused(hosts[number], "store", "sql")
+    return paused(hosts[number], pids_of(hosts[number], "store", "sql"))
 
 
 @contextlib.contextmanager
 def kill(hosts, number):
-    hosts[number].power_off()
-    yield
-    hosts[number].power_on()
-    hosts[number].tool("up", "--background")
+    """The supervisors are paused, so that the daemons stay dead."""
+    host = hosts[number]
+    pids = pids_of(host, "store", "sql", "meta")
+    with paused(host, [host.run("cut", "-d", " ", "-f", "4", f"/proc/{pid}/stat").strip() for pid in pids]):
+        host.run("sh", "-c", f"kill -KILL {' '.join(pids)}")
+        yield
 
 
 def test_no_read_is_stale():

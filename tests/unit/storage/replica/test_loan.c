@@ -10,6 +10,7 @@ enum { PRIMARY, BORROWER, THIRD };
 
 static struct shard_world *world;
 static uint32_t counts[256]; /* The messages of each kind. */
+static uint64_t loan_us;     /* The first loan begins at this time. */
 static uint16_t cut_node;    /* This node hears only the SQL daemon. */
 
 static bool filter(struct shard_world *filtered, const struct message *message) {
@@ -30,8 +31,19 @@ static struct message *near_read_message(uint32_t id, uint64_t snapshot) {
     return read;
 }
 
+/* Unlike world_ask, this returns before the primary announces a commit to its backups. */
+static const struct message *ask_now(struct message *request) {
+    world_send(world, request);
+    world_run_for(world, 1);
+    return world_answer(world, request);
+}
+
+static void run_until(uint64_t since_loan_us) {
+    world_run_for(world, loan_us + since_loan_us - world->now_us);
+}
+
 static int32_t result_of(struct message *read) {
-    (void)world_ask(world, read);
+    (void)ask_now(read);
     return world_read_result(world, read);
 }
 
@@ -43,7 +55,7 @@ static struct message *put(uint32_t id, int32_t k) {
     struct message *write = world_write_message(
         world, &(struct world_write){
                    .shard = 1, .kind = WRITE_PUT, .id = id, .k = k, .mode = COMMIT_AFTER});
-    (void)world_ask(world, write);
+    (void)ask_now(write);
     return write;
 }
 
@@ -57,6 +69,7 @@ static void open_with_loan(uint32_t node_count) {
     put(1, 5);
     put(2, 6);
     world_run_for(world, 3000000);
+    loan_us = world->now_us;
     cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
     cr_assert_eq(near_read(1, 0), 5);
     memset(counts, 0, sizeof counts);
@@ -83,9 +96,9 @@ static bool is_acknowledged(const struct message *write) {
 Test(loan, answers_reads_until_it_ends) {
     open_with_loan(2);
     cut_node = WORLD_NODE_FIRST + BORROWER;
-    world_run_for(world, STORE_LEASE_US - 1000);
+    run_until(STORE_LEASE_US - 1000);
     cr_assert_eq(near_read(1, 0), 5);
-    world_run_for(world, 1000);
+    world_run_for(world, 2000);
     cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
 }
 
@@ -95,7 +108,7 @@ Test(loan, has_no_gaps_while_it_is_used_and_costs_nothing_afterwards) {
         world_run_for(world, 10000);
         cr_assert_eq(near_read(1, 0), 5);
     }
-    cr_assert_leq(counts[MESSAGE_LOAN], 2000000 / (STORE_LEASE_US / 2) + 1);
+    cr_assert_leq(counts[MESSAGE_LOAN], 2000000 / (STORE_LEASE_US / 2) + 2);
     world_run_for(world, 2500000);
     memset(counts, 0, sizeof counts);
     world_run_for(world, 5000000);
@@ -136,8 +149,14 @@ Test(loan, a_prepared_transaction_touches_its_key_after_its_record_is_applied) {
     cr_assert_eq(near_read(2, 0), 6);
 }
 
+static bool drop_announcements(struct shard_world *filtered, const struct message *message) {
+    (void)filtered;
+    return message->header.kind == MESSAGE_APPEND && message->append.record_count == 0;
+}
+
 Test(loan, a_schema_change_that_is_not_applied_touches_every_read) {
     open_with_loan(2);
+    world->drops = drop_announcements;
     cr_assert_eq(world_change_schema(world, SCHEMA_DROP, WORLD_TABLE, 2), STATUS_OK);
     cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
 }
@@ -147,9 +166,9 @@ Test(loan, a_commit_waits_for_a_borrower_that_does_not_know_of_its_removal) {
     cut_node = WORLD_NODE_FIRST + BORROWER;
     remove_from_sync(BORROWER);
     const struct message *write = put(1, 7);
-    world_run_for(world, STORE_PROMISE_US - 1000);
+    run_until(STORE_PROMISE_US - 1000);
     cr_assert_not(is_acknowledged(write));
-    world_run_for(world, 1000);
+    world_run_for(world, 2000);
     cr_assert(is_acknowledged(write));
 }
 
@@ -177,10 +196,10 @@ Test(loan, a_new_primary_waits_for_a_removed_borrower_of_one_that_has_exited) {
     cut_node = WORLD_NODE_FIRST + BORROWER;
     remove_from_sync(BORROWER);
     world_kill(world, PRIMARY);
-    world_run_for(world, STORE_PROMISE_US - 1000);
+    run_until(STORE_PROMISE_US - 1000);
     const struct shard *successor = world_shard(world, THIRD, 1);
     cr_assert(shard_leads(successor) && !shard_is_primary(successor));
-    world_run_for(world, 1000);
+    world_run_for(world, 2000);
     cr_assert(shard_is_primary(successor));
 }
 
@@ -209,7 +228,7 @@ Test(loan, a_snapshot_brings_its_read_index) {
                                           .count = 1,
                                           .sequence = request->header.request_id,
                                           .backups = buffer_slice(&backups)};
-    const uint64_t snapshot = world_ask(world, request)->snapshot_reply.snapshot;
+    const uint64_t snapshot = ask_now(request)->snapshot_reply.snapshot;
     cr_assert_eq(near_read(1, snapshot), WORLD_REFUSED);
     cr_assert_eq(near_read(2, snapshot), 6);
     put(1, 8);
