@@ -169,7 +169,7 @@ static void open_server(struct session_world *world, struct chunk_source *source
     const struct sql_server_options options = {.cluster = sql_pool_cluster(world->pool),
                                                .verifies_plans = true,
                                                .source = source,
-                                               .node = NODE_SQL_FIRST,
+                                               .node = sql_pool_node(world->pool),
                                                .seed = world->start_count};
     world->server = sql_server_open(&options);
     sql_server_set_clock(world->server, WALL_US);
@@ -201,6 +201,12 @@ struct session_world *session_world_open_crashing(void) {
 
 struct session_world *session_world_open_replicated(void) {
     struct session_world *world = world_new(sql_pool_open_replicated(1));
+    open_server(world, sql_pool_source(world->pool));
+    return world;
+}
+
+struct session_world *session_world_open_hosts(const struct sql_pool_hosts *hosts) {
+    struct session_world *world = world_new(sql_pool_open_hosts(1, hosts));
     open_server(world, sql_pool_source(world->pool));
     return world;
 }

@@ -21,6 +21,8 @@ struct session_world *session_world_open(void);
 struct session_world *session_world_open_crashing(void);
 /* Opens the sessions on the cluster of sql_pool_open_replicated. */
 struct session_world *session_world_open_replicated(void);
+/* Opens the sessions on the cluster of sql_pool_open_hosts. */
+struct session_world *session_world_open_hosts(const struct sql_pool_hosts *hosts);
 void session_world_close(struct session_world *world);
 struct sql_pool *session_world_pool(struct session_world *world);
 /* Closes the session, and opens a new one in its place. */

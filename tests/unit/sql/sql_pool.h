@@ -10,6 +10,7 @@
 #include "base/wait.h"
 
 struct cluster;
+struct sim;
 struct sql_pool;
 
 /* The bounds of the time that a request and its reply take together. */
@@ -20,7 +21,20 @@ struct sql_pool;
 struct sql_pool *sql_pool_open(uint64_t seed);
 /* The same with two storage nodes and `replicated` durability. Both lose power in a crash. */
 struct sql_pool *sql_pool_open_replicated(uint64_t seed);
+/* A cluster of three hosts, each with a storage node and a SQL daemon. Nothing crashes. */
+struct sql_pool_hosts {
+    uint16_t replica_count;
+    bool prefers_first;   /* All primaries are on the first host. */
+    uint16_t client_host; /* The host whose SQL daemon runs the fiber, counted from 0. */
+};
+/* The time that a request and its reply take in addition if they go to another host. */
+#define SQL_POOL_HOST_ROUND_US 20000
+struct sql_pool *sql_pool_open_hosts(uint64_t seed, const struct sql_pool_hosts *hosts);
 void sql_pool_close(struct sql_pool *pool);
+/* Returns the simulator, so that a test can let time pass or observe the messages. */
+struct sim *sql_pool_sim(struct sql_pool *pool);
+/* Returns the node number of the SQL daemon that runs the fiber. */
+uint16_t sql_pool_node(const struct sql_pool *pool);
 struct cluster *sql_pool_cluster(struct sql_pool *pool);
 struct waiter *sql_pool_waiter(struct sql_pool *pool);
 struct chunk_source *sql_pool_source(struct sql_pool *pool);
