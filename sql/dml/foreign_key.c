@@ -34,6 +34,8 @@
  *   (FOREIGN-KEY-9) A child may have a time to live, but a parent may not (X17). An expired child
  *       restricts nothing, and is deleted when its parent's key goes. A transaction with an earlier
  *       time could otherwise extend its life, and leave a child without a parent.
+ *   (FOREIGN-KEY-10) An insert has no children to look for. If the table has no parents either, the
+ *       write is the statement's last request, and may carry the commit (X24).
  */
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
@@ -572,9 +574,18 @@ static enum status enforce_all_children(struct dml_foreign_keys *foreign_keys,
     return status;
 }
 
+static bool only_inserts(const struct write_spec *spec) {
+    for (uint32_t i = 0; i < spec->count; i++)
+        if (spec->writes[i].kind != ROW_INSERT) return false;
+    return true;
+}
+
 static enum status send_with_foreign_keys(const struct dml_sending *sending,
                                           const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
+    if (spec->extent == WRITE_WHOLE_STATEMENT && sending->mirror == NULL &&
+        foreign_keys->parent_count == 0 && only_inserts(spec))
+        return txn_write(sending->txn, spec, sending->arena); /* FOREIGN-KEY-10 */
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
     enum status status = dml_children_restrict_early(sending, spec);
