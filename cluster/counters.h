@@ -24,6 +24,9 @@ struct sequence_draw {
  * table has the option AUTO_ID_CACHE. Returns OUT_OF_RANGE when the counter is exhausted. */
 MUST_USE enum status cluster_sequence_next(struct cluster *cluster, struct waiter *waiter,
                                            const struct sequence_draw *draw, uint64_t *first_out);
+/* Returns whether this daemon caches the table's AUTO_INCREMENT values. Otherwise every allocation
+ * takes a round trip to the system shard (X11). The table must not be temporary. */
+bool cluster_sequence_is_cached(struct cluster *cluster, const struct table *table);
 /* Raises the AUTO_INCREMENT counter above `used`, which a client has inserted explicitly (X11). */
 MUST_USE enum status cluster_sequence_raise(struct cluster *cluster, struct waiter *waiter,
                                             const struct table *table, uint64_t used);

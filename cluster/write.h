@@ -45,7 +45,11 @@ enum write_extent {
     WRITE_PART,
     /* These are the statement's last writes, so their request may commit an autocommit transaction.
      */
-    WRITE_WHOLE_STATEMENT
+    WRITE_WHOLE_STATEMENT,
+    /* The same, for a transaction that has sent only locking reads, which the caller can repeat. If
+     * the commit aborts, the rows are written under a new transaction number and are not committed.
+     * The caller must then take its locks again (X24). This needs FORMAT_LEVEL_0_11. */
+    WRITE_AFTER_LOCKS
 };
 
 /* Completes the old rows of a table for the binlog (S3a). */

@@ -208,6 +208,9 @@ static struct slice shard_annotation(const struct committer_shard *shard) {
  * it (X24). The RPC still expects the reply to the COMMIT or PREPARE. */
 static void shard_attach_write(const struct committer_shard *shard, struct message *message) {
     const struct committer *committer = shard->committer;
+    CHECK(committer->writes != NULL);
+    const struct message *write = &committer->writes[shard - committer->shards];
+    if (write->write.request_number == 0) return; /* The shard has only locks. */
     const bool is_commit = shard->rpc.kind == MESSAGE_COMMIT;
     const size_t size = is_commit ? commit_size(&message->commit) : prepare_size(&message->prepare);
     uint8_t *bytes = arena_alloc(committer->cluster->out->arena, size);
@@ -216,8 +219,7 @@ static void shard_attach_write(const struct committer_shard *shard, struct messa
         commit_encode(&writer, &message->commit);
     else
         prepare_encode(&writer, &message->prepare);
-    CHECK(committer->writes != NULL);
-    txn_copy_write(&committer->writes[shard - committer->shards], message);
+    txn_copy_write(write, message);
     message->write.commit_mode = is_commit ? COMMIT_BY_COMMIT : COMMIT_BY_PREPARE;
     message->write.carried = slice_of(bytes, size);
 }

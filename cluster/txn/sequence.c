@@ -453,6 +453,10 @@ enum status cluster_sequence_next(struct cluster *cluster, struct waiter *waiter
     return status;
 }
 
+bool cluster_sequence_is_cached(struct cluster *cluster, const struct table *table) {
+    return counter_cache_size(cluster, counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT)) > 0;
+}
+
 enum status cluster_sequence_raise(struct cluster *cluster, struct waiter *waiter,
                                    const struct table *table, uint64_t used) {
     if (table_is_temporary(table)) {

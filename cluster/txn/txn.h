@@ -239,8 +239,9 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
  * succeeded. The write began at `since_us`. */
 void txn_committed_with_write(struct txn *txn, uint64_t since_us);
 /* Commits an autocommit transaction whose last request to each shard is a WRITE that is counted but
- * not sent (X24). `writes` is parallel to txn->shards. Returns OK or UNKNOWN_OUTCOME. After ABORTED
- * the transaction is still open but holds nothing, as txn_begin_again requires. */
+ * not sent (X24). `writes` is parallel to txn->shards, and is zero for a shard that has only locks.
+ * Returns OK or UNKNOWN_OUTCOME. After ABORTED the transaction is still open but holds nothing, as
+ * txn_begin_again requires. */
 MUST_USE enum status txn_commit_with_writes(struct txn *txn, const struct message *writes,
                                             struct change_result *rows_out);
 /* Makes an addressed message the WRITE that `from` describes. */

@@ -461,7 +461,10 @@ static enum status batch_interrupt(struct write_batch *batch, enum status status
 
 /* Returns whether the transaction ends with the groups that are about to be sent. */
 static bool batch_is_whole_transaction(const struct write_batch *batch) {
-    return batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(batch->txn) &&
+    const enum write_extent extent = batch->spec->extent;
+    if (extent == WRITE_PART) return false;
+    if (batch->has_tried_commit && extent == WRITE_AFTER_LOCKS) return false; /* WRITE-COMMIT-4 */
+    return txn_is_autocommit(batch->txn) &&
            batch->write_end - batch->write_first == batch->spec->count && !batch->checks_entries &&
            batch->long_count == 0 && !batch->txn->options.awaits_sync;
 }

@@ -2,6 +2,7 @@
  *
  *     shard a   WRITE (no reply)   WRITE + PREPARE  -->  PREPARED
  *     shard b                      WRITE + PREPARE  -->  PREPARED
+ *     shard c                              PREPARE  -->  PREPARED   (it has only locks)
  *
  *   (WRITE-COMMIT-1) The transaction has sent nothing before. So it loses nothing by an abort, and
  *       the batch can be sent again in the ordinary way. That finds the error, or waits.
@@ -10,6 +11,9 @@
  *   (WRITE-COMMIT-3) An abort costs several times what a success saves. Each abort therefore adds
  *       to a debt of the table, of which each statement pays off one unit. A table with a high debt
  *       does not try, so in the long run at most one in ABORT_DEBT statements aborts.
+ *   (WRITE-COMMIT-4) WRITE_AFTER_LOCKS is the exception to WRITE-COMMIT-1. An abort releases the
+ *       locks of the earlier reads, so the batch is then written without any commit, and its caller
+ *       takes those locks again.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/write_batch.h"
@@ -28,15 +32,16 @@ static uint16_t *debt_of(const struct write_batch *batch) {
     return &cluster->write_commit_debts[table_id % ARRAY_COUNT(cluster->write_commit_debts)];
 }
 
+static bool shard_is_reachable(const struct cluster *cluster, uint16_t shard) {
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    return route != NULL && route->is_reachable && !reach_withholds(cluster, MESSAGE_WRITE, shard);
+}
+
 /* WRITE-COMMIT-2 */
 static bool shards_are_reachable(const struct write_batch *batch) {
     const struct cluster *cluster = batch->txn->cluster;
-    for (uint32_t i = 0; i < batch->group_count; i++) {
-        const uint16_t shard = batch->groups[i]->shard;
-        const struct route_shard *route = route_shard_find(&cluster->route, shard);
-        if (route == NULL || !route->is_reachable || reach_withholds(cluster, MESSAGE_WRITE, shard))
-            return false;
-    }
+    for (uint32_t i = 0; i < batch->group_count; i++)
+        if (!shard_is_reachable(cluster, batch->groups[i]->shard)) return false;
     return cluster->incarnation != 0;
 }
 
@@ -47,10 +52,30 @@ static bool batch_exceeds_window(const struct write_batch *batch) {
     return bytes > SMALL_WINDOW_BYTES;
 }
 
+/* WRITE-COMMIT-4. A shard that has refused all reads need not know the transaction (REROUTE-1). */
+static bool locks_can_prepare(const struct txn *txn) {
+    for (uint32_t i = 0; i < txn->shard_count; i++) {
+        const struct txn_shard *entry = &txn->shards[i];
+        if (entry->has_written || txn_shard_is_unused(entry) ||
+            !shard_is_reachable(txn->cluster, entry->shard))
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether the batch has more than the one request that can commit by itself (WRITE-3), and
+ * whether the transaction can bear an abort. */
+static bool batch_qualifies(const struct write_batch *batch) {
+    if (batch->is_first_request) return batch->group_count > 1;
+    const bool may_wait = batch->lock_round == 0;
+    return batch->spec->extent == WRITE_AFTER_LOCKS && !batch->is_commit && !may_wait &&
+           locks_can_prepare(batch->txn);
+}
+
 bool write_commit_is_advisable(const struct write_batch *batch) {
     const struct write_upsert *upsert = batch->spec->upsert;
     /* A prepare record has no row counts, so they would be lost with a reply. */
-    if (batch->group_count < 2 || !batch->is_first_request || batch->has_tried_commit ||
+    if (!batch_qualifies(batch) || batch->has_tried_commit ||
         (upsert != NULL && upsert->needs_counts) || waiter_must_stop(batch->txn->waiter))
         return false;
     if (batch_exceeds_window(batch)) return false;
@@ -68,9 +93,9 @@ static void send_earlier_write(struct cluster *cluster, uint16_t shard,
 enum status write_commit_send(struct write_batch *batch, struct change_result *rows_out) {
     struct txn *txn = batch->txn;
     struct cluster *cluster = txn->cluster;
-    /* The last request so far for each of txn->shards. */
-    struct message *last = arena_alloc_zeroed(
-        batch->arena, MIN(batch->group_count, batch->map->shard_count) * sizeof *last);
+    /* The last WRITE so far for each of txn->shards. It stays zero if the shard has only locks. */
+    const uint32_t count_max = txn->shard_count + MIN(batch->group_count, batch->map->shard_count);
+    struct message *last = arena_alloc_zeroed(batch->arena, count_max * sizeof *last);
     batch->has_tried_commit = true;
     for (uint32_t i = 0; i < batch->group_count; i++) {
         const struct write_group *group = batch->groups[i];
@@ -78,7 +103,7 @@ enum status write_commit_send(struct write_batch *batch, struct change_result *r
         const enum status status = txn_shard_write(txn, group->shard, batch->statement, &entry);
         if (status != STATUS_OK) return status;
         struct message *message = &last[entry - txn->shards];
-        if (entry->request_count > 1) send_earlier_write(cluster, group->shard, message);
+        if (message->write.request_number != 0) send_earlier_write(cluster, group->shard, message);
         write_request_fill(batch, group, entry, message);
         message->write.commit_mode = COMMIT_FOLLOWS;
         message->write.lock_wait_ms = RELEASE_WAIT_MS;

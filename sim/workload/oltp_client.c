@@ -12,6 +12,7 @@
 #define ROOMS         3
 #define NIGHTS        12
 #define RACKS         4
+#define POSTS_AT_ONCE 4
 
 static struct oltp_client *oltp_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct oltp_client, sql_client);
@@ -328,16 +329,34 @@ static void review(struct oltp_client *client) {
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
+/* These inserts commit with their writes (X24), and race with change_topic. */
+static void post(struct oltp_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    for (int i = 0; i < POSTS_AT_ONCE; i++)
+        if (!sql_run(&answer, "INSERT INTO posts (topic) VALUES (%u)", client->history->topic))
+            return;
+}
+
+static void change_topic(struct oltp_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    const uint32_t old = client->history->topic;
+    if (sql_run(&answer, "INSERT IGNORE INTO topics VALUES (%u)", old + 1) &&
+        sql_run(&answer, "DELETE FROM topics WHERE id = %u", old))
+        client->history->topic = MAX(client->history->topic, old + 1);
+}
+
 static void look_for_orphans(struct oltp_client *client) {
     struct history *history = client->sql_client.options.common.history;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    if (!sql_run(&answer, "SELECT COUNT(*) FROM reviews LEFT JOIN goods ON goods.id = good "
-                          "WHERE goods.id IS NULL"))
+    if (!sql_run(&answer, "SELECT COUNT(*), (SELECT COUNT(*) FROM posts LEFT JOIN topics "
+                          "ON topics.id = topic WHERE topics.id IS NULL) "
+                          "FROM reviews LEFT JOIN goods ON goods.id = good WHERE goods.id IS NULL"))
         return;
     history->snapshots++;
-    if (answer.numbers[0] != 0)
-        history_violation(history, FOUND_SNAPSHOT, "oltp: %ld reviews have no parent row",
-                          (long)answer.numbers[0]);
+    if (answer.numbers[0] != 0 || answer.numbers[1] != 0)
+        history_violation(history, FOUND_SNAPSHOT,
+                          "oltp: %ld reviews and %ld posts have no parent row",
+                          (long)answer.numbers[0], (long)answer.numbers[1]);
 }
 
 /* ---- A foreign key that is added under load (OLTP-CLIENT-9) ---- */
@@ -491,6 +510,10 @@ static void make_tables(struct oltp_client *client) {
         sql_run(&answer,
                 "CREATE TABLE IF NOT EXISTS reviews (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
                 "good BIGINT, FOREIGN KEY (good) REFERENCES goods (id) ON DELETE CASCADE)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS topics (id INT PRIMARY KEY)") &&
+        sql_run(&answer,
+                "CREATE TABLE IF NOT EXISTS posts (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
+                "topic INT, FOREIGN KEY (topic) REFERENCES topics (id) ON DELETE CASCADE)") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS stays (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
                          "room INT NOT NULL, night INT NOT NULL, KEY (room, night))") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS racks (id INT PRIMARY KEY)") &&
@@ -574,6 +597,7 @@ static void run_random_action(struct oltp_client *client) {
         pay,         pay,        insert_one,  delete_code,      insert_one,   compare_indexes,
         review,      review,     review,      look_for_orphans, book,         book,
         book,        book,       leave,       look_for_doubles, change_racks, add_foreign_key,
+        post,        post,       post,        change_topic,     change_topic,
     };
     bool changes = client->sql_client.options.common.makes_tables &&
                    random_chance(&client->sql_client.random, 0.15);

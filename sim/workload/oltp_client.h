@@ -7,6 +7,8 @@
  *              columns are added and dropped under load.
  *     bank     Transfers move money between its rows, so their sum is constant.
  *     reviews  Each row refers to `goods` by a foreign key with ON DELETE CASCADE.
+ *     posts    Each row refers to `topics` in the same way. All clients post to one topic, which
+ *              is often deleted meanwhile.
  *     stays    Each row books a room for a night. There is no unique key, so only the range lock
  *              of a preceding read prevents a double booking.
  *     boxes    Each row refers to `racks` by a foreign key that is added and dropped under load.
@@ -21,7 +23,7 @@
  *   (OLTP-CLIENT-4) The bank has the same sum in every snapshot.
  *   (OLTP-CLIENT-5) No two rows get the same LAST_INSERT_ID.
  *   (OLTP-CLIENT-6) An added column has its default value in every row.
- *   (OLTP-CLIENT-7) No snapshot has a review without its parent row.
+ *   (OLTP-CLIENT-7) No snapshot has a review or a post without its parent row.
  *   (OLTP-CLIENT-8) No room is booked twice for the same night (X12).
  *   (OLTP-CLIENT-9) While the foreign key exists, every box has its rack.
  *   (OLTP-CLIENT-10) Without faults, an INSERT gets a larger id than all that have ended before it
@@ -46,6 +48,7 @@ struct oltp_history {
     struct oltp_code codes[OLTP_CODES_MAX];
     uint32_t code_count;
     uint64_t id_max; /* The largest id that an autocommit INSERT has returned. */
+    uint32_t topic;  /* The id of the topic to which the clients post. */
     bool is_audited;
 };
 

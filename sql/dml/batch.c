@@ -110,10 +110,9 @@ enum status dml_encode_row(struct execution *execution, const struct table *tabl
     return diagnostics_error(execution->eval->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE, refusal);
 }
 
-/* Returns whether the table has a full-text or multi-valued index. Such a table gets smaller
- * batches, because each word or array element is an index entry and a shard applies a whole batch
- * without yielding. */
-static bool has_key_lists(const struct table *table) {
+/* Such a table gets smaller batches, because each word or array element is an index entry and a
+ * shard applies a whole batch without yielding. */
+bool dml_has_key_lists(const struct table *table) {
     for (uint32_t i = 1; i < table->definition->index_count; i++)
         if (index_has_key_list(&table->definition->indexes[i])) return true;
     return false;
@@ -127,7 +126,7 @@ uint32_t dml_batch_rows_max(const struct dml_batch *batch) {
 
 bool dml_batch_is_full(const struct dml_batch *batch) {
     if (batch->count >= dml_batch_rows_max(batch) || batch->bytes >= BATCH_BYTES_MAX) return true;
-    return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
+    return batch->bytes >= BATCH_LISTS_BYTES_MAX && dml_has_key_lists(batch->table);
 }
 
 /* ---- spilling writes to a file ---- */

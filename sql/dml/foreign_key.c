@@ -36,7 +36,12 @@
  *       time could otherwise extend its life, and leave a child without a parent.
  *   (FOREIGN-KEY-10) An insert has no children to look for. If the table has no parents either, the
  *       write is the statement's last request, and may carry the commit (X24).
+ *   (FOREIGN-KEY-11) An autocommit INSERT of one row locks its parents while it waits for its
+ *       AUTO_INCREMENT value. The write is then the last request too. This order of locks cannot be
+ *       observed, because the statement restarts at a conflict instead of waiting (X16). If a
+ *       parent is missing, the row is written and checked as usual, so that the same error wins.
  */
+#include "base/planted.h"
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
 #include "cluster/expiry/expiry.h"
@@ -320,6 +325,11 @@ static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
     return STATUS_OK;
 }
 
+static struct parent_lookup *lookups_new(const struct dml_foreign_keys *foreign_keys) {
+    return arena_alloc_zeroed(foreign_keys->arena,
+                              (foreign_keys->parent_count + 1) * sizeof(struct parent_lookup));
+}
+
 static enum status parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
                                 const struct write_spec *spec, enum lock_mode lock_mode,
                                 struct arena *arena) {
@@ -353,6 +363,45 @@ enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
         status = parents_read(txn, &constraint, spec, LOCK_SHARED, arena);
         *violated_out = i;
     }
+    return status;
+}
+
+/* ---- parents that are locked before the write (FOREIGN-KEY-11) ---- */
+
+bool dml_parents_are_known(const struct dml_foreign_keys *foreign_keys, uint32_t unknown_column) {
+    for (uint32_t i = 0; i < foreign_keys->parent_count; i++) {
+        const struct foreign_key_definition *key = foreign_keys->parents[i].foreign_key;
+        if (key->state != CONSTRAINT_PUBLIC) return false; /* FOREIGN-KEY-6 */
+        for (uint16_t part = 0; part < key->part_count; part++)
+            if (key->columns[part] == unknown_column) return false;
+    }
+    return foreign_keys->parent_count > 0;
+}
+
+enum status dml_parents_begin(struct dml_foreign_keys *foreign_keys, struct slice row) {
+    struct txn *txn = foreign_keys->execution->context->txn;
+    const struct row_write write = {.kind = ROW_INSERT, .row = row};
+    const struct write_spec spec = {.writes = &write, .count = 1};
+    enum status status = STATUS_OK;
+    foreign_keys->early_lookups = lookups_new(foreign_keys);
+    for (uint32_t i = 0; i < foreign_keys->parent_count && status == STATUS_OK; i++) {
+        struct parent_lookup *lookup = &foreign_keys->early_lookups[i];
+        parent_keys(lookup, &foreign_keys->parents[i], &spec, foreign_keys->arena);
+        status = parent_open(txn, lookup, LOCK_SHARED);
+    }
+    return status;
+}
+
+enum status dml_parents_end(struct dml_foreign_keys *foreign_keys, enum status status) {
+    bool has_all = true;
+    for (uint32_t i = 0; i < foreign_keys->parent_count && status == STATUS_OK; i++) {
+        status = parent_lookup_finish(&foreign_keys->early_lookups[i]);
+        has_all &= !lacks_parent(&foreign_keys->early_lookups[i]);
+    }
+    lookups_close(foreign_keys->early_lookups, foreign_keys->parent_count);
+    arena_reset(foreign_keys->arena);
+    foreign_keys->early_lookups = NULL;
+    foreign_keys->holds_parents = status == STATUS_OK && has_all;
     return status;
 }
 
@@ -452,9 +501,7 @@ bool dml_is_child_of(const struct dml_foreign_keys *child, const struct table *p
 static enum status check_parents(struct dml_foreign_keys *foreign_keys,
                                  const struct dml_sending *sending, const struct write_spec *piece,
                                  const struct write_spec *unwritten) {
-    struct parent_lookup *lookups =
-        arena_array(foreign_keys->arena, struct parent_lookup, foreign_keys->parent_count + 1);
-    memset(lookups, 0, (foreign_keys->parent_count + 1) * sizeof *lookups);
+    struct parent_lookup *lookups = lookups_new(foreign_keys);
     /* A write that meets an expired row undoes its first try, which would end waiting lookups. */
     const bool writes_first = unwritten != NULL && table_expires(unwritten->table->definition);
     enum status status =
@@ -580,12 +627,28 @@ static bool only_inserts(const struct write_spec *spec) {
     return true;
 }
 
+/* Writes and commits a row whose parents are locked (FOREIGN-KEY-11). If the commit aborts, the row
+ * is written by a new transaction, which must lock the parents again. */
+static enum status send_after_parents(const struct dml_sending *sending,
+                                      const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    const uint64_t holder = txn_numbers_of(txn).number;
+    struct write_spec last = *spec;
+    last.extent = WRITE_AFTER_LOCKS;
+    const enum status status = txn_write(txn, &last, sending->arena);
+    if (status != STATUS_OK || txn_may_have_committed(txn)) return status;
+    if (txn_numbers_of(txn).number == holder || PLANTED(TRUST_LOST_PARENTS)) return STATUS_OK;
+    return check_all_parents(sending, spec, NULL);
+}
+
 static enum status send_with_foreign_keys(const struct dml_sending *sending,
                                           const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
-    if (spec->extent == WRITE_WHOLE_STATEMENT && sending->mirror == NULL &&
-        foreign_keys->parent_count == 0 && only_inserts(spec))
-        return txn_write(sending->txn, spec, sending->arena); /* FOREIGN-KEY-10 */
+    if (spec->extent == WRITE_WHOLE_STATEMENT && sending->mirror == NULL) {
+        if (foreign_keys->holds_parents) return send_after_parents(sending, spec);
+        if (foreign_keys->parent_count == 0 && only_inserts(spec))
+            return txn_write(sending->txn, spec, sending->arena); /* FOREIGN-KEY-10 */
+    }
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
     enum status status = dml_children_restrict_early(sending, spec);

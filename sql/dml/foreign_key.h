@@ -41,6 +41,15 @@ MUST_USE enum status dml_parents_find(struct txn *txn,
 MUST_USE enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
                                       const struct write_spec *spec, struct arena *arena,
                                       uint32_t *violated_out);
+/* Returns whether a new row has parents to look up, and whether that is possible before its column
+ * `unknown_column` has a value. */
+bool dml_parents_are_known(const struct dml_foreign_keys *foreign_keys, uint32_t unknown_column);
+/* Starts to lock the parents of the only row that an autocommit INSERT will write (FOREIGN-KEY-11).
+ * The transaction must have no locks, and must lock optimistically. Call dml_parents_end whatever
+ * the result is. Neither function reports an error, and a missing parent is none. */
+MUST_USE enum status dml_parents_begin(struct dml_foreign_keys *foreign_keys, struct slice row);
+/* Waits for those parents if `status` is OK. Otherwise drops the lookups and returns `status`. */
+MUST_USE enum status dml_parents_end(struct dml_foreign_keys *foreign_keys, enum status status);
 /* Returns whether the table references itself, so that one row of a batch may be the parent of
  * another. */
 bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys);

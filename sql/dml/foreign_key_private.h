@@ -21,6 +21,9 @@ struct dml_foreign_keys {
     struct dml_batch **batches;
     struct child_virtuals **virtuals; /* The same for the expressions of the child table. */
     struct arena *arena;              /* Holds the keys that are being looked up. */
+    /* The lookups between dml_parents_begin and dml_parents_end, one for each of `parents`. */
+    struct parent_lookup *early_lookups;
+    bool holds_parents; /* Those lookups have found and locked all parents (FOREIGN-KEY-11). */
 };
 
 /* Returns whether foreign key checks may wait for locks. They may not between txn_begin_attempt and

@@ -23,6 +23,9 @@
  *       target, or if ON DUPLICATE KEY UPDATE shares user variables with the rows.
  */
 #include "sql/dml/insert.h"
+#include "base/format_level.h"
+#include "cluster/cluster.h"
+#include "cluster/counters.h"
 #include "cluster/database_quota.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
@@ -31,6 +34,8 @@
 #include "sql/expr/node.h"
 
 #define CLIENT_FOUND_ROWS 2
+/* A longer row is not worth encoding twice to lock its parents early. */
+#define EARLY_ROW_BYTES_MAX 65536
 
 /* ---- building one row ---- */
 
@@ -316,6 +321,52 @@ static enum status flush_part(struct insertion *insertion) {
     return dml_fill_commit(insertion->execution);
 }
 
+/* Returns whether the statement is one row, and sends no request before or after that row's write
+ * except the lookups of its parents. */
+static bool is_lone_write(const struct insertion *insertion) {
+    const struct exec_context *context = insertion->execution->context;
+    const struct bound_insert *plan = insertion->plan;
+    const struct table_definition *table = insertion->table->definition;
+    return context->is_autocommit && plan->query == NULL && plan->row_count == 1 &&
+           plan->subquery_count == 0 && !txn_has_locks(context->txn) &&
+           !dml_has_triggers(insertion->execution) && insertion->group.index < 0 &&
+           table->shadow == NULL && !table_has_rings(table) && !table_expires(table);
+}
+
+/* Returns whether the row's parents can be locked during the round trip for its AUTO_INCREMENT
+ * value (FOREIGN-KEY-11). The keys of a multi-valued index may need that value to be encoded. */
+static bool may_lock_parents_early(const struct insertion *insertion) {
+    const struct exec_context *context = insertion->execution->context;
+    const struct table *table = insertion->table;
+    if (!is_lone_write(insertion) || context->insert_id != 0 ||
+        !dml_parents_are_known(insertion->batch.foreign_keys, (uint32_t)insertion->counter_column))
+        return false;
+    return !cluster_sequence_is_cached(context->cluster, table) &&
+           cluster_format_level(context->cluster) >= FORMAT_LEVEL_0_11 && !dml_has_key_lists(table);
+}
+
+/* Generates the AUTO_INCREMENT value of a row in a table with foreign keys. */
+static enum status fill_child_counter(struct insertion *insertion) {
+    struct execution *execution = insertion->execution;
+    struct dml_foreign_keys *foreign_keys = insertion->batch.foreign_keys;
+    const struct row_layout *layout = insertion->table->layout;
+    const int32_t column = insertion->counter_column;
+    struct slice row;
+    if (!may_lock_parents_early(insertion)) return insertion_fill_counter(insertion, NULL);
+    txn_begin_optimistic_locking(execution->context->txn);
+    insertion->values[column] =
+        column_type_zero(&insertion->table->definition->columns[column].type);
+    if (!txn_is_optimistic(execution->context->txn) ||
+        row_size_max(layout, insertion->values) > EARLY_ROW_BYTES_MAX ||
+        dml_encode(execution, layout, insertion->values, execution->eval->arena, &row) != STATUS_OK)
+        return insertion_fill_counter(insertion, NULL);
+    const enum status begun = dml_parents_begin(foreign_keys, row);
+    const enum status filled = insertion_fill_counter(insertion, NULL);
+    const enum status status = dml_parents_end(foreign_keys, filled != STATUS_OK ? filled : begun);
+    return filled != STATUS_OK || status == STATUS_OK ? status
+                                                      : exec_report_failure(execution, status);
+}
+
 /* Completes the current row once its listed columns are set, and adds it to the batch. The
  * AUTO_INCREMENT value is generated after the checks, so a row that they refuse uses none. */
 static enum status finish_row(struct insertion *insertion) {
@@ -333,9 +384,12 @@ static enum status finish_row(struct insertion *insertion) {
     if (status != STATUS_OK) return status;
     if (insertion->is_upsert) return propose_row(insertion, counter);
     struct row_write write = {.kind = ROW_INSERT};
-    if (insertion_needs_counter(insertion, counter) && insertion_group_needs_flush(insertion))
-        status = flush_part(insertion);
-    if (status == STATUS_OK) status = insertion_fill_counter(insertion, counter);
+    const bool needs_counter = insertion_needs_counter(insertion, counter);
+    if (needs_counter && insertion_group_needs_flush(insertion)) status = flush_part(insertion);
+    if (status != STATUS_OK) return status;
+    status = needs_counter && insertion->batch.foreign_keys != NULL
+                 ? fill_child_counter(insertion)
+                 : insertion_fill_counter(insertion, counter);
     if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
     if (status != STATUS_OK) return status;
     status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);

@@ -105,6 +105,8 @@ MUST_USE enum status dml_encode_row(struct execution *execution, const struct ta
 /* Returns whether a row of this size fills a batch by itself, so that it is written before the next
  * row is read. */
 bool dml_row_is_long(size_t size);
+/* Returns whether the table has a full-text or multi-valued index. */
+bool dml_has_key_lists(const struct table *table);
 
 /* The input and output of dml_update_row. */
 struct dml_update {

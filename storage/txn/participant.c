@@ -110,12 +110,14 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     }
     if (run->txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     if (run->txn->suspended != NULL) return STATUS_END; /* one request at a time (PARTICIPANT-2) */
-    if (request->request_number == run->txn->request_count + 1)
+    if (request->request_number == run->txn->request_count + 1) {
         run->txn->request_count++;
-    else if (PLANTED(RUN_DUPLICATE) && request->request_number == run->txn->request_count)
+        run->txn->checked_count += run->message->header.kind == MESSAGE_READ;
+    } else if (PLANTED(RUN_DUPLICATE) && request->request_number == run->txn->request_count) {
         return STATUS_OK;
-    else if (run->request == NULL || !run->request->is_counted)
+    } else if (run->request == NULL || !run->request->is_counted) {
         return STATUS_WRONG_ORDER;
+    }
     run->has_entered = true;
     run->entered_slot = run->txn->slot;
     /* An invited WRITE continues the lock wait of the request that it repeats (M3). */

@@ -162,9 +162,11 @@ struct shard_txn {
     struct slice participant_list; /* all participants as packed u16; only the first shard has it */
     bool is_for_prepare;           /* whether the request was PREPARE and not COMMIT */
     /* Its COMMIT or PREPARE comes with its writes, so other shards may have prepared it already or
-     * may not have locked its rows yet. written_count counts the successful ones here (X24). */
+     * may not have locked its rows yet (X24). */
     bool ends_with_writes;
-    uint32_t written_count;
+    /* The requests that cannot have failed unnoticed. These are the READs, whose replies the SQL
+     * daemon has awaited, and the successful WRITEs of such a transaction (X24). */
+    uint32_t checked_count;
     struct message_header reply; /* the header of the request whose reply is pending */
     /* MESSAGE_WRITTEN, MESSAGE_DONE or MESSAGE_PREPARED; 0 if no reply is pending */
     uint8_t reply_kind;

@@ -26,7 +26,8 @@
  *       an update otherwise. It only locks an identical row, as InnoDB does (X23).
  *   (PARTICIPANT-WRITE-8) A WRITE that carries a COMMIT or PREPARE runs it only if all earlier
  *       requests have succeeded, because the SQL daemon has not seen their results (X24). They can
- *       fail in many places, so the shard counts the successes.
+ *       fail in many places, so the shard counts the successes. The daemon has seen the result of
+ *       each earlier READ, so those count too.
  *   (PARTICIPANT-WRITE-9) A CHANGE of ranges whose step a quantum has shortened continues in
  *       further quanta, so that contention causes no more round trips. It keeps the reply that it
  *       could have sent. If a later step would wait or fail, it undoes only that step and sends
@@ -453,13 +454,13 @@ static struct run_end write_deferred(struct run *run, enum status entered) {
 /* Checks a WRITE of a transaction that ends with its writes (PARTICIPANT-WRITE-8). */
 static enum status write_follow_earlier(struct run *run) {
     run->txn->ends_with_writes = true;
-    return run->txn->written_count + 1 == run->txn->request_count ? STATUS_OK : STATUS_ABORTED;
+    return run->txn->checked_count + 1 == run->txn->request_count ? STATUS_OK : STATUS_ABORTED;
 }
 
 /* Runs the COMMIT or PREPARE that a successful WRITE carries, as if it had arrived by itself. */
 static struct run_end write_run_carried(struct run *run, const struct written *written) {
     const struct write *write = &run->message->write;
-    run->txn->written_count++;
+    run->txn->checked_count++;
     if (write->commit_mode == COMMIT_FOLLOWS) return run_done();
     const bool is_commit = write->commit_mode == COMMIT_BY_COMMIT;
     struct message carried = {.header = run->message->header};

@@ -8,7 +8,7 @@ from live import Cluster, free_port, wait_until
 from queries import error_of, run
 from resp import Client
 
-ER_DUP_ENTRY, ER_QUERY_INTERRUPTED = 1062, 1317
+ER_DUP_ENTRY, ER_QUERY_INTERRUPTED, ER_NO_REFERENCED_ROW_2 = 1062, 1317, 1452
 
 
 @pytest.fixture(scope="module", params=[("--embedded",), ("--storage", "2", "--shards", "4")], ids=["one", "four"])
@@ -110,3 +110,27 @@ def test_a_table_with_many_conflicts_stops_trying_until_they_end(cluster, sessio
     for i in range(1, 61):
         run(ann, rows([i]))
     assert growth_of(cluster, before)[0] >= 25
+
+
+def test_a_child_with_a_generated_id_waits_for_its_parent_and_runs_its_triggers():
+    """Several SQL daemons cache no ids, so the INSERT locks its parent before it writes its row (FOREIGN-KEY-11)."""
+    with Cluster("--shards", "4", "--sql", "2") as cluster, ThreadPoolExecutor(1) as pool:
+        cluster.mysql("CREATE DATABASE d")
+        ann, bob = (pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True, read_timeout=120)
+                    for port in cluster.sql_ports())
+        with ann, bob:
+            run(ann, "CREATE TABLE p (id INT PRIMARY KEY) SHARD_RUN_LENGTH = 1")
+            run(ann, "CREATE TABLE c (id INT AUTO_INCREMENT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id))")
+            run(ann, "INSERT p VALUES (1), (2)")
+            for ending, error in ("ROLLBACK", None), ("COMMIT", ER_NO_REFERENCED_ROW_2):
+                run(ann, "BEGIN")
+                run(ann, "SELECT id FROM p WHERE id = 1 FOR UPDATE")
+                waiter = pool.submit(error_of, bob, "INSERT c (p) VALUES (1)")
+                assert wait_until(lambda: run(ann, "SELECT 1 FROM performance_schema.data_lock_waits"))
+                run(ann, "DELETE FROM c WHERE p = 1")  # It would deadlock with a child that is written already.
+                run(ann, "DELETE FROM p WHERE id = 1")
+                run(ann, ending)
+                assert waiter.result() == error
+            run(bob, "CREATE TRIGGER t AFTER INSERT ON c FOR EACH ROW INSERT p VALUES (3)")
+            assert [error_of(bob, "INSERT c (p) VALUES (2)") for _ in range(2)] == [None, ER_DUP_ENTRY]
+            assert run(ann, "SELECT id, p FROM c") == ((3, 2),)

@@ -43,7 +43,7 @@ sql_pool_tests = {
     'plan': ['access', 'estimates', 'plan', 'push', 'rules', 'verify'],
     'exec': ['exec', 'spill'],
     'keys': ['batch'],
-    'statement': ['atomic', 'distance', 'kill', 'pipeline', 'prepared', 'table_lock'],
+    'statement': ['atomic', 'distance', 'early_parents', 'kill', 'pipeline', 'prepared', 'table_lock'],
 }
 foreach module, names : sql_pool_tests
     foreach name : names

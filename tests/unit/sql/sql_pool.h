@@ -21,7 +21,8 @@ struct sql_pool;
 struct sql_pool *sql_pool_open(uint64_t seed);
 /* The same with two storage nodes and `replicated` durability. Both lose power in a crash. */
 struct sql_pool *sql_pool_open_replicated(uint64_t seed);
-/* A cluster of three hosts, each with a storage node and a SQL daemon. Nothing crashes. */
+/* A cluster of three hosts, each with a storage node and a SQL daemon. Nothing crashes. The other
+ * SQL daemons have no SQL server, so a statement that needs a table lock (V4) never ends. */
 struct sql_pool_hosts {
     uint16_t replica_count;
     bool prefers_first;   /* All primaries are on the first host. */
