@@ -80,6 +80,7 @@
     M(71, READ_INDEX_REPLY, read_index_reply, NONE, shard_on_read_index_reply)                     \
     M(50, LOAN, loan, NONE, loan_on_request)                                                       \
     M(51, LOAN_GRANTED, loan_granted, NONE, loan_on_grant)                                         \
+    M(52, KEY_SAMPLED, key_sampled, NONE, hot_keys_on_sample)                                      \
     M(72, COMPARE, compare, NONE, compare_on_compare)                                              \
     M(73, COMPARED, compared, NONE, compare_on_compared)                                           \
     M(76, COVER, cover, DONE, follower_read_on_cover)                                              \

@@ -23,8 +23,8 @@
     F(u64, first_position)                                                                         \
     F(u32, previous_term)                                                                          \
     F(u64, confirmed_position)                                                                     \
-    F(u64, urgent_position) F(u32, record_count) F(bytes, records)                                 \
-        F(bytes, borrowers, FORMAT_LEVEL_0_11)
+    F(u64, urgent_position)                                                                        \
+    F(u32, record_count) F(bytes, records) F(bytes, borrowers, FORMAT_LEVEL_0_11)
 /* CONFIRM: replica -> primary, the reply to APPEND. With the status OK, the replica has stored the
  * log up to `position` and knew no higher term when it received `round`. Stored means synced in the
  * durability mode `sync`, and written in the mode `replicated`. The log is synced up to
@@ -85,11 +85,20 @@
     F(u8, status) F(u64, position) F(u64, snapshot, FORMAT_LEVEL_0_11)
 
 /* LOAN: in-sync backup -> primary. It asks for a share of the primary's lease, or gives up the
- * loans of all its requests so far (T16). The request id is the time on the backup's clock.
+ * loans of all its requests so far (T16). The request id is the time on the backup's clock,
+ * and `revision` is that of its configuration.
  * LOAN_GRANTED repeats that id, and says how long after it the loan ends. */
-#define LOAN_FIELDS(F)         F(u8, action, FORMAT_LEVEL_0_11)
+#define LOAN_FIELDS(F)         F(u8, action, FORMAT_LEVEL_0_11) F(u64, revision, FORMAT_LEVEL_0_11)
 #define LOAN_GRANTED_FIELDS(F) F(u32, duration_us, FORMAT_LEVEL_0_11)
 enum loan_action { LOAN_REQUEST = 1, LOAN_RETURN = 2 };
+
+/* KEY_SAMPLED: backup -> primary. It stands for `weight` reads of a key at the backup, which the
+ * primary counts among its hot keys. is_scattered says that other shards may have had them too. */
+#define KEY_SAMPLED_FIELDS(F)                                                                      \
+    F(u32, table_id, FORMAT_LEVEL_0_11)                                                            \
+    F(u32, index_id, FORMAT_LEVEL_0_11)                                                            \
+    F(u8, is_scattered, FORMAT_LEVEL_0_11) F(u64, weight, FORMAT_LEVEL_0_11)                       \
+        F(bytes, key, FORMAT_LEVEL_0_11)
 
 /* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has
  * the status OK once the replica can answer reads at `snapshot` without any other node (E8). */
@@ -193,6 +202,7 @@ MESSAGE_STRUCT(copy_read, COPY_READ_FIELDS)
 MESSAGE_STRUCT(copy_piece, COPY_PIECE_FIELDS)
 MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
+MESSAGE_STRUCT(key_sampled, KEY_SAMPLED_FIELDS)
 MESSAGE_STRUCT(loan, LOAN_FIELDS)
 MESSAGE_STRUCT(loan_granted, LOAN_GRANTED_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)

@@ -251,8 +251,9 @@ enum write_resend {
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
  * a killed statement stops waiting for its lock. The reply is DONE.
  *
- * With the txn_number 0, it only withdraws the READ without locks that has the same request id.
- * Release 0.9 answers that it knows no such transaction, and lets the read finish. */
+ * With the txn_number 0, it only withdraws the READ without locks that has the same request id,
+ * also at a backup. Release 0.9 answers that it knows no such transaction, and lets the read
+ * finish. */
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
 

@@ -70,8 +70,8 @@ bool route_may_send(const struct route *route, uint16_t own_node, uint16_t node)
 
 /* Returns the route to the shard's primary, or NULL if there is no such shard. */
 struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
-/* Returns a route to the in-sync replica with index `place` instead of the primary. The shard must
- * have has_all_backups set. */
+/* Returns a route to the in-sync replica with index `place` instead of the primary. Its
+ * is_reachable is still that of the primary. */
 static inline struct route_shard route_to_replica(const struct route_shard *shard, uint32_t place) {
     struct route_shard replica = *shard;
     replica.node = shard->configured->replicas[place].node;

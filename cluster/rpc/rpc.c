@@ -161,15 +161,19 @@ void rpc_reopen(struct cluster *cluster, struct rpc *rpc) {
     rpc->answer.header.kind = 0;
 }
 
-/* Takes a cancelled statement's read out of the primary's queues. Clients that time out and try
+/* Takes a cancelled statement's read out of the replica's queues. Clients that time out and try
  * again would otherwise fill them with scans that nothing waits for. */
 static void rpc_withdraw_read(struct cluster *cluster, const struct rpc *rpc) {
     if (rpc->owner != RPC_OF_FIBER || !waiter_must_stop(rpc->waiter) ||
         rpc->waiter->cancel == CANCEL_SHUTDOWN)
         return;
     const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
-    if (route != NULL && route->is_reachable && route->node == rpc->node)
-        cluster_message_to_shard(cluster, MESSAGE_ROLL_BACK, route)->header.request_id = rpc->id;
+    const struct configuration_replica *replica =
+        route == NULL ? NULL : configuration_replica_find(route->configured, rpc->node);
+    if (replica == NULL || !route_is_open(&cluster->route, rpc->node)) return;
+    const struct route_shard target =
+        route_to_replica(route, (uint32_t)(replica - route->configured->replicas));
+    cluster_message_to_shard(cluster, MESSAGE_ROLL_BACK, &target)->header.request_id = rpc->id;
 }
 
 void rpc_forget(struct cluster *cluster, struct rpc *rpc) {

@@ -8,12 +8,15 @@
 #include "storage/state/message.h"
 #include "wire/pack.h"
 
+#define PAUSE_US_MAX 5000000 /* LOAN-5 */
+
 /* ---- the borrower ---- */
 
 static struct loan *loan_send(struct shard *shard, struct effects *out) {
     struct message *message =
         shard_message(shard, MESSAGE_LOAN, shard->configured.primary, shard->id, out);
     message->header.request_id = shard->store->now_us;
+    message->loan.revision = shard->store->configuration->revision;
     return &message->loan;
 }
 
@@ -28,7 +31,11 @@ bool loan_use(struct shard *shard, struct effects *out) {
     if (!leader_lease_is_enabled(shard)) return false;
     if (loans->term != shard->term) loans->until_us = loans->requested_us = 0; /* LOAN-1 */
     loans->term = shard->term;
-    loans->wanted_until_us = now_us + LEASE_RENEWED_FOR_US;
+    const uint64_t pause_us = now_us - loans->used_us;
+    const uint64_t wanted_us = loans->used_us != 0 && pause_us <= PAUSE_US_MAX ? 2 * pause_us : 0;
+    loans->wanted_until_us =
+        MAX(loans->wanted_until_us, now_us + MAX(wanted_us, (uint64_t)LEASE_RENEWED_FOR_US));
+    loans->used_us = now_us;
     if (loans->requested_us == 0 || now_us >= loans->requested_us + STORE_PROMISE_US)
         loan_request(shard, out);
     return now_us < loans->until_us;
@@ -126,11 +133,12 @@ void loan_on_request(struct shard *shard, const struct message *message, struct 
         if (borrower != NULL) borrower_remove(shard, borrower);
         return;
     }
-    if (!leader_lease_is_enabled(shard) ||
+    if (!leader_lease_is_enabled(shard) || message->loan.revision < shard->loans->revision_min ||
         !peer_may_borrow(shard, header->from_node, header->from_incarnation))
         return;
     borrower = borrower_add(shard, header->from_node, header->from_incarnation);
     borrower->request_id = header->request_id;
+    borrower->revision = message->loan.revision;
     borrower->requested_us = shard->store->now_us;
     /* A borrower that has had no loan yet should not wait for the lease's renewal. */
     if (!leader_lease_use(shard) || !borrower->has_borrowed) leader_check_want(shard);
@@ -152,6 +160,7 @@ void loan_grant(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < loans->borrower_count; i++) {
         struct borrower *borrower = &loans->borrowers[i];
         if (borrower->requested_us == 0 || lease->granting_round < borrower->round ||
+            borrower->revision < loans->revision_min ||
             !peer_may_borrow(shard, borrower->node, borrower->incarnation))
             continue;
         struct message *message =
@@ -164,6 +173,16 @@ void loan_grant(struct shard *shard, struct effects *out) {
         borrower->has_borrowed = true;
         borrower->round = lease->granting_round + 1; /* LOAN-5 */
     }
+}
+
+bool loan_require_revision(struct shard *shard, uint64_t revision) {
+    struct loans *loans = shard->loans;
+    if (!shard_knows_revision(shard, revision)) return false;
+    loans->revision_min = MAX(loans->revision_min, revision);
+    borrowers_remove_ended(shard);
+    for (uint32_t i = 0; i < loans->borrower_count; i++)
+        if (loans->borrowers[i].revision < revision) return false;
+    return true;
 }
 
 struct slice loan_list_borrowers(struct shard *shard, struct arena *arena) {

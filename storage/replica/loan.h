@@ -18,8 +18,12 @@
  *       That ends with the loan, or when the borrower has exited or has returned the loan.
  *   (LOAN-4) While there are borrowers, a learner is proposed for the in-sync set only after it has
  *       confirmed a round as a required replica, because that round tells it of them.
- *   (LOAN-5) A borrower asks again as soon as it gets a loan, until a second has passed without a
- *       read. The primary answers when it has renewed its lease, so a renewal takes two messages.
+ *   (LOAN-5) A borrower asks again as soon as it gets a loan, and the primary answers when it has
+ *       renewed its lease. That goes on for a second after a read, or for twice the pause before
+ *       that read if it was at most five seconds, so that sparse reads find a loan too.
+ *   (LOAN-6) A borrower refuses the reads of a dead SQL daemon only if it knows of the death (V5).
+ *       So a shard confirms a configuration only when all borrowers have it, and from then on lends
+ *       to no backup with an older one.
  */
 #ifndef STORAGE_REPLICA_LOAN_H
 #define STORAGE_REPLICA_LOAN_H
@@ -35,12 +39,14 @@ struct loans {
         /* On a primary: the newest request, when it arrived or 0 if it is answered, and the first
          * round whose lease may answer it. */
         uint64_t request_id, requested_us, round;
+        uint64_t revision; /* of its configuration, or 0 if that is unknown (LOAN-6) */
         bool has_borrowed;
     } borrowers[REPLICA_PEERS_MAX];
     uint32_t borrower_count;
+    uint64_t revision_min; /* LOAN-6 */
     /* This replica's own loan. The id of a request is the time at which it was sent. */
     uint32_t term;
-    uint64_t until_us, wanted_until_us;
+    uint64_t until_us, used_us, wanted_until_us;
     uint64_t requested_us; /* the unanswered request, or 0 */
     uint64_t returned_us;  /* The answers to requests up to this one are void. */
 };
@@ -62,6 +68,8 @@ void loan_return(struct shard *shard, struct effects *out);
 void loan_on_request(struct shard *shard, const struct message *message, struct effects *out);
 /* Answers the requests for which the primary now has a lease. */
 void loan_grant(struct shard *shard, struct effects *out);
+/* Returns whether this replica and all borrowers have the configuration `revision` (LOAN-6). */
+bool loan_require_revision(struct shard *shard, uint64_t revision);
 /* Returns the field `borrowers` of an APPEND (LOAN-2). */
 struct slice loan_list_borrowers(struct shard *shard, struct arena *arena);
 /* Forgets the loans that have ended. Returns whether the primary must still wait (LOAN-3). */

@@ -32,6 +32,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
 #include "storage/txn/follower_read.h"
+#include "storage/txn/hot_keys.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/lock_report.h"
@@ -337,6 +338,11 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     CHECK(message->header.shard == shard->id);
     if (message->header.kind == MESSAGE_READ) { /* A backup serves some reads too (T11). */
         shard_on_read(shard, message, out);
+        return;
+    }
+    if (message->header.kind == MESSAGE_ROLL_BACK && !shard_leads(shard) &&
+        message->roll_back.txn_number == 0) {
+        follower_read_withdraw(shard, &message->header);
         return;
     }
     /* A shard ignores the kinds that are meant for other receivers. */

@@ -24,6 +24,7 @@
 #include "base/backoff.h"
 #include "base/pause_point.h"
 #include "storage/move/move.h"
+#include "storage/replica/loan.h"
 #include "storage/replica/replica.h"
 #include "storage/report/cold_samples.h"
 #include "storage/report/compare.h"
@@ -184,7 +185,7 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
     CHECK(shard_is_primary(shard));
     const struct put_schema *schema = &message->put_schema;
     if (schema->schema_change == SCHEMA_FENCE) {
-        bool is_fenced = shard_knows_revision(shard, schema->revision);
+        bool is_fenced = loan_require_revision(shard, schema->revision);
         schema_answer(shard, &message->header, is_fenced ? STATUS_OK : STATUS_BUSY, out);
         return;
     }

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "storage/replica/durable.h"
+#include "storage/replica/loan.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/txn/orphan_resolver.h"
 #include "wire/pack.h"
@@ -123,7 +124,7 @@ void branch_end_charges(struct shard *shard, struct shard_txn *txn) {
 
 void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out) {
     struct buffer list = buffer_of(out->arena);
-    if (!shard_knows_revision(shard, message->branch_tables.revision)) {
+    if (!loan_require_revision(shard, message->branch_tables.revision)) {
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;
     }

@@ -37,6 +37,7 @@
 #include "storage/replica/durable.h"
 #include "storage/replica/loan.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/hot_keys.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
 #include "storage/txn/participant_join.h"
@@ -142,12 +143,17 @@ static bool rows_are_consistent(const struct shard *shard, const struct read *re
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
 
-static bool read_is_near(const struct read *read) { return read->wait_policy == WAIT_NOWAIT; }
+/* A primary of release 0.10 would not understand the requests that a near read causes. */
+static bool read_is_near(const struct shard *shard, const struct read *read) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    return read->wait_policy == WAIT_NOWAIT && configuration != NULL &&
+           configuration->format_level >= FORMAT_LEVEL_0_11;
+}
 
 /* Returns OK if the rows allow a read of the newest versions, and otherwise its refusal. */
 static enum status read_check_newest(struct shard *shard, const struct message *message,
                                      struct arena *scratch) {
-    if (read_is_near(&message->read))
+    if (read_is_near(shard, &message->read))
         return pending_writes_touch(&shard->follower_reads->pending, shard, message, scratch)
                    ? STATUS_BUSY
                    : STATUS_OK;
@@ -172,6 +178,12 @@ static bool read_suspend(struct run *run, enum run_result result) {
     return true;
 }
 
+static void read_count(struct shard *shard, const struct message *message, struct effects *out) {
+    shard->follower_reads->count++;
+    if (--shard->participants->requests_to_sample == 0)
+        shard->participants->requests_to_sample = hot_keys_sample(shard, message, out);
+}
+
 /* Runs a read. If it has waited, `request` is its copy, which is freed unless it waits again. */
 static void read_run(struct shard *shard, const struct message *message, struct request *request,
                      struct effects *out) {
@@ -187,7 +199,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
         const enum run_result result = participant_read(&run).result;
         if ((result == RUN_WAIT_DISK || result == RUN_YIELD) && read_suspend(&run, result)) return;
         if (result == RUN_DONE)
-            shard->follower_reads->count++;
+            read_count(shard, message, out);
         else
             shard_refuse(shard, message, STATUS_BUSY, out); /* FOLLOWER-READ-7 */
     }
@@ -327,16 +339,21 @@ void follower_read_on_request(struct shard *shard, const struct message *message
         status = STATUS_INVALID;
     else if (read_is_covered(shard, message, out->arena))
         status = STATUS_OK;
-    else if (read_is_near(read))
+    else if (read_is_near(shard, read))
         status = near_admit(shard, message, out);
     if (status == STATUS_OK) {
         shard->participants->work_left = shard->store->options.step_rows;
         read_run(shard, message, NULL, out);
     } else if (status != STATUS_END) {
         shard_refuse(shard, message, status, out);
-    } else if (!(read_is_near(read) ? near_wait(shard, message) : read_wait(shard, message))) {
+    } else if (!(read_is_near(shard, read) ? near_wait(shard, message)
+                                           : read_wait(shard, message))) {
         shard_refuse(shard, message, STATUS_BUSY, out);
     }
+}
+
+void follower_read_withdraw(struct shard *shard, const struct message_header *header) {
+    requests_withdraw_read(&shard->follower_reads->queue, header);
 }
 
 /* ---- COVER: waiting until a snapshot can be read here ---- */

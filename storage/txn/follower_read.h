@@ -24,6 +24,9 @@ uint64_t follower_read_count(const struct shard *shard);
 /* Serves, queues or refuses a READ with the flag READ_AT_BACKUP. The replica may be in any role. */
 void follower_read_on_request(struct shard *shard, const struct message *message,
                               struct effects *out);
+/* Drops the read of a cancelled statement. `header` is that of the ROLL_BACK, which gets no
+ * reply. */
+void follower_read_withdraw(struct shard *shard, const struct message_header *header);
 /* On the primary, answers a backup's request for a read index, which is the log position that the
  * backup must apply before it may serve its waiting reads. */
 void follower_read_on_read_index(struct shard *shard, const struct message *message,

@@ -18,6 +18,7 @@
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "storage/state/message.h"
 #include "storage/txn/lock_description.h"
 
 #define COUNTER_COUNT  64
@@ -157,8 +158,8 @@ static bool list_next_key(struct reader *reader, enum key_list list, struct slic
 }
 
 /* Picks one key of a request by reservoir sampling, and weights it by the number of keys. */
-static void sample_list(struct hot_keys *hot_keys, struct slice keys, enum key_list list,
-                        struct key_use use) {
+static struct key_use sample_list(struct hot_keys *hot_keys, struct slice keys, enum key_list list,
+                                  struct key_use use) {
     struct reader reader = reader_of(keys);
     struct slice key;
     uint64_t count = 0;
@@ -166,29 +167,51 @@ static void sample_list(struct hot_keys *hot_keys, struct slice keys, enum key_l
         if (++count == 1 || random_below(&hot_keys->random, count) == 0) use.key = key;
     use.weight = count * SAMPLE_PERIOD;
     use.is_scattered = use.index_id != 0 || list == LIST_OF_RANGES;
-    if (use.key.size > 0) sketch_add(&hot_keys->accesses, &use);
+    return use;
 }
 
 static enum key_list list_of_positions(uint8_t position_kind) {
     return position_kind == POSITION_POINTS ? LIST_OF_POINTS : LIST_OF_RANGES;
 }
 
-uint32_t hot_keys_sample(struct shard *shard, const struct message *message) {
+static void sample_count(struct shard *shard, const struct key_use *use, struct effects *out) {
+    struct hot_keys *hot_keys = shard->participants->hot_keys;
+    if (shard_leads(shard)) {
+        epochs_advance(hot_keys, shard->store->now_us);
+        sketch_add(&hot_keys->accesses, use);
+    } else if (shard->store->configuration->format_level >= FORMAT_LEVEL_0_11) {
+        shard_message(shard, MESSAGE_KEY_SAMPLED, shard->configured.primary, shard->id, out)
+            ->key_sampled = (struct key_sampled){use->table_id, use->index_id, use->is_scattered,
+                                                 use->weight, arena_copy(out->arena, use->key)};
+    }
+}
+
+void hot_keys_on_sample(struct shard *shard, const struct message *message, struct effects *out) {
+    const struct key_sampled *sample = &message->key_sampled;
+    if (!shard_leads(shard) || sample->key.size == 0) return;
+    sample_count(shard,
+                 &(struct key_use){sample->table_id, sample->index_id, sample->key,
+                                   sample->is_scattered != 0, KEY_READ, sample->weight},
+                 out);
+}
+
+uint32_t hot_keys_sample(struct shard *shard, const struct message *message, struct effects *out) {
     struct hot_keys *hot_keys = shard->participants->hot_keys;
     const struct read *read = &message->read;
     const struct change *change = &message->change;
-    epochs_advance(hot_keys, shard->store->now_us);
+    struct key_use use = {0};
     /* A request that continues a scan repeats the keys of the first one. */
     if (message->header.kind == MESSAGE_READ && read->resume.size == 0 &&
         (read->flags & READ_PART) == 0 && (read->lock_flags & READ_PROBE) == 0)
-        sample_list(hot_keys, read->positions, list_of_positions(read->position_kind),
-                    (struct key_use){read->table_id, read->index_id, .event = KEY_READ});
+        use = sample_list(hot_keys, read->positions, list_of_positions(read->position_kind),
+                          (struct key_use){read->table_id, read->index_id, .event = KEY_READ});
     if (message->header.kind == MESSAGE_CHANGE && change->resume.size == 0)
-        sample_list(hot_keys, change->positions, list_of_positions(change->position_kind),
-                    (struct key_use){change->table_id, change->index_id, .event = KEY_WRITE});
+        use = sample_list(hot_keys, change->positions, list_of_positions(change->position_kind),
+                          (struct key_use){change->table_id, change->index_id, .event = KEY_WRITE});
     if (message->header.kind == MESSAGE_WRITE)
-        sample_list(hot_keys, message->write.ops, LIST_OF_OPS,
-                    (struct key_use){message->write.table_id, .event = KEY_WRITE});
+        use = sample_list(hot_keys, message->write.ops, LIST_OF_OPS,
+                          (struct key_use){message->write.table_id, .event = KEY_WRITE});
+    if (use.key.size > 0) sample_count(shard, &use, out);
     return (uint32_t)random_range(&hot_keys->random, 1, 2 * SAMPLE_PERIOD - 1);
 }
 

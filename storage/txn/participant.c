@@ -700,7 +700,7 @@ void participant_on_request(struct shard *shard, const struct message *message,
     CHECK(shard_leads(shard));
     shard->participants->work_left = shard->store->options.step_rows;
     if (--shard->participants->requests_to_sample == 0)
-        shard->participants->requests_to_sample = hot_keys_sample(shard, message);
+        shard->participants->requests_to_sample = hot_keys_sample(shard, message, out);
     run_request(shard, message, NULL, out);
     shard->participants->is_budget_spent = shard->participants->work_left == 0;
 }

@@ -161,9 +161,7 @@ void run_enqueue(const struct run *run, struct request *request) {
         scheduler_push(&store->scheduler, &request->job);
 }
 
-struct run_end run_withdraw_read(struct run *run) {
-    const struct message_header *header = &run->message->header;
-    struct request_queue *requests = &run->shard->participants->requests;
+void requests_withdraw_read(struct request_queue *requests, const struct message_header *header) {
     LIST_EACH(link, &requests->all) {
         struct request *request = CONTAINER_OF(link, struct request, all_link);
         if (request->wait != REQUEST_NEXT_STEP && request->wait != REQUEST_DISK) continue;
@@ -174,6 +172,10 @@ struct run_end run_withdraw_read(struct run *run) {
         if (job_kind_of(read) == JOB_READ) request_give(requests, request);
         break;
     }
+}
+
+struct run_end run_withdraw_read(struct run *run) {
+    requests_withdraw_read(&run->shard->participants->requests, &run->message->header);
     participant_answer_done(run, (struct writer_id){0}, STATUS_CANCELLED, 0);
     return run_done();
 }

@@ -109,6 +109,8 @@ static inline bool run_must_yield(struct run *run) {
 void run_enqueue(const struct run *run, struct request *request);
 /* Handles a ROLL_BACK without a transaction (wire/request.h). */
 struct run_end run_withdraw_read(struct run *run);
+/* Drops the read that such a ROLL_BACK names, if it waits for a quantum or for the disk. */
+void requests_withdraw_read(struct request_queue *requests, const struct message_header *header);
 /* Lets the holders of the lock for which the request now waits inherit its class
  * (PARTICIPANT-JOB-1). */
 void run_promote_holders(const struct run *run);

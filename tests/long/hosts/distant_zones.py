@@ -38,6 +38,7 @@ def build(hosts):
     settle(hosts)
     hosts[1].query("CREATE DATABASE d")
     hosts[1].query("CREATE TABLE d.t (id INT PRIMARY KEY, n INT NOT NULL)")
+    hosts[1].query("CREATE TABLE d.log (id INT AUTO_INCREMENT PRIMARY KEY, n INT NOT NULL)")
     hosts[1].query("INSERT INTO d.t VALUES " + ", ".join(f"({key}, 0)" for key in range(ROW_COUNT)))
 
 
@@ -89,6 +90,7 @@ STATEMENTS = [
     ("strict scan at a snapshot", "strict", SCAN, "START TRANSACTION WITH CONSISTENT SNAPSHOT", {0}, {0}),
     ("locking select in a transaction", "strict", POINT + " FOR UPDATE", "BEGIN", {0}, {1}),
     ("autocommit update of one row", "strict", UPDATE, None, {1}, {2}),
+    ("autocommit insert with an id", "strict", "INSERT INTO log (n) VALUES ({key})", None, {1}, {3}),
     ("commit in all shards", "strict", "COMMIT", "UPDATE t SET n = n + 1", {1}, {2}),
     ("nearest point select", "nearest", POINT, None, {0}, {0}),
     ("nearest scan", "nearest", SCAN, None, {0}, {0}),

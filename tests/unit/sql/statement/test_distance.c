@@ -146,18 +146,18 @@ Test(distance, on_the_host_of_the_primaries_only_a_commit_leaves_it) {
 Test(distance, on_another_host_than_that_of_the_primaries) {
     expect_round_trips(
         (struct sql_pool_hosts){.replica_count = 3, .prefers_first = true, .client_host = 1},
-        (const uint32_t[]){1, 2, 2, 4, 11, 2, 3, 3, 9});
+        (const uint32_t[]){0, 1, 1, 1, 1, 2, 3, 3, 8});
 }
 
 /* With two replicas, the first two hosts have one primary each, and the third host is a spare. */
 Test(distance, with_spread_primaries_on_the_host_of_a_data_shard) {
     expect_round_trips((struct sql_pool_hosts){.replica_count = 2},
-                       (const uint32_t[]){1, 2, 2, 4, 7, 2, 3, 3, 9});
+                       (const uint32_t[]){0, 1, 1, 1, 1, 2, 3, 3, 8});
 }
 
 Test(distance, with_spread_primaries_on_the_host_of_the_system_shard) {
     expect_round_trips((struct sql_pool_hosts){.replica_count = 2, .client_host = 1},
-                       (const uint32_t[]){0, 1, 1, 2, 4, 1, 3, 1, 1});
+                       (const uint32_t[]){0, 1, 1, 1, 1, 1, 3, 1, 1});
 }
 
 Test(distance, with_spread_primaries_on_a_host_without_replicas) {

@@ -4,6 +4,7 @@
 
 #include "base/format_level.h"
 #include "storage/replica/loan.h"
+#include "storage/txn/hot_keys.h"
 #include "tests/unit/storage/shard_world.h"
 
 enum { PRIMARY, BORROWER, THIRD };
@@ -115,6 +116,16 @@ Test(loan, has_no_gaps_while_it_is_used_and_costs_nothing_afterwards) {
     cr_assert_eq(counts[MESSAGE_LOAN] + counts[MESSAGE_APPEND], 0);
 }
 
+Test(loan, outlasts_the_pauses_of_a_sparse_reader) {
+    open_with_loan(2);
+    world_run_for(world, 3000000);
+    cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
+    for (uint32_t i = 0; i < 3; i++) {
+        world_run_for(world, 4000000);
+        cr_assert_eq(near_read(1, 0), 5);
+    }
+}
+
 Test(loan, a_commit_that_is_not_applied_touches_only_its_key_and_the_ranges) {
     open_with_loan(2);
     cr_assert(is_acknowledged(put(1, 7)));
@@ -208,6 +219,48 @@ Test(loan, a_borrower_in_sync_does_not_delay_a_failover) {
     world_kill(world, PRIMARY);
     world_run(world);
     cr_assert_geq(world_primary(world, 1), 0);
+}
+
+static bool drop_configurations(struct shard_world *filtered, const struct message *message) {
+    (void)filtered;
+    return message->header.from_node == WORLD_META &&
+           message->header.to_node == WORLD_NODE_FIRST + BORROWER;
+}
+
+static enum status fence(void) {
+    struct message *request = world_request(world, MESSAGE_BRANCH_TABLES, 1);
+    request->branch_tables.revision =
+        world_shard(world, PRIMARY, 1)->store->configuration->revision;
+    return message_status(ask_now(request));
+}
+
+Test(loan, a_shard_confirms_a_configuration_only_when_no_borrower_lacks_it) {
+    open_with_loan(2);
+    cr_assert_eq(fence(), STATUS_OK);
+    world->drops = drop_configurations;
+    world_publish(world);
+    for (uint32_t i = 0; fence() != STATUS_OK; i++) {
+        cr_assert_lt(i, 20);
+        (void)near_read(1, 0);
+        world_run_for(world, 10000);
+    }
+    cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
+    world_run_for(world, 2 * STORE_PROMISE_US);
+    for (uint32_t i = 0; i < 2; i++) cr_assert_eq(near_read(1, 0), WORLD_REFUSED);
+    world->drops = NULL;
+    world_publish(world);
+    world_run_for(world, STORE_PROMISE_US);
+    (void)near_read(1, 0);
+    cr_assert_eq(near_read(1, 0), 5);
+    cr_assert_eq(fence(), STATUS_OK);
+}
+
+Test(loan, the_primary_counts_the_borrowers_reads_among_its_hot_keys) {
+    open_with_loan(2);
+    for (uint32_t i = 0; i < 2000; i++) cr_assert_eq(near_read(1, 0), 5);
+    struct buffer items = buffer_of(&world->arena);
+    hot_keys_report(world_shard(world, PRIMARY, 1), &items);
+    cr_assert_gt(items.size, 0);
 }
 
 static bool drop_own_index_requests(struct shard_world *filtered, const struct message *message) {
