@@ -41,7 +41,7 @@
     M(36, LOCK_WAITS, lock_waits, LOCK_WAIT_LIST, wait_list_on_request)                            \
     M(39, UNLOCK, unlock, DONE, participant_on_request)                                            \
     M(40, INQUIRE, inquire, NONE, shard_on_inquire)                                                \
-    M(70, READ_INDEX, read_index, NONE, follower_read_on_read_index)                               \
+    M(70, READ_INDEX, read_index, READ_INDEX_REPLY, follower_read_on_read_index)                   \
     M(207, LOG_COVER, log_cover, LOG_COVERED, feed_on_cover)                                       \
     M(188, QUERY_UNDECIDED, query_undecided, NONE, retirement_on_query)                            \
     M(236, LOCK_REPORT, lock_report, LOCK_REPORTED, lock_report_on_request)                        \
@@ -77,7 +77,7 @@
     M(66, COPY, copy, NONE, copy_fetch_on_part)                                                    \
     M(67, COPIED, copied, NONE, replica_on_copied)                                                 \
     M(68, CHECK_LEADER, check_leader, LEADER_CHECKED, leader_check_on_request)                     \
-    M(71, READ_INDEX_REPLY, read_index_reply, NONE, shard_on_read_index_reply)                     \
+    M(71, READ_INDEX_REPLY, read_index_reply, NONE, follower_read_on_read_index_reply)             \
     M(50, LOAN, loan, NONE, loan_on_request)                                                       \
     M(51, LOAN_GRANTED, loan_granted, NONE, loan_on_grant)                                         \
     M(52, KEY_SAMPLED, key_sampled, NONE, hot_keys_on_sample)                                      \

@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "storage/node/store_private.h"
+#include "storage/replica/loan.h"
 #include "storage/shard/hand_over.h"
 
 #define LOOK_US 5000
@@ -57,6 +58,8 @@ static void shard_hand_over(struct shard *shard, enum hand_over_urgency urgency,
 
 static void shard_drain(struct shard *shard, const struct drain *drain, struct effects *out) {
     if (!hand_over_is_idle(shard)) return;
+    /* The daemon may exit before it learns of its removal, and commits would wait for its loan. */
+    if (shard->store->is_draining) loan_return(shard, out);
     if (!shard->store->is_draining)
         shard_hand_over(shard, HAND_OVER_PATIENT, out);
     else if (shard_can_resign(shard))

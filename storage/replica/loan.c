@@ -28,7 +28,7 @@ static void loan_request(struct shard *shard, struct effects *out) {
 bool loan_use(struct shard *shard, struct effects *out) {
     struct loans *loans = shard->loans;
     const uint64_t now_us = shard->store->now_us;
-    if (!leader_lease_is_enabled(shard)) return false;
+    if (!leader_lease_is_enabled(shard) || shard->store->is_draining) return false;
     if (loans->term != shard->term) loans->until_us = loans->requested_us = 0; /* LOAN-1 */
     loans->term = shard->term;
     const uint64_t pause_us = now_us - loans->used_us;

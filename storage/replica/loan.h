@@ -60,7 +60,7 @@ static inline bool shard_has_borrowers(const struct shard *shard) {
 /* Returns whether this in-sync backup has a loan, and asks for the next one if that is due. */
 bool loan_use(struct shard *shard, struct effects *out);
 void loan_on_grant(struct shard *shard, const struct message *message, struct effects *out);
-/* Gives up the loan of a replica that has left the in-sync set, so that commits need not wait. */
+/* Gives up the loan of a replica that leaves the in-sync set, so that commits need not wait. */
 void loan_return(struct shard *shard, struct effects *out);
 
 /* ---- the primary ---- */

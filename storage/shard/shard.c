@@ -326,12 +326,6 @@ static void shard_on_has_revision(struct shard *shard, const struct message *mes
     system_on_has_revision(shard, &message->has_revision);
 }
 
-static void shard_on_read_index_reply(struct shard *shard, const struct message *message,
-                                      struct effects *out) {
-    (void)out;
-    follower_read_on_read_index_reply(shard, message);
-}
-
 #define CASE_PRIMARY(number, NAME, ...)                                                            \
     case MESSAGE_##NAME: shard_on_request(shard, message, out); return;
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out) {

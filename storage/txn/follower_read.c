@@ -50,7 +50,8 @@
 #define DISK_PATIENCE_US  400000 /* the same for a read that waits for blocks */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
-#define BACKLOG_RECORDS   64 /* No read waits for more confirmed records than this. */
+#define BACKLOG_RECORDS   64         /* No read waits for more confirmed records than this. */
+#define NEAR_REQUEST_ID   UINT64_MAX /* Only a refusal of such a READ_INDEX needs its id. */
 #define INDEX_COUNT_MAX   8
 
 enum { NONE, ASKED, APPLYING };
@@ -245,7 +246,10 @@ static bool read_wait(struct shard *shard, const struct message *message) {
 /* Drops the read indexes of other terms, and those whose snapshots are covered by now. */
 static void indexes_trim(struct shard *shard) {
     struct follower_reads *reads = shard->follower_reads;
-    if (reads->index_term != shard->term) reads->index_count = 0; /* FOLLOWER-READ-9 */
+    if (reads->index_term != shard->term) { /* FOLLOWER-READ-9 */
+        reads->index_count = 0;
+        reads->near_snapshot = 0;
+    }
     reads->index_term = shard->term;
     const uint64_t settled = pending_writes_settled_position(&reads->pending, shard);
     while (reads->index_count > 0 && reads->indexes[0].position <= settled) {
@@ -305,8 +309,10 @@ static void near_request_index(struct shard *shard, uint64_t snapshot, struct ef
     if (snapshot <= reads->near_snapshot && now_us < reads->near_asked_us + PATIENCE_US) return;
     reads->near_snapshot = snapshot;
     reads->near_asked_us = now_us;
-    shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out)
-        ->read_index = (struct read_index){snapshot, shard->store->options.node};
+    struct message *request =
+        shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out);
+    request->header.request_id = NEAR_REQUEST_ID;
+    request->read_index = (struct read_index){snapshot, shard->store->options.node};
 }
 
 static void near_settle(struct shard *shard, struct effects *out) {
@@ -447,6 +453,7 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
         answer = (struct message){
             .header = shard_header(shard, MESSAGE_READ_INDEX_REPLY, backup->node, shard->id)};
         answer.header.to_incarnation = backup->incarnation;
+        answer.header.request_id = NEAR_REQUEST_ID;
         answer.read_index_reply.snapshot = request->snapshot;
     } else {
         lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
@@ -460,9 +467,15 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
                         out);
 }
 
-void follower_read_on_read_index_reply(struct shard *shard, const struct message *message) {
+void follower_read_on_read_index_reply(struct shard *shard, const struct message *message,
+                                       struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
     const struct read_index_reply *reply = &message->read_index_reply;
+    /* The primary may not know its role yet. The SQL daemon can wait for that. */
+    if (message->header.request_id == NEAR_REQUEST_ID && reply->status != STATUS_OK) {
+        reads->near_snapshot = 0;
+        reads_refuse(shard, &reads->near, out);
+    }
     if (reply->snapshot != 0 && backup_serves(shard, message->header.term))
         indexes_add(shard, (struct snapshot_index){reply->snapshot, reply->position});
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;

@@ -31,7 +31,8 @@ void follower_read_withdraw(struct shard *shard, const struct message_header *he
  * backup must apply before it may serve its waiting reads. */
 void follower_read_on_read_index(struct shard *shard, const struct message *message,
                                  struct effects *out);
-void follower_read_on_read_index_reply(struct shard *shard, const struct message *message);
+void follower_read_on_read_index_reply(struct shard *shard, const struct message *message,
+                                       struct effects *out);
 /* Handles COVER, with which a SQL daemon asks to be told when this replica has applied all commits
  * up to a snapshot. Reads at that snapshot then need not wait (E8). */
 void follower_read_on_cover(struct shard *shard, const struct message *message,

@@ -297,6 +297,32 @@ Test(loan, a_backup_asks_once_for_an_index_that_it_lacks) {
     cr_assert_eq(counts[MESSAGE_READ_INDEX], 1);
 }
 
+Test(loan, a_backup_asks_the_next_primary_for_an_index_that_it_has_asked_for_before) {
+    open_with_loan(3);
+    const uint64_t snapshot = world_snapshot(world);
+    world->drops = drop_own_index_requests;
+    cr_assert_eq(near_read(1, snapshot), WORLD_NO_ANSWER);
+    world->drops = NULL;
+    world->shards[0].primary = WORLD_NODE_FIRST + THIRD;
+    world->shards[0].primary_incarnation = world->nodes[THIRD].incarnation;
+    world->shards[0].term++;
+    world_publish(world);
+    cr_assert_eq(near_read(1, snapshot), 5);
+}
+
+static bool raise_term_of_index_requests(struct shard_world *filtered,
+                                         const struct message *message) {
+    (void)filtered;
+    if (message->header.kind == MESSAGE_READ_INDEX) ((struct message *)message)->header.term++;
+    return false;
+}
+
+Test(loan, a_read_is_refused_at_once_if_the_primary_does_not_know_its_term_yet) {
+    open_with_loan(2);
+    world->drops = raise_term_of_index_requests;
+    cr_assert_eq(near_read(1, world_snapshot(world)), WORLD_REFUSED);
+}
+
 Test(loan, a_read_whose_index_is_lost_is_refused) {
     open_with_loan(2);
     world->drops = drop_own_index_requests;
