@@ -71,6 +71,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_open(lists[i]);
     map_open(&cluster->sequences.counters, options->source);
     map_open(&cluster->statistics, options->source);
+    map_open(&cluster->range_counts.entries, options->source);
     map_open(&cluster->table_io, options->source);
     cluster_register(cluster);
     effects_deadline(out, cluster->register_at_us);
@@ -87,6 +88,7 @@ void cluster_close(struct cluster *cluster) {
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
+    range_counts_close(&cluster->range_counts);
     cluster_reset_io(cluster);
     table_copies_close(&cluster->table_copies);
     snapshots_close(&cluster->snapshots);
@@ -272,6 +274,7 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
     case RPC_OF_COVER: nearest_on_answer(cluster, rpc); return;
     case RPC_OF_RECALL: recall_on_answer(cluster, rpc); return;
     case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
+    case RPC_OF_RANGE_COUNT: range_counts_on_answer(cluster, rpc); return;
     case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
     case RPC_OF_QUOTA: quota_measure_on_answer(cluster, rpc); return;
     }
@@ -338,7 +341,7 @@ static void cluster_reregister(struct cluster *cluster) {
         uint16_t node = configuration->nodes[i].node;
         for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, node, &cursor)) != NULL;)
             if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS ||
-                rpc->owner == RPC_OF_QUOTA)
+                rpc->owner == RPC_OF_RANGE_COUNT || rpc->owner == RPC_OF_QUOTA)
                 cluster_on_rpc_done(cluster, rpc);
     }
     committers_forget(cluster);

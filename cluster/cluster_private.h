@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/ddl.h"
+#include "cluster/dictionary/range_count.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
@@ -91,6 +92,7 @@ struct cluster {
     uint32_t statistics_pending;
     /* The cursor in `statistics` at which the search for entries of dropped tables continues. */
     uint64_t statistics_cursor;
+    struct range_counts range_counts;
     struct map table_io;      /* Maps a table id to its counts (cluster/monitor/table_io.c). */
     uint64_t table_io_cursor; /* The same as statistics_cursor, for that map. */
     /* A direct-mapped cache in front of that map. The key has the ids of a table and an index. */

@@ -22,8 +22,9 @@ struct key_sample {
 #define SAMPLED_SHARDS 8
 struct table_statistics {
     uint64_t rows, bytes;
-    uint64_t cold_rows; /* The rows that are only on disk. */
-    bool is_sampling;   /* The histograms and sample rows do not cover those yet. */
+    uint32_t analysis_count; /* How often this daemon has been asked to analyze the table. */
+    uint64_t cold_rows;      /* The rows that are only on disk. */
+    bool is_sampling;        /* The histograms and sample rows do not cover those yet. */
     /* The rows that the shards have entered into the table's newest indexes, summed over those. */
     uint64_t backfilled_rows;
     /* The estimated number of distinct complete keys, parallel to definition->indexes. */
@@ -59,6 +60,30 @@ MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct 
 /* Does the same for a caller that needs only counts, and thus does not wait for samples. */
 MUST_USE enum status cluster_statistics_recount(struct cluster *cluster, struct waiter *waiter,
                                                 const struct table *table);
+
+/* Key ranges of one index of a table, packed as in a READ (wire/pack.h). */
+struct index_ranges {
+    const struct table *table;
+    uint32_t index;
+    struct slice packed;
+};
+struct range_count {
+    enum { RANGE_COUNT_UNKNOWN, RANGE_COUNT_EXACT, RANGE_COUNT_CAPPED } kind;
+    uint64_t rows; /* The ranges have at least so many entries if a shard has reached its cap. */
+};
+/* The counts for which one statement has asked (cluster/dictionary/range_count.h). */
+struct range_counter {
+    struct cluster *cluster;
+    uint32_t pending_count; /* The counts that were unknown, but will arrive soon. */
+    uint64_t pending[16];
+};
+/* Returns the cached number of entries in the ranges without waiting. */
+struct range_count range_counter_get(struct range_counter *counter,
+                                     const struct index_ranges *ranges,
+                                     const struct table_statistics *statistics);
+/* Waits up to 50 ms for the pending counts. Returns OK or CANCELLED. */
+MUST_USE enum status range_counter_await(struct range_counter *counter, struct waiter *waiter);
+
 /* Returns the exact number of the table's committed rows, from counters in the shards. The caller
  * must keep writers away with a table lock. Returns OK, CANCELLED, or BUSY if a shard did not
  * answer or has not yet finished an earlier writer. */

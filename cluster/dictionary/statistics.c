@@ -393,6 +393,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
         replies_merge(round, schema_table_by_id(cluster->schemas.newest, entry->table_id));
     struct arena before = entry->known_arena;
     entry->is_steady = size_is_steady(&entry->known, &round->gathered);
+    round->gathered.analysis_count = entry->known.analysis_count;
     entry->known = round->gathered;
     if (entry->known.is_sampling) {
         entry->interval_us >>= SAMPLING_ROUNDS - entry->sampling_count;
@@ -518,6 +519,7 @@ static enum status refresh_and_wait(struct cluster *cluster, struct waiter *wait
     if (table_is_temporary(table)) return STATUS_OK;
     struct statistics_entry *entry = entry_of(cluster, table);
     const uint64_t until_us = cluster->now_us + REFRESH_US;
+    entry->known.analysis_count += awaited == AWAIT_SAMPLES; /* RANGE-COUNT-2 */
     bool is_asked = false;
     while (cluster->now_us < until_us && (!is_asked || entry->round != NULL ||
                                           (awaited == AWAIT_SAMPLES && entry->known.is_sampling))) {

@@ -61,6 +61,12 @@ static double rows_of_prefix(const struct access_path *path, const struct access
     return MIN(all, rows);
 }
 
+double access_average_rows(const struct access_path *path,
+                           const struct table_statistics *statistics) {
+    return rows_read(path, (double)statistics->rows,
+                     (double)MAX(statistics->distinct[path->index], (uint64_t)1));
+}
+
 static void path_estimate(struct access_path *path, const struct access_input *input) {
     const struct table_statistics *statistics = input->statistics;
     double rows = ASSUMED_TABLE_ROWS, distinct = ASSUMED_TABLE_ROWS / 10;
@@ -70,20 +76,22 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     }
     bool is_empty = statistics != NULL && statistics->rows == 0;
     path->rows = is_empty ? 1 : rows_read(path, rows, distinct);
-    double scale = MAX(1.0, ASSUMED_TABLE_ROWS / rows), selectivity;
+    double scale = MAX(1.0, ASSUMED_TABLE_ROWS / rows);
+    struct access_size size;
     path->weight = rows_read(path, rows * scale, distinct * scale);
-    path->is_sampled = !is_empty && access_selectivity(path, input, &selectivity);
+    path->is_sampled = !is_empty && access_selectivity(path, input, &size);
     bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
                      path->part_count < path->table->definition->indexes[path->index].part_count;
     if (!path->is_sampled && is_prefix && rows > ASSUMED_TABLE_ROWS)
         path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
     if (!path->is_sampled) return;
+    const double selectivity = size.selectivity;
     path->histogram_rows = rows * selectivity;
     /* The sample of keys is too coarse to count the rows of a single value unless that value is
      * very frequent. So for equalities it may only raise the estimate. */
-    bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;
-    path->rows = MAX(is_plain_range ? 1.0 : path->rows, rows * selectivity);
-    path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * selectivity);
+    bool is_precise = size.is_counted || (path->part_count == 1 && !path->parts[0].is_points);
+    path->rows = MAX(is_precise ? 1.0 : path->rows, rows * selectivity);
+    path->weight = MAX(is_precise ? 1.0 : path->weight, rows * scale * selectivity);
     if (path->is_broad && path->index > 0 && selectivity > ACCESS_SELECTIVE_MAX)
         path->weight = rows * scale;
 }

@@ -24,6 +24,7 @@ struct bound_array;
 struct bound_table;
 struct eval_context;
 struct expr;
+struct range_counter;
 struct table_statistics;
 
 #define ASSUMED_TABLE_ROWS 1000.0 /* assumed size of a table that has no statistics */
@@ -174,6 +175,7 @@ struct access_input {
     const uint64_t *known_slots;
     uint32_t slot_words;
     const struct table_statistics *statistics; /* NULL if the table has no statistics yet */
+    struct range_counter *counter;             /* supplies index dives (RANGE-5); may be NULL */
     struct eval_context *eval; /* supplies values for bounds; NULL if there are none yet */
     /* If not NULL, access_best adds the paths whose size it estimated from the statement's values
      * and a sample of keys. The plan is cached only for values that give similar sizes. */
@@ -210,11 +212,19 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
                                      uint32_t first);
 /* Returns whether the index is fully built, is not INVISIBLE, and is not excluded by a hint. */
 bool access_allows_index(const struct access_input *input, uint32_t index);
-/* Estimates the fraction of the index's entries that the path reads with the statement's current
+/* Returns the rows that the path reads for average values. The table must have statistics. */
+double access_average_rows(const struct access_path *path,
+                           const struct table_statistics *statistics);
+/* The fraction of an index's entries that a path reads. */
+struct access_size {
+    double selectivity;
+    bool is_counted; /* The shards have counted the entries (RANGE-5). */
+};
+/* Estimates that fraction for the statement's current
  * values (plan/range.c). Returns false if the path depends on outer rows or has too many keys or
  * ranges, or if the index has no sample. */
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
-                        double *selectivity_out);
+                        struct access_size *size_out);
 /* Returns whether each index column that the path uses equals a single value. The keys of two outer
  * rows are then equal or disjoint, so one request can carry the keys of many outer rows. */
 bool access_is_batched(const struct access_path *path);

@@ -442,8 +442,10 @@ struct plan {
     const struct expr *limit, *offset;
     uint8_t *classes;
     uint32_t class_count;
+    bool counts_ranges; /* The classes may come from index dives (RANGE-5). */
 };
 
+struct range_counter;
 struct plan_input {
     struct arena *arena;   /* receives the plan; the bound statement lives there too */
     struct arena *sets;    /* scratch memory for planning; NULL means `arena` */
@@ -458,6 +460,7 @@ struct plan_input {
     /* Works like `statistics`, but always waits briefly for missing ones. It may be NULL. */
     const struct table_statistics *(*statistics_await)(void *context, const struct table *table);
     void *statistics_context;
+    struct range_counter *counter; /* Supplies the sizes of rare values. It may be NULL. */
     /* Supplies the values of literals and parameters, for estimates only. Errors and warnings of
      * such evaluations are discarded. NULL if there are no values yet. */
     struct eval_context *eval;

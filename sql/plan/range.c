@@ -21,7 +21,10 @@
  *       execution.
  *   (RANGE-4) A constant that may run before a view's filter has a class, which says whether it
  *       raises an error or a warning (plan/leakproof.c). So has a constant in a branch that a
- *       statement which writes would push down (plan_has_raising_branch). */
+ *       statement which writes would push down (plan_has_raising_branch).
+ *   (RANGE-5) The shards count the rows of equalities if average values would give many rows, but
+ *       the histogram does not show these values. An index with so few values has few such counts,
+ *       so they stay cached. A key with many values never causes one. */
 #include <math.h>
 
 #include "base/grow.h"
@@ -30,6 +33,10 @@
 
 #define POSITIONS_WEIGHED 64 /* a path with more keys is not estimated from the sample */
 #define CLASS_MAX         8
+/* The least average rows, and their least fraction of the table, that are counted (RANGE-5). */
+#define COUNTED_ROWS_MIN        100
+#define COUNTED_SELECTIVITY_MIN (1.0 / 256)
+#define BUCKET_SELECTIVITY      (1.0 / 32) /* of one bucket of a histogram */
 
 static bool waits(const struct expr *bound) { return (bound->flags & EXPR_WAITS) != 0; }
 
@@ -94,16 +101,14 @@ static double null_fraction(const struct access_path *path,
     return null_count / (count + 0.5); /* below 1, because the sample may miss rare values */
 }
 
-static bool selectivity_of_positions(const struct access_path *path,
+static bool selectivity_of_histogram(const struct access_path *path,
                                      const struct table_statistics *statistics,
-                                     struct eval_context *eval, struct arena *arena,
+                                     const struct access_list *list, struct arena *arena,
                                      double *selectivity_out) {
-    struct access_list list;
     const double nulls = lacks_null_mark(path) ? null_fraction(path, statistics, arena) : 0;
     *selectivity_out = 0;
-    if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
-    for (uint32_t i = 0; i < list.count; i++) {
-        const struct access_position *position = &list.items[i];
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct access_position *position = &list->items[i];
         struct key_range range = {position->lower, position->upper};
         double selectivity;
         if (position->has_no_upper) range.upper = SLICE_EMPTY;
@@ -120,14 +125,47 @@ static bool selectivity_of_positions(const struct access_path *path,
     return true;
 }
 
+/* Replaces the histogram's estimate by an index dive if that pays (RANGE-5). A count that has
+ * reached its cap shows only that the values are not rare. */
+static void size_count(const struct access_path *path, const struct access_input *input,
+                       const struct access_list *list, struct access_size *size_io) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    const double rows = (double)input->statistics->rows;
+    if (input->counter == NULL || path->index == 0 || index->kind != INDEX_ORDERED ||
+        index->is_global || path->used_columns == 0 || list->count == 0 ||
+        rows <= ASSUMED_TABLE_ROWS || size_io->selectivity >= BUCKET_SELECTIVITY ||
+        access_average_rows(path, input->statistics) <
+            MAX((double)COUNTED_ROWS_MIN, rows * COUNTED_SELECTIVITY_MIN))
+        return;
+    struct access_positions positions;
+    access_pack(list, input->sets, &positions);
+    const struct index_ranges ranges = {path->table, path->index, positions.packed};
+    const struct range_count count = range_counter_get(input->counter, &ranges, input->statistics);
+    if (count.kind == RANGE_COUNT_UNKNOWN) return;
+    const double counted = MIN(1.0, (double)count.rows / rows);
+    size_io->is_counted = count.kind == RANGE_COUNT_EXACT;
+    size_io->selectivity = size_io->is_counted ? counted : MAX(counted, size_io->selectivity);
+}
+
+static bool size_of_positions(const struct access_path *path, const struct access_input *input,
+                              struct access_size *size_out) {
+    struct access_list list;
+    *size_out = (struct access_size){0};
+    if (access_find(path, input->eval, input->sets, &list) != STATUS_OK ||
+        !selectivity_of_histogram(path, input->statistics, &list, input->sets,
+                                  &size_out->selectivity))
+        return false;
+    size_count(path, input, &list, size_out);
+    return true;
+}
+
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
-                        double *selectivity_out) {
+                        struct access_size *size_out) {
     bool is_eligible = path->kind == ACCESS_RANGE && path->arm_count == 0 && input->eval != NULL &&
                        input->statistics != NULL && has_values(path, input);
     if (!is_eligible) return false;
     struct arena_mark mark = arena_mark(input->sets);
-    bool is_known = selectivity_of_positions(path, input->statistics, input->eval, input->sets,
-                                             selectivity_out);
+    bool is_known = size_of_positions(path, input, size_out);
     arena_release(input->sets, &mark);
     return is_known;
 }
@@ -193,13 +231,14 @@ void plan_classify(const struct plan *plan, const struct plan_input *input,
     if (plan->limit != NULL) *next = plan_limit_class(plan->limit, plan->offset, input->eval);
     for (uint32_t i = 0; i < plan->range_count; i++) {
         const struct access_path *path = plan->ranges[i];
-        const struct table_statistics *statistics =
-            input->statistics(input->statistics_context, path->table);
-        double selectivity;
-        bool is_known =
-            statistics != NULL &&
-            selectivity_of_positions(path, statistics, input->eval, input->arena, &selectivity);
-        classes[i] = is_known ? class_of(selectivity) : plan->classes[i];
+        const struct access_input values = {
+            .sets = input->arena,
+            .statistics = input->statistics(input->statistics_context, path->table),
+            .counter = plan->counts_ranges ? input->counter : NULL,
+            .eval = input->eval};
+        struct access_size size;
+        const bool is_known = values.statistics != NULL && size_of_positions(path, &values, &size);
+        classes[i] = is_known ? class_of(size.selectivity) : plan->classes[i];
     }
     *classes_out = slice_of(classes, plan->class_count);
 }
@@ -220,6 +259,7 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     const struct access_ranges *ranges = &planner->dependencies.ranges;
     struct slice classes;
     plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
+    plan->counts_ranges = rule_is_on(planner, RULE_INDEX_DIVES);
     plan->guards = planner->dependencies.guards;
     plan->guards.eval = NULL; /* Each execution evaluates the guards with its own parameters. */
     plan->limit = planner->limit;

@@ -26,19 +26,21 @@ const uint64_t *plan_known_slots(struct planner *planner, const struct scan_goal
 }
 
 struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want) {
-    return (struct access_input){.arena = planner->arena,
-                                 .sets = planner->sets,
-                                 .table = want->table,
-                                 .base = want->table->base,
-                                 .conjuncts = want->conjuncts,
-                                 .conjunct_count = want->conjunct_count,
-                                 .known_slots = plan_known_slots(planner, want),
-                                 .slot_words = planner->slot_words,
-                                 .eval = planner->input->eval,
-                                 .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
-                                 .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),
-                                 .locks = plan_may_lock(planner, want->table),
-                                 .statistics = plan_statistics(planner, want->table->base)};
+    return (struct access_input){
+        .arena = planner->arena,
+        .sets = planner->sets,
+        .table = want->table,
+        .base = want->table->base,
+        .conjuncts = want->conjuncts,
+        .conjunct_count = want->conjunct_count,
+        .known_slots = plan_known_slots(planner, want),
+        .slot_words = planner->slot_words,
+        .eval = planner->input->eval,
+        .counter = rule_is_on(planner, RULE_INDEX_DIVES) ? planner->input->counter : NULL,
+        .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
+        .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),
+        .locks = plan_may_lock(planner, want->table),
+        .statistics = plan_statistics(planner, want->table->base)};
 }
 
 /* Cold rows make a table scan cheaper than a long range of a secondary index. That choice is

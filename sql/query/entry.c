@@ -19,6 +19,8 @@
  *   (QUERY-ENTRY-3) Privileges are checked on each name before its lookup, and on the columns and
  *       the contents of views before planning. They are checked again at each execution, because
  *       accounts share plans.
+ *   (QUERY-ENTRY-4) If the choice of a plan has asked for index dives that are not cached, the
+ *       statement waits for all of them together, and then chooses once more.
  */
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
@@ -355,7 +357,8 @@ static enum status entry_bind(struct session *session, const struct query *query
 /* Parses, binds and plans the statement into `entry`. Sets *is_cacheable_out if the plan may be
  * cached (QUERY-ENTRY-2). */
 static enum status entry_compile(struct session *session, const struct query *query,
-                                 struct plan_entry *entry, bool *is_cacheable_out) {
+                                 struct range_counter *counter, struct plan_entry *entry,
+                                 bool *is_cacheable_out) {
     struct catalog catalog;
     catalog_open(&catalog, session);
     enum status status = entry_parse(session, query, entry);
@@ -381,6 +384,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
                               .statistics_await = statistics_first,
                               .is_serializable = transaction_is_serializable(session),
                               .statistics_context = session,
+                              .counter = counter,
                               .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);
     status = plan_statement(&plan, &entry->plan);
@@ -401,10 +405,13 @@ static enum status entry_compile(struct session *session, const struct query *qu
  * the plan that is cached under that key, which may depend on other ranges. Returns NULL if no plan
  * suits. *key is then the key for a new plan, or empty if that is not to be cached. */
 static struct plan_entry *entry_for_values(struct session *session, const struct query *query,
-                                           struct plan_entry *entry, struct slice *key) {
+                                           struct range_counter *counter, struct plan_entry *entry,
+                                           struct slice *key) {
     struct arena *arena = session->frame->arena;
-    struct plan_input input = {
-        .arena = arena, .statistics = statistics_of, .statistics_context = session};
+    struct plan_input input = {.arena = arena,
+                               .statistics = statistics_of,
+                               .statistics_context = session,
+                               .counter = counter};
     planning_values(session, query, &input);
     for (uint32_t tried = 1; entry != NULL && entry->plan->class_count > 0; tried++) {
         struct slice classes;
@@ -453,8 +460,9 @@ static bool is_plain_key_range(const struct plan *plan) {
            scan->pushed_count + scan->filter_count == 0;
 }
 
-static enum status entry_acquire(struct session *session, const struct query *query,
-                                 struct plan_entry **entry_out) {
+static enum status entry_find_or_compile(struct session *session, const struct query *query,
+                                         struct range_counter *counter,
+                                         struct plan_entry **entry_out) {
     struct plan_cache *cache = session->server->plans;
     struct slice key = SLICE_EMPTY;
     bool is_own = false; /* The cache has a plan that is private to this session. */
@@ -468,7 +476,7 @@ static enum status entry_acquire(struct session *session, const struct query *qu
             if (is_own) key = own_key;
         }
         if (*entry_out != NULL && (*entry_out)->plan->class_count > 0)
-            *entry_out = entry_for_values(session, query, *entry_out, &key);
+            *entry_out = entry_for_values(session, query, counter, *entry_out, &key);
         if (*entry_out != NULL && query->is_explained && is_plain_key_range((*entry_out)->plan))
             plan_cache_release(cache, *entry_out);
         else if (*entry_out != NULL)
@@ -480,7 +488,7 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     /* The session's statement frame points to the new entry during planning, so that session_close
      * frees it if the fiber is discarded meanwhile. */
     session->frame->entry = entry;
-    enum status status = entry_compile(session, query, entry, &is_cacheable);
+    enum status status = entry_compile(session, query, counter, entry, &is_cacheable);
     session->frame->entry = outer;
     if (status != STATUS_OK) {
         entry_identify(session, query, entry);
@@ -490,11 +498,30 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     if (entry->bound->temporary_count > 0 && key.size > 0 && !is_own)
         key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
     /* A plan that depends on a variable's value, or raised a warning, is not cached
-     * (QUERY-ENTRY-2). Nor is that of an EXPLAIN, which must not decide how others run. */
-    is_cacheable &= !query->is_explained && !query->is_analyzed;
+     * (QUERY-ENTRY-2). Nor is that of an EXPLAIN, which must not decide how others run, or one that
+     * lacks a count (QUERY-ENTRY-4). */
+    is_cacheable &= !query->is_explained && !query->is_analyzed && counter->pending_count == 0;
     if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key);
     *entry_out = entry;
     return STATUS_OK;
+}
+
+/* A statement whose binding has raised a warning keeps its first plan, because a second binding
+ * would repeat the warning (QUERY-ENTRY-4). */
+static enum status entry_acquire(struct session *session, const struct query *query,
+                                 struct plan_entry **entry_out) {
+    const uint64_t warning_count = session->frame->diagnostics->warning_count;
+    struct range_counter counter;
+    counter.cluster = session_cluster(session);
+    counter.pending_count = 0;
+    enum status status = entry_find_or_compile(session, query, &counter, entry_out);
+    if (status != STATUS_OK || counter.pending_count == 0 ||
+        session->frame->diagnostics->warning_count != warning_count)
+        return status;
+    plan_cache_release(session->server->plans, *entry_out);
+    status = range_counter_await(&counter, session->waiter);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    return entry_find_or_compile(session, query, &counter, entry_out);
 }
 
 bool entry_plan_ahead(struct session *session, const struct query *query,
@@ -565,7 +592,7 @@ enum status entry_open(struct session *session, const struct query *query,
 static enum status entry_compile_only(struct session *session, const struct query *query,
                                       struct plan_entry *entry) {
     bool is_cacheable;
-    enum status status = entry_compile(session, query, entry, &is_cacheable);
+    enum status status = entry_compile(session, query, NULL, entry, &is_cacheable);
     if (status != STATUS_OK) return status;
     const struct bound_statement *bound = entry->bound;
     /* A view cannot use a temporary table (TEMPORARY-1). */
