@@ -33,6 +33,7 @@ cluster_sources = files(
     'dictionary/row_count.c',
     'dictionary/schema.c',
     'dictionary/cow_map.c',
+    'dictionary/distinct_union.c',
     'dictionary/range_count.c',
     'dictionary/statistics.c',
     'dictionary/use.c',

@@ -488,6 +488,8 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
  * for the planner and for SHOW TABLE STATUS. The reply is STATISTICS_REPLY:
  *
  *     distinct     One u64 for each index of the table, with the number of distinct keys.
+ *     sketches     For each index, a u8 count and that many u64 hashes of keys, which are the
+ *                  smallest ones in ascending order.
  *     samples      For each index, a u8 count and that many keys, each with a u8 size. The keys
  *                  are the bounds of an equi-depth histogram. Long keys are truncated.
  *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
@@ -503,6 +505,7 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
 #define SAMPLE_ROWS_BYTES    4096 /* The limit for all sample rows of one reply together. */
 #define SAMPLE_KEYS_MAX      33
 #define SAMPLE_KEY_BYTES_MAX 64
+#define SKETCH_HASHES_MAX    64
 #define STATISTICS_FIELDS(F) F(u32, table_id) F(u8, wants_exact_rows)
 #define STATISTICS_REPLY_FIELDS(F)                                                                 \
     F(u8, status)                                                                                  \
@@ -511,7 +514,9 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u64, bytes_used)                                                                             \
     F(bytes, distinct)                                                                             \
     F(bytes, samples)                                                                              \
-    F(bytes, sample_rows) F(u64, backfilled_rows) F(u64, cold_rows) F(u8, is_sampling)
+    F(bytes, sample_rows)                                                                          \
+    F(u64, backfilled_rows)                                                                        \
+    F(u64, cold_rows) F(u8, is_sampling) F(bytes, sketches, FORMAT_LEVEL_0_11)
 
 /* SIZES: SQL daemon -> primary. It asks for the sizes of the stored
  * tables whose ids it lists, each as a u32. For each of them in turn, SIZES_REPLY has a u64 count

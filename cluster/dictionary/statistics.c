@@ -5,10 +5,8 @@
  * the background when it is older than REFRESH_US. Partitions and the index tables of unique
  * indexes are separate tables in the shards, so each of them is queried too.
  *
- * Row counts and sizes are summed over the shards, but counts of distinct keys cannot be. Rows are
- * distributed by hash, so every shard sees nearly all values of a key with few values, and only its
- * own part of a key with many. A shard's count is therefore added if it exceeds half of the shard's
- * rows. Otherwise the largest count is taken.
+ * Row counts and sizes are summed over the shards, but counts of distinct keys cannot be. The
+ * shards send sketches of them, which are merged (distinct_union.h).
  *
  * A few shards also return an equi-depth histogram of each index (Piatetsky-Shapiro and Connell,
  * "Accurate Estimation of the Number of Tuples Satisfying a Condition", SIGMOD 1984). The
@@ -24,6 +22,7 @@
  */
 #include "base/yielding_sort.h"
 #include "cluster/cluster_private.h"
+#include "cluster/dictionary/distinct_union.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/temp_table/temp_table.h"
 
@@ -67,8 +66,9 @@ struct statistics_round {
     struct statistics_entry *entry;
     struct arena round_arena; /* Holds this struct and its requests. */
     struct table_statistics gathered;
-    struct arena gathered_arena; /* Holds the contents of the replies. */
-    uint32_t pending;            /* The number of unanswered requests. */
+    struct distinct_union *distinct; /* One for each index. */
+    struct arena gathered_arena;     /* Holds the contents of the replies. */
+    uint32_t pending;                /* The number of unanswered requests. */
     /* For a table with runs of ids in several shards, the replies of the shards that have rows.
      * They are combined when all have arrived. It is NULL for other tables. */
     const struct statistics_reply **replies;
@@ -184,6 +184,8 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     round->gathered.sampled_count = definition->index_count;
     round->gathered.samples = arena_array(&round->gathered_arena, struct key_sample,
                                           definition->index_count * SAMPLED_SHARDS);
+    round->distinct =
+        arena_alloc_zeroed(&round->round_arena, definition->index_count * sizeof *round->distinct);
     const size_t shard_count = route_map_of(&cluster->route, table)->shard_count;
     if (definition->shard_run_bits > 0 && shard_count > 1)
         round->replies = arena_alloc_zeroed(
@@ -220,16 +222,21 @@ static void samples_gather(struct statistics_round *round, uint32_t first, uint3
         sample_read(&reader, &round->gathered_arena, &all->samples[i * SAMPLED_SHARDS + shard]);
 }
 
-static void counts_gather(struct table_statistics *all,
+static void counts_gather(struct statistics_round *round,
                           const struct statistics_reply *statistics_reply) {
+    struct table_statistics *all = &round->gathered;
     all->rows += statistics_reply->rows;
     all->cold_rows += MIN(statistics_reply->cold_rows, statistics_reply->rows);
     all->backfilled_rows += statistics_reply->backfilled_rows;
     struct reader reader = reader_of(statistics_reply->distinct);
+    struct reader sketches = reader_of(statistics_reply->sketches);
     for (uint32_t i = 0; i < all->sampled_count && reader_left(&reader) >= 8; i++) {
-        uint64_t distinct = reader_u64(&reader);
-        bool is_many = distinct > statistics_reply->rows / 2;
-        all->distinct[i] = is_many ? all->distinct[i] + distinct : MAX(all->distinct[i], distinct);
+        const struct distinct_report report = {
+            .row_count = statistics_reply->rows,
+            .estimate = reader_u64(&reader),
+            .sketch = reader_take(&sketches, 8 * (size_t)reader_u8(&sketches))};
+        distinct_union_add(&round->distinct[i], &report);
+        all->distinct[i] = distinct_union_estimate(&round->distinct[i]);
     }
 }
 
@@ -283,43 +290,6 @@ static struct key_sample samples_merge(struct statistics_round *round,
     return (struct key_sample){keys, key_count};
 }
 
-/* Returns an index entry without the primary key that follows the index's own columns. */
-static struct slice entry_columns(const struct key_layout *layout, struct slice entry) {
-    size_t at = 0;
-    for (uint32_t i = 0; i < layout->part_count && at < entry.size; i++) {
-        size_t size = key_part_size(layout, i, slice_part(entry, at, entry.size));
-        if (size == 0) return entry;
-        at += size;
-    }
-    return slice_part(entry, 0, at);
-}
-
-/* Returns whether two shards seem to have different values in an index, as they do if the values
- * grow with the ids. Their histograms then differ in the first, the middle and the last key. */
-static bool samples_are_apart(const struct key_layout *layout, const struct key_sample *a,
-                              const struct key_sample *b) {
-    if (a->count == 0 || b->count == 0) return false;
-    for (uint32_t half = 0; half <= 2; half++)
-        if (slice_equal(entry_columns(layout, a->keys[(a->count - 1) * half / 2]),
-                        entry_columns(layout, b->keys[(b->count - 1) * half / 2])))
-            return false;
-    return true;
-}
-
-/* Adds up the distinct keys of an index if most shards have values of their own. */
-static void distinct_add_apart(struct statistics_round *round, const struct key_layout *layout,
-                               uint32_t index, const struct key_sample *samples) {
-    uint64_t sum = 0;
-    uint32_t apart_count = 0;
-    for (uint32_t i = 0; i < round->reply_count; i++) {
-        const struct slice distinct = round->replies[i]->distinct;
-        if (distinct.size < 8 * ((size_t)index + 1)) return;
-        sum += load_le64(distinct.data + 8 * (size_t)index);
-        apart_count += i > 0 && samples_are_apart(layout, &samples[i - 1], &samples[i]);
-    }
-    if (2 * apart_count >= round->reply_count) round->gathered.distinct[index] = sum;
-}
-
 /* Combines the replies for a table with runs of ids. `table` is NULL if it has been dropped. */
 static void replies_merge(struct statistics_round *round, const struct table *table) {
     struct table_statistics *all = &round->gathered;
@@ -343,10 +313,8 @@ static void replies_merge(struct statistics_round *round, const struct table *ta
             if (reader_left(&readers[i]) > 0)
                 sample_read(&readers[i], &round->round_arena, &samples[i]);
         /* The histograms of a unique index come from its index table, which is spread evenly. */
-        if (table->definition->indexes[index].kind != INDEX_UNIQUE) {
+        if (table->definition->indexes[index].kind != INDEX_UNIQUE)
             all->samples[index * SAMPLED_SHARDS] = samples_merge(round, samples);
-            distinct_add_apart(round, table->index_keys[index], index, samples);
-        }
         arena_release(&round->round_arena, &mark);
     }
 }
@@ -358,7 +326,7 @@ static void reply_gather(struct statistics_round *round, const struct statistics
     round->gathered.bytes += reply->bytes_used;
     round->gathered.is_sampling |= reply->is_sampling != 0;
     if (request->index == 0)
-        counts_gather(&round->gathered, reply);
+        counts_gather(round, reply);
     else
         round->gathered.index_table_rows[request->index] += reply->rows;
     if (request->index == 0 && round->replies != NULL) {

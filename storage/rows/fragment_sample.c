@@ -263,6 +263,18 @@ void fragment_sample(const struct fragment *fragment, const struct cold_sample *
     }
 }
 
+void fragment_sample_sketches(const struct fragment *fragment, struct buffer *out) {
+    static_assert(DISTINCT_KEPT == SKETCH_HASHES_MAX, "a full sketch is recognized by its size");
+    for (uint32_t i = 0; i < fragment->index_count; i++) {
+        const uint32_t handle = fragment->indexes[i].distinct;
+        const struct distinct *sketch =
+            handle == MEMORY_NONE ? NULL : memory_at(fragment_memory(fragment), handle);
+        const uint32_t count = sketch == NULL ? 0 : sketch->count;
+        buffer_append_byte(out, (uint8_t)count);
+        for (uint32_t k = 0; k < count; k++) buffer_append_le64(out, sketch->smallest[k]);
+    }
+}
+
 /* ---- rows ---- */
 
 static struct slice resident_row_at(const struct fragment *fragment, uint32_t place) {

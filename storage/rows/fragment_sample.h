@@ -28,5 +28,7 @@ void fragment_sample(const struct fragment *fragment, const struct cold_sample *
                      struct buffer *out);
 void fragment_sample_rows(const struct fragment *fragment, const struct cold_sample *cold,
                           uint32_t shard, struct buffer *out);
+/* Appends the sketches of the indexes' distinct keys, as the reply to STATISTICS has them. */
+void fragment_sample_sketches(const struct fragment *fragment, struct buffer *out);
 
 #endif

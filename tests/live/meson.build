@@ -196,6 +196,7 @@ live_tests = {
     'sql/parameters': [],
     'sql/pipelining': [],
     'sql/plan_cost': [],
+    'sql/estimates': [],
     'sql/replicated_tables': [],
     'sql/routing': [],
     'sql/one_key': [],
