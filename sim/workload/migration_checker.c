@@ -167,11 +167,14 @@ static bool check_index(struct check *check, const char *index, const char *colu
     return true;
 }
 
-/* Takes the row of CHECK TABLE, and sets the first number to whether its message is "OK". */
+/* Takes the row of CHECK TABLE. The first number says whether its message is "OK", and the second
+ * whether it reports an unreadable file, at which every other statement of the check fails. */
 static enum status take_verdict(struct result_sink *sink, const struct value *values,
                                 uint32_t count) {
     struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
-    answer->numbers[0] = slice_equal(value_slice(&values[count - 1]), SLICE_LITERAL("OK"));
+    const struct slice message = value_slice(&values[count - 1]);
+    answer->numbers[0] = slice_equal(message, SLICE_LITERAL("OK"));
+    answer->numbers[1] = slice_has_prefix(message, SLICE_LITERAL("Cannot read table"));
     return STATUS_OK;
 }
 
@@ -179,7 +182,7 @@ static enum status take_verdict(struct result_sink *sink, const struct value *va
 static bool check_index_table(struct check *check) {
     struct sql_client_answer answer = sql_answer_new(&check->client->sql_client);
     answer.sink.row = take_verdict;
-    if (!sql_run(&answer, "CHECK TABLE %s", check->name)) return false;
+    if (!sql_run(&answer, "CHECK TABLE %s", check->name) || answer.numbers[1] != 0) return false;
     if (answer.numbers[0] == 0) find(check, FOUND_INDEX, "differs from its index table");
     return true;
 }
