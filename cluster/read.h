@@ -52,7 +52,8 @@ struct scan_spec {
     uint32_t index;
     enum position_kind position_kind;
     /* The sorted keys or key ranges to read, as packed by scan_add_point or scan_add_range. A point
-     * is a complete key of the index. */
+     * is a complete key of the index. Ranges may overlap if the scan takes no locks and the index
+     * has one entry for each row. A row is then returned once for each of its ranges. */
     struct slice positions;
     uint32_t position_count;
     /* The partitions that remain after pruning, or NULL for all. */

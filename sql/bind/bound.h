@@ -595,7 +595,8 @@ struct bound_statement {
     uint8_t assigns_variables; /* The statement contains @x := value. */
     /* ONLY_FULL_GROUP_BY is off, and a grouped block reads a column that is not a group key. */
     uint8_t has_ungrouped_columns;
-    uint8_t locks_for_update; /* FOR UPDATE locks a table that is not temporary. */
+    uint8_t locks_for_update;   /* FOR UPDATE locks a table that is not temporary. */
+    uint8_t has_locking_clause; /* FOR UPDATE or FOR SHARE applies to some table. */
     /* The binding depends on the current parameter values, so the plan must not be cached. */
     uint8_t depends_on_values;
     uint8_t counts_found_rows; /* The first SELECT has SQL_CALC_FOUND_ROWS. */

@@ -703,6 +703,7 @@ static void lock_table(struct binder *binder, struct bound_table *table,
                          : lock->wait == AST_LOCK_SKIP_LOCKED ? WAIT_SKIP_LOCKED
                                                               : WAIT_TIMEOUT;
     bind_need(binder, table, privileges);
+    binder->statement->has_locking_clause = 1;
     if (table->lock_mode == LOCK_EXCLUSIVE && table->kind == BOUND_BASE &&
         !bound_is_temporary(table))
         binder->statement->locks_for_update = 1;

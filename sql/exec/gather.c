@@ -6,8 +6,8 @@
  * reads a batch of its input and fetches the keys of all its rows in one request. It then runs the
  * subquery for each row as usual, and the subquery's scan finds its rows in execution->gathered.
  *
- *   (GATHER-1) This applies to scans with plan_scan.is_gathered. Such a scan reads one key that
- *       depends only on the input's slots and on values known earlier. It has no pushed-down
+ *   (GATHER-1) This applies to scans with plan_scan.is_gathered. Such a scan reads a few keys that
+ *       depend only on the input's slots and on values known earlier. It has no pushed-down
  *       aggregate, sort or limit.
  *   - If a batch finds more than FOUND_BYTES_MAX, each run sends its own request, and the next
  *     batch is smaller.
@@ -33,14 +33,21 @@ struct gatherer {
     bool has_batch;
 };
 
-static uint32_t scans_of(const struct plan_node *node) {
+/* A query in a stored function may get its locks from the calling statement (PLAN-GATHER-4). */
+static bool may_gather(const struct execution *execution, const struct plan_node *scan) {
+    return access_is_batched(scan->scan->path) || !exec_locks_rows(execution);
+}
+
+static uint32_t scans_of(const struct execution *execution, const struct plan_node *node) {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < node->apply.count; i++) count += node->apply.items[i].gathered_count;
+    for (uint32_t i = 0; i < node->apply.count; i++)
+        for (uint32_t k = 0; k < node->apply.items[i].gathered_count; k++)
+            count += may_gather(execution, node->apply.items[i].gathered[k]);
     return count;
 }
 
 struct gatherer *gatherer_open(struct execution *execution, const struct plan_node *node) {
-    uint32_t count = scans_of(node);
+    uint32_t count = scans_of(execution, node);
     if (count == 0 || node->apply.is_first || node->input == NULL) return NULL;
     struct gatherer *gatherer = arena_new(execution->arena, struct gatherer);
     gatherer->node = node;
@@ -54,9 +61,9 @@ struct gatherer *gatherer_open(struct execution *execution, const struct plan_no
     return gatherer;
 }
 
-static void reverse(struct lookup_result *found, uint32_t ordinal_count) {
-    for (uint32_t ordinal = 0; ordinal < ordinal_count; ordinal++) {
-        uint32_t i = found->firsts[ordinal], j = found->firsts[ordinal + 1];
+static void reverse(struct lookup_result *found) {
+    for (uint32_t group = 0; group < found->group_count; group++) {
+        uint32_t i = found->firsts[group], j = found->firsts[group + 1];
         for (; i + 1 < j; i++) {
             struct scan_row row = found->rows[i];
             found->rows[i] = found->rows[--j];
@@ -77,8 +84,8 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     enum status status = lookup_keys_find(&lookup_keys, outer_batch, execution, scan->path);
     if (status != STATUS_OK) return status;
     if (lookup_keys.request_count == 0) {
-        found->ordinals = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
-        memset(found->ordinals, 0xff, outer_batch->rows.count * sizeof *found->ordinals);
+        found->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
+        memset(found->groups, 0xff, outer_batch->rows.count * sizeof *found->groups);
         found->is_whole = true;
         return STATUS_OK;
     }
@@ -91,7 +98,7 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     status = lookup_result_take(found, &lookup_keys, outer_batch, open);
     scan_close(open);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
-    if (found->is_whole && scan->is_descending) reverse(found, lookup_keys.positions.count);
+    if (found->is_whole && scan->is_descending) reverse(found);
     return STATUS_OK;
 }
 
@@ -99,9 +106,10 @@ static enum status batch_begin(struct gatherer *gatherer, struct execution *exec
     uint32_t place = 0;
     for (uint32_t i = 0; i < gatherer->node->apply.count; i++) {
         const struct plan_apply *item = &gatherer->node->apply.items[i];
-        for (uint32_t k = 0; k < item->gathered_count; k++, place++) {
+        for (uint32_t k = 0; k < item->gathered_count; k++) {
             const struct plan_node *node = item->gathered[k];
-            struct gathered *gathered = &gatherer->scans[place];
+            if (!may_gather(execution, node)) continue;
+            struct gathered *gathered = &gatherer->scans[place++];
             enum status status = scan_gather(gatherer, execution, node->scan, &gathered->found);
             if (status != STATUS_OK) return status;
             execution->gathered[node->number] = gathered->found.is_whole ? &gathered->rows : NULL;

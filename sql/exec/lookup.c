@@ -20,6 +20,9 @@
  *       last committed version before it waits, and so locks the inner rows first. The join does
  *       the same to keep that lock order, but returns nothing for this version. The scan then waits
  *       for the row, and delivers it again.
+ *   (LOOKUP-8) If an outer row has a range or several keys, the join always keeps the order of the
+ *       outer rows. After a batch with too many matches, all further batches are smaller. A batch
+ *       of one row stores no matches, and is the only size in a statement that locks.
  */
 #include "cluster/cluster.h"
 #include "row/text/collation.h"
@@ -72,6 +75,7 @@ struct lookup_stage {
     uint64_t outer_count;    /* outer rows in all batches so far */
     struct ordered *ordered; /* NULL if rows are returned as the inner rows arrive */
     bool has_batch, has_ahead;
+    bool has_ranges;                 /* the path is more than one key (LOOKUP-8) */
     bool releases_rows;              /* release the locks of unmatched inner rows (LOOKUP-6) */
     const struct scan_row *unjoined; /* the current inner row, until an outer row matches it */
     /* Keeps the inner row's temporary values from being freed while more outer rows may match it.
@@ -94,8 +98,12 @@ static enum status request_one(struct lookup_stage *self, struct execution *exec
     row_store_load(&self->batch.outer_batch.rows, self->ordered->outer, execution->slots);
     enum status status = access_positions(plan->path, execution->eval, arena, &positions);
     if (status != STATUS_OK || positions.count == 0) return status;
+    const bool keeps_order = self->stage.node->join->keeps_order;
     const struct scan_run run = {
-        .positions = &positions, .order = SCAN_USUAL_ORDER, .arena = arena};
+        .positions = &positions,
+        .order = keeps_order ? SCAN_USUAL_ORDER : SCAN_USUAL_ORDER_IF_SMALL,
+        .arena = arena,
+        .reads_ahead = exec_may_read_ahead(execution, self->stage.node, plan->bound)};
     status = exec_scan_start(execution, plan, &run, &self->batch.scan);
     if (status != STATUS_OK) self->batch.scan = NULL;
     return status;
@@ -125,6 +133,11 @@ static enum status begin_outer(struct lookup_stage *self, struct execution *exec
     return STATUS_OK;
 }
 
+static void limit_batches(struct outer_batch *outer_batch, uint32_t row_count) {
+    outer_batch->size_max = MIN(outer_batch->size_max, MAX(row_count, 1u));
+    outer_batch->size = MIN(outer_batch->size, outer_batch->size_max);
+}
+
 /* Stores the batch's inner rows so that they can be joined in outer order (LOOKUP-4). If they are
  * too many and the order is optional, the scan stays open and the batch is joined in inner order.
  */
@@ -136,7 +149,12 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
     self->inner = ordered->found.taken;
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     ordered->is_one_by_one = !ordered->found.is_whole;
-    if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) return STATUS_OK;
+    if (ordered->is_one_by_one && self->has_ranges) {
+        limit_batches(outer_batch, (uint32_t)outer_batch->rows.count / 4);
+        limit_batches(&self->ahead.outer_batch, outer_batch->size_max);
+    } else if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) {
+        return STATUS_OK;
+    }
     if (self->releases_rows && !ordered->is_one_by_one) {
         ordered->is_joined = arena_alloc_zeroed(outer_batch->arena, ordered->found.taken.count + 1);
         ordered->whole_scan = self->batch.scan;
@@ -158,16 +176,16 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
     if (status == STATUS_OK)
         status = lookup_keys_find(&batch->lookup_keys, outer_batch, execution, plan->path);
     if (status != STATUS_OK) return status;
-    bool keeps_order = self->stage.node->join->keeps_order;
+    const bool keeps_order =
+        self->stage.node->join->keeps_order || (self->has_ranges && outer_batch->rows.count > 1);
     batch->is_ordered = keeps_order || self->outer_count < ORDERED_OUTERS_MAX;
     self->outer_count += outer_batch->rows.count;
     const bool reads_all = exec_may_read_ahead(execution, self->stage.node, plan->bound);
-    if (reads_all && plan->has_long_reads && !keeps_order &&
+    if (reads_all && plan->has_long_reads && !keeps_order && !self->has_ranges &&
         self->outer_count >= ORDERED_OUTERS_MAX)
         outer_batch->size_max = cluster_batch_rows(execution->context->cluster, LONG_BATCH_ROWS);
     batch->is_full = outer_batch->rows.count == outer_batch->size;
-    outer_batch->size =
-        access_is_batched(plan->path) ? MIN(outer_batch->size * 2, outer_batch->size_max) : 1;
+    outer_batch->size = MIN(outer_batch->size * 2, outer_batch->size_max);
     if (batch->lookup_keys.request_count == 0) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->lookup_keys.positions, outer_batch->arena, &positions);
@@ -227,9 +245,8 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     /* The matches of a single outer row need no reordering. If the statement was restarted to lock
      * rows one at a time (X16), they must not be read in advance either, because that would lock
      * them too early. */
-    bool is_batched =
-        access_is_batched(self->stage.node->inner->scan->path) &&
-        (batch->outer_batch.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));
+    bool is_batched = batch->outer_batch.rows.count > 1 ||
+                      (!self->has_ranges && !txn_is_row_by_row(execution->context->txn));
     return batch->scan != NULL && batch->is_ordered && is_batched ? order_batch(self, execution)
                                                                   : STATUS_OK;
 }
@@ -410,10 +427,15 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
                       node->inner->scan->filter_count > 0;
     self->releases_rows = may_reject && exec_releases_rejected(execution);
     outer_batch_open(&self->batch.outer_batch, execution, node);
+    self->has_ranges = !access_is_batched(node->inner->scan->path);
+    /* A range may have many more rows than a LIMIT or a semi-join needs. */
+    const bool stores_many = self->has_ranges
+                                 ? !node->may_stop_early && !exec_join_is_semi_or_anti(node->join)
+                                 : node->join->keeps_order;
     self->batch.outer_batch.found_bytes_max =
-        node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
-    /* The ranges of two outer rows could overlap, so such a path is read for one row at a time
-     * (LOOKUP-BATCH-2). */
-    if (!access_is_batched(node->inner->scan->path)) self->batch.outer_batch.size = 1;
+        stores_many ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
+    if (self->has_ranges)
+        limit_batches(&self->batch.outer_batch,
+                      exec_locks_rows(execution) ? 1 : node->join->range_batch_rows);
     return &self->stage;
 }

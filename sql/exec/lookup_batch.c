@@ -4,9 +4,11 @@
  *       restored. The input may be a join that changes only some of them for its next row.
  *   - If a LIMIT may stop the reader, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows,
  *     so that few rows are read in vain.
- *   (LOOKUP-BATCH-2) Several outer rows share a request only if the path is a single key, because
- *       two keys are either equal or disjoint. Other paths are read for one outer row at a time,
- *       since the ranges of two rows may overlap.
+ *   (LOOKUP-BATCH-2) Equal keys or ranges of several outer rows are requested once. Ranges that
+ *       only overlap stay apart, and the scan returns a row once for each of them. So a row's
+ *       ordinal always names its outer rows, and a batch reads no more than separate scans would.
+ *   (LOOKUP-BATCH-3) The rows of one outer row form a group, in which they keep the order of the
+ *       scan. Outer rows with the same single key or range share their group.
  */
 #include "sql/exec/lookup_batch.h"
 
@@ -89,10 +91,17 @@ static uint64_t prefix_of(struct slice key) {
     return prefix;
 }
 
+static int position_order(const struct access_position *left, const struct access_position *right) {
+    const int order = slice_compare(left->lower, right->lower);
+    if (order != 0) return order;
+    if (left->has_no_upper || right->has_no_upper) return left->has_no_upper - right->has_no_upper;
+    return slice_compare(left->upper, right->upper);
+}
+
 static int lookup_key_order(const void *a, const void *b) {
     const struct lookup_key *left = a, *right = b;
     if (left->prefix != right->prefix) return left->prefix < right->prefix ? -1 : 1;
-    int order = slice_compare(left->position.lower, right->position.lower);
+    int order = position_order(&left->position, &right->position);
     return order != 0 ? order : (left->outer > right->outer) - (left->outer < right->outer);
 }
 
@@ -148,20 +157,20 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
                                        const struct outer_batch *outer_batch,
                                        struct execution *execution,
                                        const struct access_path *path) {
-    bool is_batched = access_is_batched(path);
+    uint32_t capacity = (uint32_t)outer_batch->rows.count;
+    lookup_keys->requests = arena_array(outer_batch->arena, struct lookup_key, capacity);
     for (uint32_t row = 0; row < outer_batch->rows.count; row++) {
         row_store_load(&outer_batch->rows, row, execution->slots);
         struct access_list list;
         enum status status = access_search(path, execution->eval, outer_batch->arena, &list);
         if (status != STATUS_OK) return status;
-        if (row == 0) {
-            uint64_t room = is_batched ? outer_batch->rows.count : list.count;
-            lookup_keys->requests = arena_array(outer_batch->arena, struct lookup_key, room + 1);
-        }
         if (list.count > 0 && list.kind != ACCESS_POINT) lookup_keys->positions.kind = list.kind;
-        CHECK(is_batched ? list.count <= 1 : outer_batch->rows.count == 1);
+        lookup_keys->has_lists |= list.count > 1;
         for (uint32_t i = 0; i < list.count; i++) {
             const struct access_position *position = &list.items[i];
+            lookup_keys->requests =
+                array_grow(outer_batch->arena, lookup_keys->requests, lookup_keys->request_count,
+                           &capacity, sizeof *lookup_keys->requests);
             lookup_keys->requests[lookup_keys->request_count++] =
                 (struct lookup_key){*position, prefix_of(position->lower), row};
         }
@@ -182,7 +191,7 @@ static void unique_positions(struct lookup_keys *lookup_keys, struct arena *aren
     for (uint32_t i = 0; i < lookup_keys->request_count; i++) {
         const struct access_position *position = &lookup_keys->requests[i].position;
         bool is_new =
-            list->count == 0 || !slice_equal(list->items[list->count - 1].lower, position->lower);
+            list->count == 0 || position_order(&list->items[list->count - 1], position) != 0;
         if (!is_new) continue;
         lookup_keys->firsts[list->count] = i;
         list->items[list->count++] = *position;
@@ -200,43 +209,66 @@ enum status lookup_keys_find(struct lookup_keys *lookup_keys, const struct outer
 
 /* ---- the rows found ---- */
 
-static enum status take_rows(struct waiter *waiter, struct scan *scan, struct arena *arena,
-                             size_t bytes_max, struct scan_batch *taken_out) {
+/* The groups to which the rows of one ordinal belong (LOOKUP-BATCH-3). */
+static uint32_t group_count_of(const struct lookup_keys *lookup_keys, uint32_t ordinal) {
+    return lookup_keys->has_lists ? lookup_keys->firsts[ordinal + 1] - lookup_keys->firsts[ordinal]
+                                  : 1;
+}
+
+static uint32_t group_of(const struct lookup_keys *lookup_keys, uint32_t ordinal, uint32_t number) {
+    return lookup_keys->has_lists
+               ? lookup_keys->requests[lookup_keys->firsts[ordinal] + number].outer
+               : ordinal;
+}
+
+static enum status take_rows(const struct lookup_keys *lookup_keys,
+                             const struct outer_batch *outer_batch, struct scan *scan,
+                             struct scan_batch *taken_out) {
+    struct arena *arena = outer_batch->arena;
     struct scan_row *rows = NULL;
     uint32_t count = 0, capacity = 0;
     size_t bytes = 0;
     enum status status = STATUS_OK;
-    while (bytes <= bytes_max) {
+    while (bytes <= outer_batch->found_bytes_max) {
         struct scan_batch batch;
         status = scan_next(scan, &batch);
         if (status != STATUS_OK) break;
         for (uint32_t i = 0; i < batch.count; i++) {
             rows = array_grow(arena, rows, count, &capacity, sizeof *rows);
             rows[count] = batch.rows[i];
-            rows[count++].bytes = yielding_arena_copy(waiter, arena, batch.rows[i].bytes);
-            bytes += batch.rows[i].bytes.size + sizeof *rows;
+            rows[count++].bytes =
+                yielding_arena_copy(outer_batch->waiter, arena, batch.rows[i].bytes);
+            bytes += batch.rows[i].bytes.size +
+                     group_count_of(lookup_keys, batch.rows[i].ordinal) * sizeof *rows;
         }
     }
     *taken_out = (struct scan_batch){.rows = rows, .count = count};
     return status;
 }
 
-/* Sorts the rows by their ordinal, the number of the key that found them, with a counting sort.
- * Rows of one key keep their order. */
-static void sort_by_ordinal(struct lookup_result *lookup_result, struct arena *arena,
-                            uint32_t ordinal_count) {
+/* Sorts the rows by group, with a counting sort. The rows of one group keep their order. */
+static void sort_by_group(struct lookup_result *lookup_result,
+                          const struct lookup_keys *lookup_keys, struct arena *arena) {
     const struct scan_batch *taken = &lookup_result->taken;
-    lookup_result->rows = arena_array(arena, struct scan_row, taken->count + 1);
+    const uint32_t group_count = lookup_result->group_count;
     lookup_result->firsts =
-        arena_alloc_zeroed(arena, (ordinal_count + 2) * sizeof *lookup_result->firsts);
-    /* places[i] starts at the first row of key i, and placing the rows advances it to the end of
-     * that key. Since `places` is firsts + 1, that leaves the start of key i + 1 in firsts[i + 1].
-     */
+        arena_alloc_zeroed(arena, (group_count + 2) * sizeof *lookup_result->firsts);
+    /* places[i] starts at the first row of group i, and placing the rows advances it to the end of
+     * that group. Since `places` is firsts + 1, that leaves the start of the next group in
+     * firsts[i + 1]. */
     uint32_t *places = lookup_result->firsts + 1;
-    for (uint32_t i = 0; i < taken->count; i++) places[taken->rows[i].ordinal + 1]++;
-    for (uint32_t i = 0; i < ordinal_count; i++) places[i + 1] += places[i];
-    for (uint32_t i = 0; i < taken->count; i++)
-        lookup_result->rows[places[taken->rows[i].ordinal]++] = taken->rows[i];
+    for (uint32_t at = 0; at < taken->count; at++) {
+        const struct scan_row *row = &taken->rows[at];
+        for (uint32_t i = 0; i < group_count_of(lookup_keys, row->ordinal); i++)
+            places[group_of(lookup_keys, row->ordinal, i) + 1]++;
+    }
+    for (uint32_t i = 0; i < group_count; i++) places[i + 1] += places[i];
+    lookup_result->rows = arena_array(arena, struct scan_row, places[group_count] + 1);
+    for (uint32_t at = 0; at < taken->count; at++) {
+        const struct scan_row *row = &taken->rows[at];
+        for (uint32_t i = 0; i < group_count_of(lookup_keys, row->ordinal); i++)
+            lookup_result->rows[places[group_of(lookup_keys, row->ordinal, i)]++] = *row;
+    }
 }
 
 enum status lookup_result_take(struct lookup_result *lookup_result,
@@ -244,25 +276,28 @@ enum status lookup_result_take(struct lookup_result *lookup_result,
                                const struct outer_batch *outer_batch, struct scan *scan) {
     struct arena *arena = outer_batch->arena;
     *lookup_result = (struct lookup_result){0};
-    enum status status = take_rows(outer_batch->waiter, scan, arena, outer_batch->found_bytes_max,
-                                   &lookup_result->taken);
+    enum status status = take_rows(lookup_keys, outer_batch, scan, &lookup_result->taken);
     lookup_result->is_whole = status == STATUS_END;
     if (status != STATUS_END) return status;
     uint32_t ordinal_count = lookup_keys->positions.count,
              outer_count = (uint32_t)outer_batch->rows.count;
-    sort_by_ordinal(lookup_result, arena, ordinal_count);
-    lookup_result->ordinals = arena_array(arena, uint32_t, outer_count + 1);
-    memset(lookup_result->ordinals, 0xff, (outer_count + 1) * sizeof *lookup_result->ordinals);
-    for (uint32_t ordinal = 0; ordinal < ordinal_count; ordinal++)
-        for (uint32_t i = lookup_keys->firsts[ordinal]; i < lookup_keys->firsts[ordinal + 1]; i++)
-            lookup_result->ordinals[lookup_keys->requests[i].outer] = ordinal;
+    lookup_result->group_count = lookup_keys->has_lists ? outer_count : ordinal_count;
+    sort_by_group(lookup_result, lookup_keys, arena);
+    lookup_result->groups = arena_array(arena, uint32_t, outer_count + 1);
+    memset(lookup_result->groups, 0xff, (outer_count + 1) * sizeof *lookup_result->groups);
+    for (uint32_t ordinal = 0; ordinal < ordinal_count; ordinal++) {
+        for (uint32_t i = lookup_keys->firsts[ordinal]; i < lookup_keys->firsts[ordinal + 1]; i++) {
+            const uint32_t outer = lookup_keys->requests[i].outer;
+            lookup_result->groups[outer] = lookup_keys->has_lists ? outer : ordinal;
+        }
+    }
     return STATUS_OK;
 }
 
 struct scan_batch lookup_result_rows(const struct lookup_result *lookup_result, uint32_t outer) {
-    uint32_t ordinal = lookup_result->ordinals[outer];
-    if (ordinal == ROW_NONE) return (struct scan_batch){0};
-    uint32_t first = lookup_result->firsts[ordinal];
+    uint32_t group = lookup_result->groups[outer];
+    if (group == ROW_NONE) return (struct scan_batch){0};
+    uint32_t first = lookup_result->firsts[group];
     return (struct scan_batch){.rows = lookup_result->rows + first,
-                               .count = lookup_result->firsts[ordinal + 1] - first};
+                               .count = lookup_result->firsts[group + 1] - first};
 }

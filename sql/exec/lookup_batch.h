@@ -3,8 +3,8 @@
  *     outer rows --> stored batch --> key of each --> sorted, without duplicates --> one scan
  *
  * The lookup join (exec/lookup.c) and correlated subqueries (exec/gather.c) share this code. An
- * "ordinal" is the number of a distinct key in the request. Each row that the scan returns carries
- * the ordinal of the key that found it.
+ * "ordinal" is the number of a distinct key or range in the request. Each row that the scan returns
+ * carries the ordinal of the key or range that found it.
  */
 #ifndef SQL_EXEC_LOOKUP_BATCH_H
 #define SQL_EXEC_LOOKUP_BATCH_H
@@ -56,6 +56,7 @@ struct lookup_keys {
     uint32_t *firsts; /* for each distinct key, its first entry in `requests`, plus an end marker */
     /* the distinct keys, sorted; a key's index here is called its ordinal */
     struct access_list positions;
+    bool has_lists; /* some outer row has several keys or ranges */
 };
 MUST_USE enum status lookup_keys_find(struct lookup_keys *lookup_keys,
                                       const struct outer_batch *outer_batch,
@@ -67,10 +68,10 @@ struct lookup_result {
     struct scan_batch taken; /* the rows in the order in which they arrived */
     bool is_whole;           /* the scan has ended, so `taken` has all its rows */
     /* The remaining fields are set only if is_whole is true. */
-    /* the rows, sorted by the number of the key that found them (its ordinal) */
-    struct scan_row *rows;
-    uint32_t *firsts;   /* for each distinct key, its first entry in `rows`, plus an end marker */
-    uint32_t *ordinals; /* for each outer row, the number of its key; ROW_NONE if it has no key */
+    struct scan_row *rows; /* the rows, sorted by group (LOOKUP-BATCH-3) */
+    uint32_t *firsts;      /* for each group, its first entry in `rows`, plus an end marker */
+    uint32_t *groups;      /* for each outer row, its group; ROW_NONE if it has no key */
+    uint32_t group_count;
 };
 /* Copies the scan's rows until it ends or they exceed outer_batch->found_bytes_max. If it ends,
  * also groups them by outer row. */

@@ -589,6 +589,14 @@ bool access_is_batched(const struct access_path *path) {
     return true;
 }
 
+double access_position_count(const struct access_path *path) {
+    double count = path->arm_count == 0;
+    for (uint32_t i = 0; i < path->arm_count; i++) count += access_position_count(path->arms[i]);
+    for (uint32_t i = 0; i < path->part_count; i++)
+        if (!path->parts[i].is_paired) count *= access_part_size(&path->parts[i]);
+    return MAX(count, 1.0);
+}
+
 bool access_is_null_safe_key(const struct access_path *path) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     if (path->kind != ACCESS_RANGE || index->kind != INDEX_UNIQUE) return false;

@@ -226,8 +226,10 @@ struct access_size {
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
                         struct access_size *size_out);
 /* Returns whether each index column that the path uses equals a single value. The keys of two outer
- * rows are then equal or disjoint, so one request can carry the keys of many outer rows. */
+ * rows are then equal or disjoint, so even a locking request can carry those of many outer rows. */
 bool access_is_batched(const struct access_path *path);
+/* Returns about how many keys or ranges one execution of the path reads at most. */
+double access_position_count(const struct access_path *path);
 /* Returns whether the path reads one whole key of a unique index, and only a <=> keeps it from
  * being ACCESS_POINT. */
 bool access_is_null_safe_key(const struct access_path *path);

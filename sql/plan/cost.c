@@ -42,10 +42,12 @@ void cost_set_cold(struct access_path *path, const struct access_input *input) {
     path->cold_key_cost = path->kind == ACCESS_POINT ? 0 : share * COST_COLD_READ;
 }
 
-struct lookup_cost cost_lookup(const struct access_path *path) {
+struct lookup_cost cost_lookup(const struct access_path *path, uint32_t batch_rows) {
     double each = COST_KEY + cost_read(path, path->rows);
     if (access_is_batched(path)) return (struct lookup_cost){COST_REQUEST, each};
-    return (struct lookup_cost){0, COST_REQUEST + each};
+    if (batch_rows == 1) return (struct lookup_cost){0, COST_REQUEST + each};
+    each += (access_position_count(path) - 1) * COST_KEY + COST_REQUEST / batch_rows;
+    return (struct lookup_cost){COST_REQUEST, each};
 }
 
 double cost_hash(double outer_rows, double inner_rows, double inner_cost) {

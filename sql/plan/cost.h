@@ -64,7 +64,8 @@ static inline double cost_read(const struct access_path *path, double rows) {
 struct lookup_cost {
     double once, each;
 };
-struct lookup_cost cost_lookup(const struct access_path *path);
+/* If the path is more than one key, `batch_rows` outer rows share a request. */
+struct lookup_cost cost_lookup(const struct access_path *path, uint32_t batch_rows);
 /* Return the cost of a hash join and of a nested loop join. Both read the inner side once, at
  * `inner_cost`, and keep it. */
 double cost_hash(double outer_rows, double inner_rows, double inner_cost);

@@ -13,10 +13,16 @@
  *       only once the subquery runs.
  *   (PLAN-GATHER-3) The request is sent before any subquery of its APPLY has run for the batch, so
  *       it must not read their results.
+ *   (PLAN-GATHER-4) A path that is more than one key is batched, here and in lookup joins, only in
+ *       a query without locks and side effects, because a batch would change their order. An
+ *       inverted index returns a row once for all ranges of a request, so it is never batched.
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/shard_key.h"
+
+#define BATCH_POSITIONS_MAX 4096 /* most keys or ranges of a batch, which is sorted in one go */
+#define GATHERED_BATCH_ROWS 512  /* most outer rows in a batch of exec/gather.c */
 
 void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input) {
@@ -56,8 +62,22 @@ void plan_gather_end(struct planner *planner, struct plan_apply *item) {
     plan_repeat_end(planner);
 }
 
-bool plan_path_is_gathered(const struct access_path *path) {
-    return access_is_batched(path) && path->kind != ACCESS_FULL && path->rows <= GATHERED_ROWS_MAX;
+uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path) {
+    const struct bound_statement *bound = planner->input->bound;
+    const bool may_lock =
+        bound->kind != BOUND_QUERY || bound->has_locking_clause || planner->input->is_serializable;
+    const bool has_effects =
+        bound->has_routine || bound->has_volatile_call || bound->assigns_variables;
+    if (may_lock || has_effects || path->skips || access_is_inverted(path)) return 1;
+    return (uint32_t)MAX(1.0, BATCH_POSITIONS_MAX / access_position_count(path));
+}
+
+bool plan_path_is_gathered(const struct planner *planner, const struct access_path *path) {
+    if (path->kind == ACCESS_FULL || path->rows > GATHERED_ROWS_MAX) return false;
+    /* The number of rows in a range is a mere guess (PLAN-GATHER-1). */
+    const bool is_list = path->arm_count == 0 && path->used_columns == path->part_count;
+    return access_is_batched(path) ||
+           (is_list && plan_range_batch_rows(planner, path) >= GATHERED_BATCH_ROWS);
 }
 
 /* Returns whether the scan's key and the parameters of its pushed-down program can be evaluated
@@ -75,7 +95,7 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
     struct plan_scan *scan = node->scan;
     bool may_gather = gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
                       scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
-                      plan_path_is_gathered(scan->path) &&
+                      plan_path_is_gathered(planner, scan->path) &&
                       slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
                       request_is_known(planner, scan);
     if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;

@@ -262,6 +262,7 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conjuncts_about(planner, conditions, table, known, &own);
     node->join->decided_count = count_decided(path, &all, &own);
+    node->join->range_batch_rows = plan_range_batch_rows(planner, path);
     path->covered = 0;
     /* Record the key ranges that the table's own conditions give, so that the cached plan is used
      * only for ranges of similar size. With other literals or parameters it may be better to read

@@ -369,7 +369,11 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
     found.is_kept = found.is_possible && join_keeps_tiny_table(planner, &want, path);
-    if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
+    /* The estimate of a range is a guess, so a small table is rather read once. */
+    const struct access_input input = plan_access_input(planner, &want);
+    const uint32_t batch_rows =
+        access_scan_is_costly(&input) ? plan_range_batch_rows(planner, path) : 1;
+    if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path, batch_rows);
     found.is_range = path->arm_count == 0 && path->used_columns == 0;
     found.rows = path->rows;
     const enum plan_join_kind kind = search->relations->items[relation].kind;

@@ -174,6 +174,8 @@ struct plan_join {
     uint32_t decided_count;
     struct plan_node *apply; /* subqueries of the conditions, run for each pair, or NULL */
     uint8_t keeps_order;     /* a lookup join must keep the order of its outer rows */
+    /* If a lookup's path is more than one key, the most outer rows that share a request. */
+    uint32_t range_batch_rows;
     /* The join is an automatic index for a correlated subquery. Its hash table is kept between the
      * runs of the subquery, and its outer side is a PLAN_ONCE that gives one row per run
      * (plan/automatic_index.c). */

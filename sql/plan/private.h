@@ -515,7 +515,9 @@ void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input);
 void plan_repeat_end(struct planner *planner);
 void plan_gather_end(struct planner *planner, struct plan_apply *item);
-bool plan_path_is_gathered(const struct access_path *path);
+/* Returns how many outer rows may share a request through a path that is more than one key. */
+uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path);
+bool plan_path_is_gathered(const struct planner *planner, const struct access_path *path);
 /* Marks the scan for batched lookups if it is in a correlated subquery and qualifies. */
 void plan_gather(struct planner *planner, struct plan_node *node);
 

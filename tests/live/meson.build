@@ -178,6 +178,7 @@ live_tests = {
     'security/stored_code': [],
     'sql/access': [],
     'sql/backup_locks': [],
+    'sql/batched_ranges': [],
     'sql/conversions': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended', 'alone'],

@@ -189,7 +189,8 @@ static double cost_per_outer_row(struct planner *planner, const struct grouping 
     for (uint32_t i = 0; i < select->where_count; i++)
         want.conjuncts[want.conjunct_count++] = plan_merged_expr(planner, select->where[i]);
     const struct access_path *path = plan_path_best(planner, &want);
-    bool is_gathered = rule_is_on(planner, RULE_GATHERED_KEYS) && plan_path_is_gathered(path);
+    bool is_gathered =
+        rule_is_on(planner, RULE_GATHERED_KEYS) && plan_path_is_gathered(planner, path);
     double cost = is_gathered ? COST_RUN + COST_KEY + cost_read(path, path->rows) : COST_REQUEST;
     plan_release(planner, &mark);
     return cost;
