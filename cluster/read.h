@@ -56,6 +56,9 @@ struct scan_spec {
      * has one entry for each row. A row is then returned once for each of its ranges. */
     struct slice positions;
     uint32_t position_count;
+    /* The fields of READ for a skip scan (wire/request.h). They need cluster_can_skip. */
+    uint8_t prefix_parts;
+    struct slice suffixes;
     /* The partitions that remain after pruning, or NULL for all. */
     const struct partition_set *partitions;
     struct slice program,
@@ -169,6 +172,8 @@ MUST_USE enum status scan_read_bundle(struct txn *txn, struct scan_spec *specs_i
 /* Returns the number of shards over which the table is spread. It is 0 for a temporary table, and
  * before the first configuration has arrived. */
 uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *table);
+/* Returns whether the table's non-locking scans support scan_spec.prefix_parts. */
+bool cluster_can_skip(const struct cluster *cluster, const struct table *table);
 /* Returns the number of shards that have to read the spec's keys or ranges of its index (K1), and
  * sends nothing. cluster_shard_count must not be 0 for the table. */
 uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec,

@@ -84,6 +84,11 @@
  *                 steps, until its reply is full (T13).
  *     omits_lost  If it is 1, a scan omits the rows that no replica can read (R17).
  *     bundle      Further reads without locks, which share the request (wire/bundle.h).
+ *     prefix_parts, suffixes
+ *                 If prefix_parts is not 0, a read without locks is a skip scan. The shard may omit
+ *                 an entry unless its bytes after that many key parts lie in one of `suffixes`,
+ *                 which are ascending half-open ranges. READ_ONE_OF_EACH then asks for one row of
+ *                 each such range under each prefix (storage/txn/participant_skip.c).
  *
  * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
  * the position if the entry is empty.
@@ -117,7 +122,10 @@
     F(bytes, buckets)                                                                              \
     EXPIRY_FIELDS(F)                                                                               \
     CACHE_REQUEST_FIELDS(F)                                                                        \
-    F(u8, omits_lost, FORMAT_LEVEL_0_10) ACCOUNT_FIELDS(F) F(bytes, bundle, FORMAT_LEVEL_0_10)
+    F(u8, omits_lost, FORMAT_LEVEL_0_10)                                                           \
+    ACCOUNT_FIELDS(F)                                                                              \
+    F(bytes, bundle, FORMAT_LEVEL_0_10)                                                            \
+    F(u8, prefix_parts, FORMAT_LEVEL_0_11) F(bytes, suffixes, FORMAT_LEVEL_0_11)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,

@@ -265,6 +265,8 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
     read->resume = arena_copy(arena, part->resume);
     if (part->until.size > 0) read->until = arena_copy(arena, part->until);
     read->bundle = scan->bundle;
+    read->prefix_parts = spec->prefix_parts;
+    if (spec->prefix_parts > 0) read->suffixes = arena_copy(arena, spec->suffixes);
     read->expiry_kind = scan->expiry.kind;
     read->expiry_column = scan->expiry.column;
     read->expiry_threshold = (uint64_t)scan->expiry.threshold;

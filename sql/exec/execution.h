@@ -196,6 +196,9 @@ struct scan_run {
      * another transaction has locked (scan_batch.ends_with_preview). */
     bool takes_previews;
     const struct scan_join *join; /* the joins that the shards perform, or NULL */
+    /* For a skip scan in the shards, the fields of scan_spec with these names. */
+    uint8_t prefix_parts;
+    struct slice suffixes;
 };
 /* Appends LIMIT plus OFFSET as the last parameter of a top-N scan (plan_scan.is_top). */
 MUST_USE enum status exec_top_parameter(struct execution *execution, const struct plan_scan *scan,
@@ -233,10 +236,12 @@ MUST_USE enum status exec_scan_spec(struct execution *execution, const struct pl
                                     const struct scan_run *run, struct scan_spec *spec_out);
 MUST_USE enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                                      const struct scan_run *run, struct scan **scan_out);
-/* Finds the key ranges of a skip scan, by enumerating the values of the index's first part
- * (exec/skip.c). */
+/* Returns whether the shards make the seeks of a skip scan or a loose index scan (EXEC-SKIP-3). */
+bool exec_shards_skip(const struct execution *execution, const struct plan_scan *plan);
+/* Finds the key ranges of a skip scan (exec/skip.c). If the shards make its seeks, it sets the
+ * fields for that in *run_io. */
 MUST_USE enum status exec_skip_find(struct execution *execution, const struct plan_scan *plan,
-                                    struct arena *arena, struct access_list *out);
+                                    struct scan_run *run_io, struct access_list *out);
 /* exec_index_seek finds the first entry of the path's index in the ranges, and fills `points` with
  * the values of its first `count` parts. It returns STATUS_END if the ranges hold no entry. */
 struct index_seek {

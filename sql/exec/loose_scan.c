@@ -1,15 +1,18 @@
 /* exec/loose_scan.c: the loose index scan, which reads the ends of each run of index entries with
  * an equal prefix. plan/loose_scan.c says when that is enough.
  *
- * The scan works in rounds. A round finds some prefixes, each by a seek past the one before. It
- * then reads the first matching row of all their ranges with one request to each shard, and the
- * last rows with another.
+ * Usually the shards make the seeks (storage/txn/participant_skip.c). One scan then returns each
+ * shard's first matching row of every run, and a backward scan returns the last rows.
+ *
+ * Where they cannot (EXEC-SKIP-3), the scan works in rounds. A round finds some prefixes, each by a
+ * seek past the one before. It then reads the first matching row of all their ranges with one
+ * request to each shard, and the last rows with another.
  *
  *   NEW --> SEEKING --> FIRST_ROWS --> LAST_ROWS --> SEEKING ..
  *              +--> REST --> DONE
  *
- * If there are far more prefixes than the planner estimated, the rest of the index is read in full,
- * which bounds the loss. The whole index is read where plain reads take locks (SERIALIZABLE),
+ * If the rounds find far more prefixes than the planner estimated, the rest of the index is read in
+ * full, which bounds the loss. The whole index is read where plain reads take locks (SERIALIZABLE),
  * because a prefix could otherwise be inserted between two seeks.
  */
 #include "base/grow.h"
@@ -47,6 +50,10 @@ struct loose_stage {
     struct access_list ranges;
     uint32_t range_capacity;
     uint64_t seek_count;
+    /* If the shards make the seeks, the parts of a prefix, and the packed ranges that they read
+     * under each prefix. Otherwise prefix_parts is 0. */
+    uint32_t prefix_parts;
+    struct slice suffixes;
     struct scan *scan; /* NULL if no scan is open */
     struct scan_batch batch;
     uint32_t at;
@@ -88,7 +95,10 @@ static enum status rest_skip(struct loose_stage *self, const struct access_inter
 static enum status ranges_append(struct loose_stage *self, struct execution *execution,
                                  const struct access_path *path) {
     struct access_list list, *ranges = &self->ranges;
-    enum status status = access_find(path, execution->eval, self->round_arena, &list);
+    enum status status = self->prefix_parts > 0
+                             ? access_find_suffixes(path, self->prefix_parts, execution->eval,
+                                                    self->round_arena, &list)
+                             : access_find(path, execution->eval, self->round_arena, &list);
     for (uint32_t i = 0; status == STATUS_OK && i < list.count; i++) {
         ranges->items = array_grow(self->round_arena, ranges->items, ranges->count,
                                    &self->range_capacity, sizeof *ranges->items);
@@ -114,6 +124,7 @@ static enum status ranges_append_split(struct loose_stage *self, struct executio
     return status;
 }
 
+/* Appends the ranges under one prefix. If `points` is NULL, their keys lack the prefix. */
 static enum status ranges_add_prefix(struct loose_stage *self, struct execution *execution,
                                      struct access_interval *points) {
     const struct plan_loose_scan *loose = self->stage.node->scan->loose;
@@ -123,7 +134,7 @@ static enum status ranges_add_prefix(struct loose_stage *self, struct execution 
     path.parts = arena_array(self->round_arena, struct access_part, path.part_count + 1);
     for (uint32_t i = 0; i < path.part_count; i++) {
         path.parts[i] = loose->suffix->parts[i];
-        if (i >= loose->prefix_count) continue;
+        if (i >= loose->prefix_count || points == NULL) continue;
         path.parts[i] =
             (struct access_part){.intervals = &points[i], .interval_count = 1, .is_points = 1};
     }
@@ -168,8 +179,13 @@ static enum status read_begin(struct loose_stage *self, struct execution *execut
     if (plan.is_descending) access_reverse(list);
     struct access_positions positions;
     access_pack(list, self->round_arena, &positions);
-    const struct scan_run run = {
+    struct scan_run run = {
         .positions = &positions, .order = SCAN_INDEX_ORDER, .arena = self->round_arena};
+    if (self->prefix_parts > 0) {
+        run.prefix_parts = (uint8_t)self->prefix_parts;
+        run.suffixes = self->suffixes;
+        run.reads_ahead = exec_may_read_ahead(execution, self->stage.node, plan.bound);
+    }
     enum status status = exec_scan_start(execution, &plan, &run, &self->scan);
     if (status != STATUS_OK) self->scan = NULL;
     return status;
@@ -189,12 +205,32 @@ static enum status round_begin(struct loose_stage *self, struct execution *execu
     return read_begin(self, execution, LOOSE_FIRST_ROWS);
 }
 
+/* Reads all of self->rest in one round, in which the shards find the prefixes. */
+static enum status round_begin_in_shards(struct loose_stage *self, struct execution *execution) {
+    arena_reset(self->round_arena);
+    self->ranges = (struct access_list){.kind = ACCESS_RANGE};
+    self->range_capacity = 0;
+    const enum status status = ranges_add_prefix(self, execution, NULL);
+    if (status != STATUS_OK) return status;
+    struct access_positions suffixes;
+    access_pack(&self->ranges, self->round_arena, &suffixes);
+    self->suffixes = suffixes.packed;
+    if (suffixes.count > 0) self->ranges = self->rest;
+    self->rest.count = 0;
+    return read_begin(self, execution, LOOSE_FIRST_ROWS);
+}
+
 static enum status run_begin(struct loose_stage *self, struct execution *execution) {
+    const struct plan_scan *plan = self->stage.node->scan;
     arena_reset(self->run_arena);
     self->rest_lower = buffer_of(self->run_arena);
     self->seek_count = txn_reads_lock(execution->context->txn) ? UINT64_MAX : 0;
     self->state = LOOSE_SEEKING;
-    return access_find(self->stage.node->scan->path, execution->eval, self->run_arena, &self->rest);
+    self->prefix_parts = exec_shards_skip(execution, plan) ? plan->loose->prefix_count : 0;
+    const enum status status =
+        access_find(plan->path, execution->eval, self->run_arena, &self->rest);
+    if (status != STATUS_OK || self->prefix_parts == 0) return status;
+    return round_begin_in_shards(self, execution);
 }
 
 /* Moves to the next state after a scan has ended. Returns STATUS_END when the whole index has been

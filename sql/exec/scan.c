@@ -155,6 +155,8 @@ enum status exec_scan_spec(struct execution *execution, const struct plan_scan *
                              .position_kind = run->positions->kind,
                              .positions = run->positions->packed,
                              .position_count = run->positions->count,
+                             .prefix_parts = run->prefix_parts,
+                             .suffixes = run->suffixes,
                              .program = plan->program,
                              .lock_mode = plan->bound->lock_mode,
                              .wait_policy = plan->bound->wait_policy,
@@ -243,8 +245,16 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     if (scan_is_gathered(self, execution) || scan_is_early(self, execution)) return STATUS_OK;
     struct access_list list;
     struct access_positions positions;
+    struct scan_run run = {.positions = &positions,
+                           .order = scan_order_of(execution, plan),
+                           .arena = self->arena,
+                           .reads_ahead =
+                               exec_may_read_ahead(execution, self->stage.node, plan->bound),
+                           .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
+                           .rejects_rows = self->stage.source != NULL || self->stage.takes_previews,
+                           .takes_previews = true};
     enum status status = plan->path->skips
-                             ? exec_skip_find(execution, plan, self->arena, &list)
+                             ? exec_skip_find(execution, plan, &run, &list)
                              : access_search(plan->path, execution->eval, self->arena, &list);
     if (status != STATUS_OK) return status;
     if (plan->is_descending) access_reverse(&list);
@@ -254,14 +264,6 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     if (access_is_large(plan->path) && !self->stage.node->may_stop_early && plan->limit == NULL &&
         plan->trial == NULL && self->stage.demand == 0)
         waiter_make_long(execution->context->waiter);
-    const struct scan_run run = {
-        .positions = &positions,
-        .order = scan_order_of(execution, plan),
-        .arena = self->arena,
-        .reads_ahead = exec_may_read_ahead(execution, self->stage.node, plan->bound),
-        .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
-        .rejects_rows = self->stage.source != NULL || self->stage.takes_previews,
-        .takes_previews = true};
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
     return status;

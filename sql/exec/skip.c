@@ -1,15 +1,18 @@
-/* exec/skip.c: skip scan: enumerates the distinct values of an index's first part.
+/* exec/skip.c: skip scan: reads the same ranges under each value of an index's first part.
+ *
+ * The conditions on the later parts (plan/skip.c) give those ranges. Usually one request carries
+ * them, and each shard seeks from value to value (storage/txn/participant_skip.c). Otherwise the
+ * SQL daemon enumerates the values with one request each, and then scans a list of key ranges:
  *
  *     first entry: (AT, ..)   first after AT: (CH, ..)   first after CH: (DE, ..)   none after DE
- *
- * Each value costs one request. Together with the conditions on the later parts (plan/skip.c), the
- * values give a list of key ranges, which one scan then reads.
  *
  *   (EXEC-SKIP-1) After VALUES_MAX values, the rest of the index is read as one range. That is
  *       correct, because the scan evaluates all conditions in any case.
  *   (EXEC-SKIP-2) All requests must read the same snapshot. When plain reads take locks
  *       (SERIALIZABLE), a value could be inserted between two requests, so the whole index is read
  *       instead.
+ *   (EXEC-SKIP-3) The SQL daemon makes the seeks below FORMAT_LEVEL_0_11, and for temporary and
+ *       replicated tables, whose rows it has itself.
  */
 #include "sql/exec/execution.h"
 #include "sql/expr/node.h"
@@ -124,10 +127,30 @@ static enum status add_rest(const struct skipping *skipping, struct access_list 
     return STATUS_OK;
 }
 
+bool exec_shards_skip(const struct execution *execution, const struct plan_scan *plan) {
+    return !txn_reads_lock(execution->context->txn) &&
+           cluster_can_skip(execution->context->cluster, plan->path->table);
+}
+
+/* Leaves the seeks to the shards. The scan gets the whole index, unless no row can match. */
+static enum status skip_in_shards(const struct skipping *skipping, struct scan_run *run_io,
+                                  struct access_list *out) {
+    enum status status = access_find_suffixes(skipping->plan->path, 1, skipping->execution->eval,
+                                              skipping->arena, out);
+    if (status != STATUS_OK || out->count == 0) return status;
+    struct access_positions suffixes;
+    access_pack(out, skipping->arena, &suffixes);
+    run_io->prefix_parts = 1;
+    run_io->suffixes = suffixes.packed;
+    return range_after_last(skipping, out);
+}
+
 enum status exec_skip_find(struct execution *execution, const struct plan_scan *plan,
-                           struct arena *arena, struct access_list *out) {
+                           struct scan_run *run_io, struct access_list *out) {
+    struct arena *arena = run_io->arena;
     struct skipping skipping = {.execution = execution, .plan = plan, .arena = arena};
     enum status status = STATUS_OK;
+    if (exec_shards_skip(execution, plan)) return skip_in_shards(&skipping, run_io, out);
     if (txn_reads_lock(execution->context->txn)) return range_after_last(&skipping, out);
     skipping.intervals = arena_array(arena, struct access_interval, VALUES_MAX);
     while (status == STATUS_OK && skipping.count < VALUES_MAX) status = value_find(&skipping);

@@ -263,6 +263,11 @@ struct access_positions {
  * to read, allocated in `arena`. */
 MUST_USE enum status access_find(const struct access_path *path, struct eval_context *context,
                                  struct arena *arena, struct access_list *out);
+/* Works like access_find for a path from access_from_part. The ranges lack the bytes of the index
+ * parts before `first`. */
+MUST_USE enum status access_find_suffixes(const struct access_path *path, uint32_t first,
+                                          struct eval_context *context, struct arena *arena,
+                                          struct access_list *out);
 /* Works like access_find, but returns a point for a unique key that <=> compares with values other
  * than NULL. Only a point is limited to one row (SCAN-14). The point is also a valid range. */
 MUST_USE enum status access_search(const struct access_path *path, struct eval_context *context,

@@ -34,6 +34,7 @@ struct maker {
     struct arena *arena;
     const struct key_layout *keys;
     struct value *values; /* the points chosen so far, one for each index part */
+    uint32_t first_part;  /* The keys lack the parts before this one. */
     struct access_position *positions;
     uint32_t count, capacity;
     uint32_t *step_count;   /* values evaluated so far, by this maker and its copies */
@@ -200,7 +201,15 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
 
 static enum status key_of_points(struct maker *maker, uint32_t count, struct slice *out) {
     struct buffer key = buffer_of(maker->arena);
-    enum status status = key_of_values(maker->keys, maker->values, count, &key);
+    const uint32_t first = maker->first_part;
+    const struct key_layout *keys = maker->keys;
+    struct key_layout rest;
+    if (first > 0) {
+        rest = (struct key_layout){
+            .row = keys->row, .part_count = keys->part_count - first, .parts = keys->parts + first};
+        keys = &rest;
+    }
+    enum status status = key_of_values(keys, maker->values + first, count - first, &key);
     *out = buffer_slice(&key);
     return status;
 }
@@ -673,6 +682,28 @@ enum status access_find(const struct access_path *path, struct eval_context *con
     out->items = maker.positions;
     out->count = maker.count;
     return STATUS_OK;
+}
+
+enum status access_find_suffixes(const struct access_path *path, uint32_t first,
+                                 struct eval_context *context, struct arena *arena,
+                                 struct access_list *out) {
+    uint32_t step_count = 0;
+    struct maker maker = {.path = path,
+                          .kind = ACCESS_RANGE,
+                          .step_count = &step_count,
+                          .context = context,
+                          .arena = arena,
+                          .keys = path->table->index_keys[path->index],
+                          .values = arena_array(arena, struct value, path->part_count + 1),
+                          .first_part = first};
+    enum status status = STATUS_OK;
+    if (path->part_count > first)
+        status = make_part(&maker, first, 0);
+    else
+        maker_add(&maker, &(struct access_position){.has_no_upper = true});
+    positions_join(&maker);
+    *out = (struct access_list){ACCESS_RANGE, maker.positions, maker.count};
+    return status;
 }
 
 enum status access_search(const struct access_path *path, struct eval_context *context,

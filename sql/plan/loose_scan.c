@@ -20,10 +20,12 @@
 #include "sql/plan/shard_key.h"
 
 #define NEEDS_MAX 16
-/* The cost of finding one key prefix. Each seek is a request to all shards, and must wait for the
- * previous one. */
+/* The cost of a request to all shards that must wait for the previous one, such as a seek that the
+ * SQL daemon makes (EXEC-SKIP-3). */
 #define COST_SEEK (COST_MARGIN * COST_REQUEST)
-#define SEEKS_MIN 64
+/* The cost of finding one end of a prefix's entries in all shards, and of sending those rows. */
+#define COST_PREFIX (COST_MARGIN * SHARDS_ASSUMED * COST_SHARD_RANGE)
+#define SEEKS_MIN   64
 /* matching rows returned per key range, assuming one from each of 8 shards */
 #define ROWS_AHEAD 8.0
 
@@ -212,11 +214,12 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
     if (out->path->arm_count == 0 && out->path->part_count <= part_count && !splits_pairs)
         out->decided |= out->path->covered;
     out->prefixes = prefixes_of(&input, out);
-    if (out->prefixes * COST_SEEK >= (double)input.statistics->rows) return false;
+    const double seeking = out->prefixes * COST_PREFIX * (1 + loose->reads_last);
+    if (seeking >= (double)input.statistics->rows) return false;
     if (!conditions_fit(planner, want, out)) return false;
     double passed_over = out->prefixes * ROWS_AHEAD / plan_selectivity(planner, want, out->decided);
-    out->cost = (out->prefixes + 2) * COST_SEEK +
-                MIN(out->path->rows, passed_over) * (1 + loose->reads_last);
+    out->cost =
+        3 * COST_SEEK + seeking + MIN(out->path->rows, passed_over) * (1 + loose->reads_last);
     return true;
 }
 

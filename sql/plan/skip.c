@@ -2,9 +2,8 @@
  *
  *     KEY (country, born)      WHERE born > '2020-01-01'
  *
- * If there are few countries, the scan reads one range for each of them. exec/skip.c finds the
- * countries at execution, with one request per value. See the MySQL Reference Manual, "Skip Scan
- * Range Access Method".
+ * If there are few countries, the scan reads one range for each of them. The countries are found
+ * at execution (exec/skip.c). See the MySQL Reference Manual, "Skip Scan Range Access Method".
  *
  *   (PLAN-SKIP-1) All conditions stay filters. If the column turns out to have too many values, the
  *       executor can then simply read the rest of the index in full.

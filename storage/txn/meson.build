@@ -33,6 +33,7 @@ sources = files(
     'participant_replica.c',
     'participant_scan.c',
     'participant_scope.c',
+    'participant_skip.c',
     'participant_spill.c',
     'participant_write.c',
     'transaction.c',

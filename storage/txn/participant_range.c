@@ -28,6 +28,36 @@
 
 /* ---- scans ---- */
 
+static void range_set_lower(struct pack_range *range, struct slice key, uint8_t flags) {
+    range->lower = key;
+    range->flags = (range->flags & ~(RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
+}
+
+static void range_set_upper(struct pack_range *range, struct slice key, uint8_t flags) {
+    range->upper = key;
+    range->flags = (range->flags & (RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
+}
+
+bool position_scan_narrow_range(struct position_scan *scan, struct pack_range *range) {
+    const struct position_cursor *until = &scan->until;
+    bool is_descending = (scan->flags & READ_DESCENDING) != 0;
+    bool is_last = scan->position == until->position;
+    if (scan->position > until->position || (is_last && until->entry.size == 0)) return false;
+    /* earlier requests locked the range up to here */
+    const bool covers = scan->escalation == ESCALATION_RANGE || scan->escalation == ESCALATION_RUNS;
+    if ((scan->reports_locks || covers) && scan->entry.size > 0) {
+        const struct slice passed = arena_copy(scan->run->out->arena, buffer_slice(&scan->entry));
+        if (is_descending)
+            range_set_upper(range, passed, RANGE_UPPER_OPEN);
+        else
+            range_set_lower(range, passed, RANGE_LOWER_OPEN);
+    }
+    bool is_one_entry = (scan->lock_flags & READ_ONLY_LAST) != 0;
+    if (is_last && (is_descending || is_one_entry)) range_set_lower(range, until->entry, 0);
+    if (is_last && (!is_descending || is_one_entry)) range_set_upper(range, until->entry, 0);
+    return true;
+}
+
 static struct range_end range_begin_of(const struct pack_range *range) {
     if ((range->flags & RANGE_LOWER_NONE) != 0)
         return (struct range_end){SLICE_EMPTY, ORDERED_BEFORE};

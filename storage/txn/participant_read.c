@@ -677,7 +677,9 @@ static struct run_end read_step(struct run *run) {
         run->message->read.omits_lost && scan.ordinal == 0 && scan.lock_mode == LOCK_NONE;
     scan.is_index_only = scan.ordinal > 0 && read_is_index_only(&scan);
     if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
-    if (read->joins.size > 0)
+    if (read->prefix_parts > 0)
+        status = position_scan_open_skip(&scan, read);
+    else if (read->joins.size > 0)
         status = read_open_joins(&scan, &rows);
     else if (read->lock_mode != LOCK_NONE)
         status = read_open_locking(&scan, &rows);

@@ -661,7 +661,10 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
             stop = scan_candidate(scan, batch, i);
         else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
             stop = scan_filter_row(scan, row->key, row->row, &kept);
-        if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
+        if (stop == SCAN_STOP_NONE && scan->has_enough) {
+            if (scan->skip.prefix_parts > 0) scan_pass(scan, row);
+            return SCAN_STOP_NONE;
+        }
         if (stop != SCAN_STOP_NONE) {
             /* Resume after the previous row. A locking scan that reached its limit, or that reports
              * a lock, resumes after this row. */
@@ -679,6 +682,8 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
 }
 
 static uint32_t scan_batch_size(const struct position_scan *scan) {
+    /* The next seek may come after any entry, so the batches double from one seek to the next. */
+    if (scan->skip.prefix_parts > 0) return MIN((uint32_t)SCAN_BATCH_ROWS, scan->range_length + 1);
     if (scan->has_filter || scan->expiry.kind != EXPIRY_ALL_ROWS) return SCAN_BATCH_ROWS;
     if ((scan->flags & READ_ONE_OF_EACH) != 0) return 1;
     if (scan->row_limit == 0) return SCAN_BATCH_ROWS;
@@ -735,6 +740,12 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     stop = scan->only_counts ? scan_count_rows(scan, &batch)
                              : scan_batch_rows(scan, &batch, selection);
     if (stop != SCAN_STOP_NONE) return stop;
+    if (scan->skip.prefix_parts > 0 && (scan->has_enough || result == SCAN_MORE)) {
+        if (!scan->has_enough) buffer_replace(&scan->entry, batch.resume);
+        *done_out = !position_scan_skip(scan);
+        scan->has_progress = true;
+        return SCAN_STOP_NONE;
+    }
     *done_out = result == SCAN_END || scan->has_enough;
     scan->entry.size = 0;
     if (!*done_out) buffer_append(&scan->entry, batch.resume);
@@ -754,38 +765,6 @@ static bool scan_next_range(struct position_scan *scan, struct pack_range *range
     struct slice point;
     if (!unpack_point(&scan->reader, &point)) return false;
     *range_out = (struct pack_range){RANGE_UPPER_PREFIX, point, point};
-    return true;
-}
-
-static void range_set_lower(struct pack_range *range, struct slice key, uint8_t flags) {
-    range->lower = key;
-    range->flags = (range->flags & ~(RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
-}
-
-static void range_set_upper(struct pack_range *range, struct slice key, uint8_t flags) {
-    range->upper = key;
-    range->flags = (range->flags & (RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
-}
-
-/* Narrows the current range to the part that this request visits, so that it reads and locks no
- * more than that. Returns false if the range lies after the scan's end. */
-static bool scan_narrow_range(struct position_scan *scan, struct pack_range *range) {
-    const struct position_cursor *until = &scan->until;
-    bool is_descending = (scan->flags & READ_DESCENDING) != 0;
-    bool is_last = scan->position == until->position;
-    if (scan->position > until->position || (is_last && until->entry.size == 0)) return false;
-    /* earlier requests locked the range up to here */
-    const bool covers = scan->escalation == ESCALATION_RANGE || scan->escalation == ESCALATION_RUNS;
-    if ((scan->reports_locks || covers) && scan->entry.size > 0) {
-        const struct slice passed = arena_copy(scan->run->out->arena, buffer_slice(&scan->entry));
-        if (is_descending)
-            range_set_upper(range, passed, RANGE_UPPER_OPEN);
-        else
-            range_set_lower(range, passed, RANGE_LOWER_OPEN);
-    }
-    bool is_one_entry = (scan->lock_flags & READ_ONLY_LAST) != 0;
-    if (is_last && (is_descending || is_one_entry)) range_set_lower(range, until->entry, 0);
-    if (is_last && (!is_descending || is_one_entry)) range_set_upper(range, until->entry, 0);
     return true;
 }
 
@@ -880,7 +859,8 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         if (is_point && range->lower.size == 0) return scan_fail(scan, STATUS_INVALID);
         if (scan_takes_locks(scan)) position_scan_choose_escalation(scan);
         const bool has_end = scan->until.position != UINT32_MAX;
-        if ((scan->lock_mode != LOCK_NONE || has_end) && !scan_narrow_range(scan, range)) break;
+        if ((scan->lock_mode != LOCK_NONE || has_end) && !position_scan_narrow_range(scan, range))
+            break;
         enum scan_stop stop = scan_range(scan, range, begin);
         if (scan_takes_locks(scan)) {
             enum status status = position_scan_lock_range(scan, stop);

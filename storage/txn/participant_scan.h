@@ -62,6 +62,13 @@ struct scan_fill {
     uint32_t work, prefetched_bytes;
 };
 
+/* The request's fields for a skip scan (participant_skip.c). */
+struct scan_skip {
+    uint32_t prefix_parts; /* 0 unless the scan is a skip scan */
+    uint32_t suffix_count;
+    struct pack_range *suffixes;
+};
+
 struct position_scan {
     struct run *run;
     struct shard_table *table;
@@ -137,6 +144,7 @@ struct position_scan {
     struct slice locked_row;
     struct locked_rows locked_rows; /* the rows for the SQL daemon to cache (X18) */
     struct scan_fill fill;
+    struct scan_skip skip;
     uint32_t waits_for;
     enum status status;
     uint32_t error_detail;
@@ -159,8 +167,11 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
 /* Returns whether the scan must lock the range that it has passed (X12). */
 bool position_scan_locks_range(const struct position_scan *scan);
 
-/* These five are defined in participant_range.c. Those with a status may return FULL. */
+/* These six are defined in participant_range.c. Those with a status may return FULL. */
 
+/* Narrows the current range to the part that this request visits, so that it reads and locks no
+ * more than that. Returns false if the range lies after the scan's end. */
+bool position_scan_narrow_range(struct position_scan *scan, struct pack_range *range);
 /* Predicts txn_lock_row, like txn_probe_lock. `cold_row` is empty if the key is loaded. */
 enum lock_outcome position_scan_probe_row(const struct position_scan *scan,
                                           const struct fragment_key *key, struct slice cold_row,
@@ -175,6 +186,15 @@ MUST_USE enum status position_scan_end_run(struct position_scan *scan, struct sl
 /* Takes the range locks for the part of scan->visited that the scan has passed, which is all of it
  * if `stop` is SCAN_STOP_NONE. */
 MUST_USE enum status position_scan_lock_range(struct position_scan *scan, enum scan_stop stop);
+
+/* These two are defined in participant_skip.c. */
+
+/* Makes an open scan a skip scan. Returns INVALID if the scan or its index does not allow that, and
+ * CORRUPT if the suffixes are malformed. */
+MUST_USE enum status position_scan_open_skip(struct position_scan *scan, const struct read *read);
+/* Moves the cursor scan->entry past the entries that the request does not need. Returns false if it
+ * needs no further entry of the index. */
+bool position_scan_skip(struct position_scan *scan);
 
 /* These three are defined in participant_load.c. The first loads a row, and the second handles the
  * failure of a load. The third returns whether the scan may still discard work in order to wait. */

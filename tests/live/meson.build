@@ -203,6 +203,7 @@ live_tests = {
     'sql/one_key': [],
     'sql/shard_joins': [],
     'sql/shard_key': [],
+    'sql/skip_scans': [],
     'sql/spatial': [],
     'sql/spatial_workers': [],
     'sql/vector_type': [],
