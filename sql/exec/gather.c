@@ -5,54 +5,63 @@
  * A correlated subquery runs once per outer row, which would cost one round trip each. So APPLY
  * reads a batch of its input and fetches the keys of all its rows in one request. It then runs the
  * subquery for each row as usual, and the subquery's scan finds its rows in execution->gathered.
+ * A lateral join does the same for its inner side.
  *
  *   (GATHER-1) This applies to scans with plan_scan.is_gathered. Such a scan reads a few keys that
  *       depend only on the input's slots and on values known earlier. It has no pushed-down
- *       aggregate, sort or limit.
+ *       aggregate, sort or limit, except that a scan of one key or range may have LIMIT 1
+ *       (PLAN-GATHER-5).
  *   - If a batch finds more than FOUND_BYTES_MAX, each run sends its own request, and the next
  *     batch is smaller.
  */
 #include "sql/exec/gather.h"
 
+#include "base/grow.h"
 #include "sql/exec/lookup_batch.h"
 
 #define FOUND_BYTES_MAX (2u << 20) /* most bytes that one scan prefetches for a batch */
 
 struct gathered {
+    const struct plan_node *node;
     struct lookup_result found;
     struct scan_batch rows; /* the prefetched rows for the current outer row */
 };
 
 struct gatherer {
-    const struct plan_node *node; /* the APPLY node */
     struct outer_batch outer_batch;
     uint32_t at; /* next row of the batch */
-    uint32_t scan_count;
+    uint32_t scan_count, scan_capacity;
     struct gathered *scans;
     struct scan_source source; /* the locked table row from which the current outer row came */
     bool has_batch;
 };
 
-/* A query in a stored function may get its locks from the calling statement (PLAN-GATHER-4). */
-static bool may_gather(const struct execution *execution, const struct plan_node *scan) {
-    return access_is_batched(scan->scan->path) || !exec_locks_rows(execution);
-}
-
-static uint32_t scans_of(const struct execution *execution, const struct plan_node *node) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < node->apply.count; i++)
-        for (uint32_t k = 0; k < node->apply.items[i].gathered_count; k++)
-            count += may_gather(execution, node->apply.items[i].gathered[k]);
-    return count;
+static void gatherer_add(struct gatherer *gatherer, struct execution *execution,
+                         struct plan_node *const *nodes, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        const struct plan_scan *scan = nodes[i]->scan;
+        /* A query in a stored function may get its locks from the calling statement
+         * (PLAN-GATHER-4). */
+        const bool is_one_key = access_is_batched(scan->path) && scan->limit == NULL;
+        if (!scan->is_gathered || (!is_one_key && exec_locks_rows(execution))) continue;
+        gatherer->scans = array_grow(execution->arena, gatherer->scans, gatherer->scan_count,
+                                     &gatherer->scan_capacity, sizeof *gatherer->scans);
+        gatherer->scans[gatherer->scan_count++] = (struct gathered){.node = nodes[i]};
+    }
 }
 
 struct gatherer *gatherer_open(struct execution *execution, const struct plan_node *node) {
-    uint32_t count = scans_of(execution, node);
-    if (count == 0 || node->apply.is_first || node->input == NULL) return NULL;
+    struct gatherer found = {0};
+    if (node->kind == PLAN_LATERAL && !exec_locks_rows(execution))
+        gatherer_add(&found, execution, node->join->gathered, node->join->gathered_count);
+    const bool is_for_rows =
+        node->kind == PLAN_APPLY && !node->apply.is_first && node->input != NULL;
+    for (uint32_t i = 0; is_for_rows && i < node->apply.count; i++)
+        gatherer_add(&found, execution, node->apply.items[i].gathered,
+                     node->apply.items[i].gathered_count);
+    if (found.scan_count == 0) return NULL;
     struct gatherer *gatherer = arena_new(execution->arena, struct gatherer);
-    gatherer->node = node;
-    gatherer->scan_count = count;
-    gatherer->scans = arena_alloc_zeroed(execution->arena, count * sizeof *gatherer->scans);
+    *gatherer = found;
     outer_batch_open(&gatherer->outer_batch, execution, node);
     gatherer->outer_batch.found_bytes_max = FOUND_BYTES_MAX;
     if (execution->gathered == NULL)
@@ -72,48 +81,49 @@ static void reverse(struct lookup_result *found) {
     }
 }
 
-/* Fetches the rows that one scan will read for the whole batch. If they are too many,
- * found->is_whole is false. */
+/* Fetches the rows that one scan will read for the whole batch. If they are too many, or
+ * PLAN-GATHER-5 does not hold in this execution, found->is_whole is false. */
 static enum status scan_gather(struct gatherer *gatherer, struct execution *execution,
                                const struct plan_scan *scan, struct lookup_result *found) {
     const struct outer_batch *outer_batch = &gatherer->outer_batch;
-    struct plan_scan forward = *scan;
+    struct plan_scan batched = *scan;
     struct access_positions positions;
     struct lookup_keys lookup_keys;
     struct scan *open;
-    enum status status = lookup_keys_find(&lookup_keys, outer_batch, execution, scan->path);
-    if (status != STATUS_OK) return status;
+    uint64_t limit;
+    found->is_whole = false;
+    enum status status = exec_count(execution, scan->limit, 1, &limit);
+    if (status != STATUS_OK || limit != 1) return status;
+    status = lookup_keys_find(&lookup_keys, outer_batch, execution, scan->path);
+    if (status != STATUS_OK || (scan->limit != NULL && lookup_keys.has_lists)) return status;
     if (lookup_keys.request_count == 0) {
         found->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
         memset(found->groups, 0xff, outer_batch->rows.count * sizeof *found->groups);
         found->is_whole = true;
         return STATUS_OK;
     }
-    forward.is_descending = 0;
+    batched.limit = NULL;
+    batched.is_one_enough = scan->limit != NULL;
+    batched.is_descending = scan->is_descending && batched.is_one_enough;
     access_pack(&lookup_keys.positions, outer_batch->arena, &positions);
     const struct scan_run run = {
         .positions = &positions, .order = scan->order, .arena = outer_batch->arena};
-    status = exec_scan_start(execution, &forward, &run, &open);
+    status = exec_scan_start(execution, &batched, &run, &open);
     if (status != STATUS_OK) return status;
     status = lookup_result_take(found, &lookup_keys, outer_batch, open);
     scan_close(open);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
-    if (found->is_whole && scan->is_descending) reverse(found);
+    if (found->is_whole && scan->is_descending != batched.is_descending) reverse(found);
     return STATUS_OK;
 }
 
 static enum status batch_begin(struct gatherer *gatherer, struct execution *execution) {
-    uint32_t place = 0;
-    for (uint32_t i = 0; i < gatherer->node->apply.count; i++) {
-        const struct plan_apply *item = &gatherer->node->apply.items[i];
-        for (uint32_t k = 0; k < item->gathered_count; k++) {
-            const struct plan_node *node = item->gathered[k];
-            if (!may_gather(execution, node)) continue;
-            struct gathered *gathered = &gatherer->scans[place++];
-            enum status status = scan_gather(gatherer, execution, node->scan, &gathered->found);
-            if (status != STATUS_OK) return status;
-            execution->gathered[node->number] = gathered->found.is_whole ? &gathered->rows : NULL;
-        }
+    for (uint32_t i = 0; i < gatherer->scan_count; i++) {
+        struct gathered *gathered = &gatherer->scans[i];
+        const struct plan_node *node = gathered->node;
+        enum status status = scan_gather(gatherer, execution, node->scan, &gathered->found);
+        if (status != STATUS_OK) return status;
+        execution->gathered[node->number] = gathered->found.is_whole ? &gathered->rows : NULL;
     }
     return STATUS_OK;
 }
@@ -143,6 +153,8 @@ enum status gatherer_next(struct gatherer *gatherer, struct execution *execution
     for (uint32_t i = 0; i < gatherer->scan_count; i++) {
         struct gathered *gathered = &gatherer->scans[i];
         if (gathered->found.is_whole) gathered->rows = lookup_result_rows(&gathered->found, outer);
+        if (gathered->node->scan->limit != NULL)
+            gathered->rows.count = MIN(gathered->rows.count, 1u);
     }
     row_store_load(&outer_batch->rows, outer, execution->slots);
     if (outer_batch->keeps_sources) gatherer->source = outer_batch->sources[outer];

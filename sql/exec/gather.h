@@ -6,7 +6,7 @@
 
 struct gatherer;
 /* Opens the prefetcher of an APPLY node, the operator that runs subqueries for each row of its
- * input. Returns NULL if none of the subqueries has a scan that can be batched. */
+ * input, or of a lateral join. Returns NULL if the node has no scan that can be batched. */
 struct gatherer *gatherer_open(struct execution *execution, const struct plan_node *node);
 /* Loads the input's next row into the slots, and publishes the rows that the subqueries will read
  * for it in execution->gathered. Returns STATUS_END after the last row. */

@@ -10,7 +10,7 @@
  *   - A left join or anti-join returns an outer row without a match once, with NULL in the inner
  *     slots. A semi-join or anti-join stops at the first match.
  */
-#include "sql/exec/execution.h"
+#include "sql/exec/gather.h"
 
 struct lateral_stage {
     struct stage stage;
@@ -19,12 +19,15 @@ struct lateral_stage {
     /* Keeps the current outer row's temporary values from being freed. NULL if there is no such
      * row. */
     struct holds *outer;
+    struct gatherer *gatherer; /* batches the inner side's lookups, or NULL */
     bool has_matched;
 };
 
 static enum status next_outer(struct lateral_stage *self, struct execution *execution) {
     struct stage *inner = self->stage.inner;
-    enum status status = stage_step(self->stage.input, execution);
+    enum status status = self->gatherer != NULL
+                             ? gatherer_next(self->gatherer, execution, self->stage.input)
+                             : stage_step(self->stage.input, execution);
     if (status != STATUS_OK) return status;
     self->has_matched = false;
     exec_hold(execution, &self->outer);
@@ -77,15 +80,17 @@ static enum status lateral_next(struct stage *stage, struct execution *execution
 }
 
 static void lateral_rewind(struct stage *stage, struct execution *execution) {
-    exec_release_hold(&((struct lateral_stage *)stage)->outer);
+    struct lateral_stage *self = (struct lateral_stage *)stage;
+    exec_release_hold(&self->outer);
+    if (self->gatherer != NULL) gatherer_rewind(self->gatherer);
     stage->input->rewind(stage->input, execution);
     stage->inner->rewind(stage->inner, execution);
 }
 
 struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node) {
-    (void)node;
     struct lateral_stage *self = arena_new(execution->arena, struct lateral_stage);
     self->stage.next = lateral_next;
     self->stage.rewind = lateral_rewind;
+    self->gatherer = gatherer_open(execution, node);
     return &self->stage;
 }

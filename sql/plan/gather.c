@@ -4,7 +4,7 @@
  *
  * The scan of p looks up one key for each row of o. To save round trips, exec/gather.c fetches the
  * keys of a whole batch of outer rows in one request before the subquery runs. Such a scan is
- * called "gathered".
+ * called "gathered". The scans of a LATERAL table are gathered in the same way.
  *
  *   (PLAN-GATHER-1) Each key must have few rows. If it has many, one request per outer row with a
  *       pushed-down aggregate costs less than fetching them all.
@@ -16,9 +16,13 @@
  *   (PLAN-GATHER-4) A path that is more than one key is batched, here and in lookup joins, only in
  *       a query without locks and side effects, because a batch would change their order. An
  *       inverted index returns a row once for all ranges of a request, so it is never batched.
+ *   (PLAN-GATHER-5) A scan with a pushed-down LIMIT 1 is gathered however many rows its key or
+ *       range has, because each shard can return the first row of each. It is an exception to
+ *       PLAN-GATHER-1 and PLAN-GATHER-2, and serves MIN, MAX and "the latest row of each".
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
+#include "sql/plan/shard_join_private.h"
 #include "sql/plan/shard_key.h"
 
 #define BATCH_POSITIONS_MAX 4096 /* most keys or ranges of a batch, which is sorted in one go */
@@ -54,21 +58,24 @@ void plan_gather_begin(struct planner *planner, struct gathering *gathering,
     if (input != NULL) gathering->rows = node_slots(planner, input);
 }
 
-void plan_gather_end(struct planner *planner, struct plan_apply *item) {
+void plan_gather_end(struct planner *planner, struct plan_node ***scans_out, uint32_t *count_out) {
     const struct gathering *gathering = planner->gathering;
-    item->gathered = gathering->scans;
-    item->gathered_count = gathering->count;
+    *scans_out = gathering->scans;
+    *count_out = gathering->count;
     planner->apply_results = gathering->results;
     plan_repeat_end(planner);
 }
 
-uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path) {
+bool plan_may_batch_freely(const struct planner *planner) {
     const struct bound_statement *bound = planner->input->bound;
     const bool may_lock =
         bound->kind != BOUND_QUERY || bound->has_locking_clause || planner->input->is_serializable;
-    const bool has_effects =
-        bound->has_routine || bound->has_volatile_call || bound->assigns_variables;
-    if (may_lock || has_effects || path->skips || access_is_inverted(path)) return 1;
+    return !may_lock && !bound->has_routine && !bound->has_volatile_call &&
+           !bound->assigns_variables;
+}
+
+uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path) {
+    if (!plan_may_batch_freely(planner) || path->skips || access_is_inverted(path)) return 1;
     return (uint32_t)MAX(1.0, BATCH_POSITIONS_MAX / access_position_count(path));
 }
 
@@ -90,22 +97,43 @@ static bool request_is_known(struct planner *planner, const struct plan_scan *sc
     return slots_contain(planner, planner->gathering->known, slots);
 }
 
-void plan_gather(struct planner *planner, struct plan_node *node) {
+static bool may_gather(struct planner *planner, const struct plan_scan *scan) {
+    const struct gathering *gathering = planner->gathering;
+    return gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
+           scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
+           slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
+           request_is_known(planner, scan) && rule_is_on(planner, RULE_GATHERED_KEYS);
+}
+
+static void gathering_add(struct planner *planner, struct plan_node *node) {
     struct gathering *gathering = planner->gathering;
-    struct plan_scan *scan = node->scan;
-    bool may_gather = gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
-                      scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
-                      plan_path_is_gathered(planner, scan->path) &&
-                      slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
-                      request_is_known(planner, scan);
-    if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;
-    /* With one outer row there is nothing to batch, and the shard can aggregate the key's rows. */
-    if (gathering->has_one_row && plan_scan_keys(scan, planner->sets) == KEYS_ONE &&
-        table_shares_shard_keys(scan->bound->base))
-        return;
     gathering->scans = array_grow(planner->arena, gathering->scans, gathering->count,
                                   &gathering->capacity, sizeof(struct plan_node *));
     gathering->scans[gathering->count++] = node;
-    scan->is_gathered = 1;
+    node->scan->is_gathered = 1;
     rule_fired(planner, RULE_GATHERED_KEYS);
+}
+
+void plan_gather(struct planner *planner, struct plan_node *node) {
+    const struct plan_scan *scan = node->scan;
+    if (!plan_path_is_gathered(planner, scan->path) || !may_gather(planner, scan)) return;
+    /* With one outer row there is nothing to batch, and the shard can aggregate the key's rows. */
+    if (planner->gathering->has_one_row && plan_scan_keys(scan, planner->sets) == KEYS_ONE &&
+        table_shares_shard_keys(scan->bound->base))
+        return;
+    gathering_add(planner, node);
+}
+
+void plan_gather_first_rows(struct planner *planner, struct plan_node *node) {
+    const struct plan_scan *scan = node->scan;
+    struct eval_context *eval = planner->input->eval;
+    if (!may_gather(planner, scan) || planner->gathering->has_one_row || eval == NULL ||
+        scan->offset_in_limit != NULL || !plan_table_is_in_shards(scan->bound->base) ||
+        plan_range_batch_rows(planner, scan->path) < BATCH_POSITIONS_MAX)
+        return;
+    /* A cached plan may run with another limit, so the executor checks it again. */
+    struct value limit;
+    const bool is_one = expr_eval(scan->limit, eval, &limit) == STATUS_OK &&
+                        (limit.kind == VALUE_INT || limit.kind == VALUE_UINT) && limit.u == 1;
+    if (is_one) gathering_add(planner, node);
 }

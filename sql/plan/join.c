@@ -382,10 +382,12 @@ static enum status from_rows(struct planner *planner, const struct bound_from *f
     return plan_table(planner, from->table, conditions, known, out);
 }
 
-/* Plans the relation's own rows, without the join to the plan so far. */
+/* Plans the relation's own rows, without the join to the plan so far. For a LATERAL table, it lists
+ * the gathered scans in `join`. */
 static enum status relation_rows(const struct joining *joining,
                                  const struct join_relation *relation,
-                                 struct conditions *conditions, struct plan_node **out) {
+                                 struct conditions *conditions, struct plan_join *join,
+                                 struct plan_node **out) {
     struct planner *planner = joining->planner;
     *out = relation->node;
     if (relation->node != NULL) return STATUS_OK;
@@ -394,9 +396,17 @@ static enum status relation_rows(const struct joining *joining,
     uint64_t *have = node_slots(planner, joining->node);
     slots_add(planner, have, joining->known);
     struct gathering gathering;
-    plan_repeat_begin(planner, &gathering, joining->node);
+    const bool gathers = relation->from->kind == FROM_TABLE && relation->from->table->is_lateral &&
+                         plan_may_batch_freely(planner);
+    if (gathers)
+        plan_gather_begin(planner, &gathering, joining->node, have);
+    else
+        plan_repeat_begin(planner, &gathering, joining->node);
     enum status status = from_rows(planner, relation->from, conditions, have, out);
-    plan_repeat_end(planner);
+    if (gathers)
+        plan_gather_end(planner, &join->gathered, &join->gathered_count);
+    else
+        plan_repeat_end(planner);
     return status;
 }
 
@@ -423,10 +433,10 @@ static enum status join_read(struct joining *joining, const struct join_relation
     struct plan_node *inner;
     enum status status = join_dependent(planner, relation, joining->node, joining->known, &inner);
     const bool reads_outer_row = relation->reads_outer_row || inner != NULL;
-    if (status == STATUS_OK && inner == NULL)
-        status = relation_rows(joining, relation, conditions, &inner);
-    if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
+    if (status == STATUS_OK && inner == NULL)
+        status = relation_rows(joining, relation, conditions, join, &inner);
+    if (status != STATUS_OK) return status;
     join_conditions(joining, inner, conditions, join);
     joining->node = reads_outer_row ? join_lateral(planner, joining->node, inner, join)
                                     : join_kept(planner, joining->node, inner, join, NULL);
@@ -556,7 +566,7 @@ static enum status join_relation(struct joining *joining, const struct join_rela
     if (relation->on != NULL) return join_outer(joining, relation, step);
     if (step->is_lookup) return join_by_lookup(joining, relation, joining->where);
     if (joining->node != NULL) return join_read(joining, relation, joining->where);
-    return relation_rows(joining, relation, joining->where, &joining->node);
+    return relation_rows(joining, relation, joining->where, NULL, &joining->node);
 }
 
 /* Plans the derived and virtual tables before the join order is chosen, because the search needs

@@ -232,16 +232,17 @@ bool plan_counts_found_rows(const struct planner *planner, const struct bound_qu
     return top != NULL && top->arms == query->arms;
 }
 
-static void push_limit(struct plan_node *root, const struct bound_query *query,
-                       const struct bound_select *select) {
+static void push_limit(struct planner *planner, struct plan_node *root,
+                       const struct bound_query *query, const struct bound_select *select) {
     struct plan_scan *scan = plan_ordering_scan(root, select);
-    const struct plan_node *below = root;
+    struct plan_node *below = root;
     while (below->kind == PLAN_PROJECT) below = below->input;
     bool is_plain =
         scan != NULL && !scan->is_gathered && scan->filter_count == 0 && below->kind == PLAN_SCAN;
     if (!is_plain) return;
     scan->limit = query->limit;
     scan->offset_in_limit = query->offset;
+    plan_gather_first_rows(planner, below);
 }
 
 /* Makes the sort keep only the select items, because nothing else is read above it. The exception
@@ -362,7 +363,7 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
     bool counts_all = plan_counts_found_rows(planner, query);
     bool sorts = query->order_count > 0 && !order_by_index(planner, root, query, select) &&
                  !plan_windows_order(root, query, select);
-    if (query->limit != NULL && !sorts && !counts_all) push_limit(root, query, select);
+    if (query->limit != NULL && !sorts && !counts_all) push_limit(planner, root, query, select);
     if (sorts) root = sort_make(planner, root, query, select);
     if (sorts && planner->modify == NULL && late == NULL) sort_keep_items(planner, root, query);
     if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;

@@ -173,7 +173,10 @@ struct plan_join {
     /* In a lookup join, the number of conditions that the lookup keys already guarantee. */
     uint32_t decided_count;
     struct plan_node *apply; /* subqueries of the conditions, run for each pair, or NULL */
-    uint8_t keeps_order;     /* a lookup join must keep the order of its outer rows */
+    /* In a lateral join, the scans that are fetched for many outer rows at once (plan/gather.c). */
+    struct plan_node **gathered;
+    uint32_t gathered_count;
+    uint8_t keeps_order; /* a lookup join must keep the order of its outer rows */
     /* If a lookup's path is more than one key, the most outer rows that share a request. */
     uint32_t range_batch_rows;
     /* The join is an automatic index for a correlated subquery. Its hash table is kept between the

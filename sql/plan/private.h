@@ -514,12 +514,16 @@ void plan_gather_begin(struct planner *planner, struct gathering *gathering,
 void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input);
 void plan_repeat_end(struct planner *planner);
-void plan_gather_end(struct planner *planner, struct plan_apply *item);
+void plan_gather_end(struct planner *planner, struct plan_node ***scans_out, uint32_t *count_out);
+/* Returns whether the statement has neither locks nor side effects (PLAN-GATHER-4). */
+bool plan_may_batch_freely(const struct planner *planner);
 /* Returns how many outer rows may share a request through a path that is more than one key. */
 uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path);
 bool plan_path_is_gathered(const struct planner *planner, const struct access_path *path);
 /* Marks the scan for batched lookups if it is in a correlated subquery and qualifies. */
 void plan_gather(struct planner *planner, struct plan_node *node);
+/* Does the same for a scan that has just got a pushed-down limit (PLAN-GATHER-5). */
+void plan_gather_first_rows(struct planner *planner, struct plan_node *node);
 
 /* Returns whether the block's rows are unique even without DISTINCT
  * (sql/plan/rewrite/redundant_sort.c). */

@@ -133,7 +133,7 @@ enum status plan_apply_item(struct planner *planner, const struct plan_node *inp
     struct gathering gathering;
     plan_gather_begin(planner, &gathering, input, known);
     enum status status = plan_query_make(planner, query, known, &item->plan);
-    plan_gather_end(planner, item);
+    plan_gather_end(planner, &item->gathered, &item->gathered_count);
     if (status == STATUS_OK) plan_mark_may_stop_early(item->plan->root);
     return status;
 }

@@ -255,6 +255,8 @@ static void verify_join(struct verifier *verifier, const struct plan_node *node)
     if (stores_inner) inner = verify_build(verifier, node);
     verify_input(verifier, node);
     verify_exprs(verifier, join->outer_keys, join->key_count, "an outer key");
+    for (uint32_t i = 0; i < join->gathered_count; i++)
+        verify_request(verifier, join->gathered[i]->scan);
     if (!stores_inner) inner = verify_node(verifier, node->inner);
     const uint32_t mark = verifier->filled_count;
     fill_output(verifier, inner);

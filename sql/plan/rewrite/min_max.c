@@ -126,6 +126,7 @@ static struct plan_node *node_of_end(struct planner *planner, const struct plan_
     struct expr *one = expr_constant(planner->arena, value_of_int(1), &type);
     if (scan->filter_count == 0) {
         scan->limit = one;
+        plan_gather_first_rows(planner, node);
         return node;
     }
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, node);

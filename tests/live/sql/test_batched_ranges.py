@@ -89,3 +89,27 @@ def test_overlapping_ranges_with_too_many_matches_to_store_keep_the_outer_order(
     expected = [(p, n) for p in range(32) for n in range(p, p + (1 if p % 4 else 15000))]
     assert [p for p, _ in got] == [p for p, _ in expected][:70000 if tail else None]
     assert len(set(got)) == len(got) and set(got) <= set(expected)
+
+
+@pytest.mark.parametrize("statement", (
+    "SELECT (SELECT MAX(id) FROM note n {} WHERE n.id < p.at) FROM post p",
+    "SELECT (SELECT MIN(at) FROM note n {} WHERE n.at > p.at * 70) FROM post p",
+    "SELECT (SELECT at FROM note n {} WHERE n.at <= p.at * 9 AND n.kind = 'flag' ORDER BY at DESC LIMIT 1) FROM post p",
+    "SELECT x.at FROM post p LEFT JOIN LATERAL (SELECT at FROM note n {} WHERE n.at < p.at ORDER BY at DESC LIMIT 1) x ON TRUE",
+    "SELECT x.id FROM post p, LATERAL (SELECT id FROM note n {} WHERE n.post = p.at ORDER BY id DESC LIMIT 3) x",
+    "SELECT x.c FROM post p, LATERAL (SELECT COUNT(*) c FROM note n {} WHERE n.post IN (p.id, p.at)) x",
+))
+def test_first_rows_and_lateral_tables_need_few_requests(cursor, statement):
+    statement += " WHERE p.id < 40"
+    got, requests = counted(cursor, statement.format(""))
+    assert got == rows(cursor, statement.format("IGNORE INDEX (PRIMARY, pk, at)"))
+    assert requests < 100
+
+
+def test_a_plan_for_the_first_row_serves_other_limits(cursor):
+    cursor.execute("PREPARE last FROM 'SELECT SUM(x.id) FROM post p, "
+                   "LATERAL (SELECT id FROM note n WHERE n.id < p.id ORDER BY id DESC LIMIT ?) x WHERE p.id < 9'")
+    for limit in (1, 2, 0, 1):
+        cursor.execute(f"SET @limit = {limit}")
+        expected = sum(n for p in range(9) for n in range(max(p - limit, 0), p))
+        assert (rows(cursor, "EXECUTE last USING @limit")[0][0] or 0) == expected
