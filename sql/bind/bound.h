@@ -98,7 +98,8 @@ struct bound_cte {
     struct slice name;
     struct bound_query *query;
     uint8_t is_recursive, has_set_operation;
-    uint8_t is_open; /* The CTE's query is being bound, so a reference to it now is recursive. */
+    uint8_t is_open;  /* The CTE's query is being bound, so a reference to it now is recursive. */
+    uint8_t may_copy; /* A further reference gets a bound_cte of its own (sql/bind/cte.c). */
     uint32_t reference_count;
     uint32_t depth;             /* nesting depth of its query, counting the CTEs that it reads */
     const struct scope *around; /* the scope around its WITH clause; valid only during binding */

@@ -150,15 +150,6 @@ static enum status bind_derived(struct binder *binder, const struct ast_table_re
     return status == STATUS_OK ? name_columns(binder, table, &ref->alias_columns) : status;
 }
 
-static struct bound_cte *find_cte(struct binder *binder, const struct ast_name *name) {
-    if (name->schema.size > 0) return NULL;
-    for (struct cte_scope *scope = binder->ctes; scope != NULL; scope = scope->outer) {
-        struct bound_cte *cte = bind_find_cte(binder, scope, name->object);
-        if (cte != NULL) return cte;
-    }
-    return NULL;
-}
-
 static enum status bind_cte_table(struct binder *binder, const struct ast_table_ref *ref,
                                   struct bound_cte *cte, struct bound_table **out) {
     struct bound_table *table = table_new(binder, BOUND_CTE);
@@ -271,18 +262,20 @@ enum status bind_authorize(struct binder *binder, const struct ast_name *written
 static enum status bind_named(struct binder *binder, const struct ast_table_ref *ref,
                               struct bound_table **out) {
     const struct bind_catalog *catalog = binder->input->catalog;
-    struct bound_cte *cte = find_cte(binder, &ref->name);
+    struct bound_cte *cte;
     struct slice schema = schema_of(binder, &ref->name);
     struct bind_view view;
     /* A query in a table's definition is refused, because it would read with the privileges of
      * whichever account writes a row. */
     if (binder->is_stored_text)
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
+    enum status status = bind_find_cte(binder, &ref->name, &cte);
+    if (status != STATUS_OK) return status;
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
     bind_qualify_schema(binder, &ref->name.schema);
-    enum status status = bind_authorize(
-        binder, &ref->name, binder->names_a_target ? binder->target_privileges : NEED_SELECT);
+    status = bind_authorize(binder, &ref->name,
+                            binder->names_a_target ? binder->target_privileges : NEED_SELECT);
     if (status != STATUS_OK) return status;
     bool is_view = schema.size > 0 && catalog->find_view != NULL && ref->name.table_id == 0 &&
                    bind_temporary(binder, &ref->name) == NULL &&

@@ -7,6 +7,7 @@ sources = files(
     'change.c',
     'check.c',
     'condition.c',
+    'cte.c',
     'expr.c',
     'from.c',
     'generated.c',

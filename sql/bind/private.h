@@ -192,6 +192,9 @@ struct binder {
     uint32_t query_depth;
     /* references to views in the statement itself, and inside views */
     uint32_t view_count, inner_view_count;
+    /* the copies of CTEs so far, and the size of their SQL text (BIND-CTE-3) */
+    uint32_t cte_copy_count;
+    uint64_t cte_copied_bytes;
     struct hash_index accesses, matches; /* hash indexes on the lists of `statement` */
     struct bind_block *blocks;
     uint32_t block_count;
@@ -471,12 +474,6 @@ MUST_USE enum status bind_query(struct binder *binder, const struct ast_query *a
                                 const struct query_context *context, struct bound_query **out);
 MUST_USE enum status bind_limit(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out);
-/* Returns the CTE with this name among those of one WITH clause that are bound so far, or NULL. */
-struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name);
-/* Binds a WITH clause, which may be NULL, and makes its names visible. The caller ends their scope
- * by setting binder->ctes to scope->outer. */
-MUST_USE enum status bind_with(struct binder *binder, const struct ast_with *with,
-                               struct scope *outer, struct cte_scope *scope);
 struct select_context {
     const struct ast_select *ast;
     /* the ORDER BY if this block is the query's only one, or NULL */
@@ -531,6 +528,17 @@ uint64_t bind_hash_aggregate(const void *aggregate);
 struct expr *bind_key_slot(struct binder *binder, const struct bound_select *select, uint32_t key);
 struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *scope,
                                            const struct bound_aggregate *aggregate);
+
+/* ---- cte.c ---- */
+
+/* Finds the CTE for a new reference to `name`, which may be a copy. Sets *out to NULL if no visible
+ * CTE has the name. */
+MUST_USE enum status bind_find_cte(struct binder *binder, const struct ast_name *name,
+                                   struct bound_cte **out);
+/* Binds a WITH clause, which may be NULL, and makes its names visible. The caller ends their scope
+ * by setting binder->ctes to scope->outer. */
+MUST_USE enum status bind_with(struct binder *binder, const struct ast_with *with,
+                               struct scope *outer, struct cte_scope *scope);
 
 /* ---- bind/window.c ---- */
 

@@ -1,4 +1,4 @@
-/* query.c: binding of query expressions: WITH, set operations, and their ORDER BY and LIMIT.
+/* query.c: binding of query expressions: set operations, and their ORDER BY and LIMIT.
  *
  * The operands of UNION, EXCEPT and INTERSECT are called arms. A query with a single SELECT shares
  * that block's select items. With several arms, each column gets a common type, and every arm's
@@ -19,55 +19,6 @@
  * must be limited (STACK-2). They also recurse from a CTE into the CTEs that it reads, so a chain
  * of CTEs counts as nesting, as it does in MySQL's limit of 63 levels. */
 #define QUERY_DEPTH_MAX 128
-
-/* ---- WITH ---- */
-
-static enum status bind_cte(struct binder *binder, const struct ast_cte *ast, struct scope *outer,
-                            struct bound_cte *cte) {
-    struct query_context context = {.outer = outer, .cte = cte, .cte_columns = &ast->columns};
-    const uint32_t outer_depth = binder->query_depth;
-    binder->query_depth = 0;
-    enum status status = bind_query(binder, ast->query, &context, &cte->query);
-    cte->depth = binder->query_depth;
-    binder->query_depth = outer_depth; /* The CTE's depth is added where it is referenced. */
-    cte->is_open = 0;
-    return status;
-}
-
-struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name) {
-    struct hashed_list list =
-        bind_list(binder, scope->ast->items, sizeof *scope->ast->items, scope->count, hash_of_name);
-    list.key_offset = offsetof(struct ast_cte, name);
-    struct hash_search search = hash_search_open(&scope->names, &list, &name);
-    for (uint32_t i; hash_search_next(&search, &i);)
-        if (slice_equal(scope->ast->items[i].name, name)) return scope->ctes[i];
-    return NULL;
-}
-
-enum status bind_with(struct binder *binder, const struct ast_with *with, struct scope *outer,
-                      struct cte_scope *scope) {
-    *scope = (struct cte_scope){.outer = binder->ctes, .ast = with};
-    if (with == NULL) return STATUS_OK;
-    scope->ctes = arena_array(binder->arena, struct bound_cte *, with->count);
-    binder->ctes = scope;
-    for (uint32_t i = 0; i < with->count; i++) {
-        struct bound_cte *cte = arena_new(binder->arena, struct bound_cte);
-        if (bind_find_cte(binder, scope, with->items[i].name) != NULL) {
-            return diagnostics_error(binder->diagnostics, ER_NONUNIQ_TABLE,
-                                     bind_text(binder, with->items[i].name));
-        }
-        cte->name = bind_copy(binder, with->items[i].name);
-        cte->is_open = 1;
-        cte->has_set_operation = with->items[i].query->body->kind == AST_BODY_SET;
-        cte->around = binder->scope;
-        scope->ctes[i] = cte;
-        if (with->is_recursive) scope->count = i + 1; /* The CTE may refer to itself. */
-        enum status status = bind_cte(binder, &with->items[i], outer, cte);
-        if (status != STATUS_OK) return status;
-        scope->count = i + 1;
-    }
-    return STATUS_OK;
-}
 
 /* ---- subqueries outside a query block (BIND-QUERY-4) ---- */
 

@@ -1,7 +1,8 @@
 /* plan/derived.c: planning of derived tables and common table expressions (CTEs).
  *
  * The first reference to a CTE materializes its rows, and later references read them again. So
- * thirty CTEs that each name the previous one twice need thirty plans and not 2^30.
+ * thirty CTEs that each name the previous one twice need thirty plans and not 2^30. A simple CTE
+ * seldom gets here, because the binder gives each reference a copy that can be merged (bind/cte.c).
  *
  * A recursive CTE is a UNION whose later arms refer to the CTE itself. The arms before the first
  * such reference are the seed, and the rest are the step. Inside the step, the CTE's name stands
