@@ -25,7 +25,7 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
  * each outer row. It must have no subquery, because planning marks subqueries as placed, and that
  * cannot be undone if this plan is rejected. A fenced view places its subqueries anew each time. */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
-    if (relation->kind != JOIN_LEFT || relation->reads_outer_row) return false;
+    if (!relation->is_left_join || relation->reads_outer_row) return false;
     if (!rule_is_on(planner, RULE_DEPENDENT_JOINS)) return false;
     if (relation->from->kind == FROM_TABLE)
         return plan_merged_select(planner, relation->from->table) != NULL;

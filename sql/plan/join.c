@@ -138,11 +138,12 @@ static enum status relations_of_outer_join(struct planner *planner, const struct
     struct conditions *on = arena_new(planner->arena, struct conditions);
     on_conditions(planner, from, on);
     const struct bound_from *inner = join_from_merged(planner, from->right, on);
-    const struct join_relation relation = {.from = inner,
-                                           .kind = JOIN_LEFT,
-                                           .on = on,
-                                           .after =
-                                               relations_before(planner, relations, first, on)};
+    struct join_relation relation = {.from = inner,
+                                     .kind = JOIN_LEFT,
+                                     .on = on,
+                                     .after = relations_before(planner, relations, first, on),
+                                     .is_left_join = true};
+    join_outer_to_anti(planner, where, &relation);
     return join_relation_add(planner, relations, &relation);
 }
 
@@ -553,6 +554,7 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     status = join_take_rest(planner, relation->on, joining->known, node);
     if (relation->kind == JOIN_LEFT || status != STATUS_OK) return status;
     join_limit_to_first_match(node);
+    if (relation->is_left_join) return STATUS_OK; /* OUTER-TO-ANTI-2 */
     node->slots = node->input->slots; /* a semi-join or anti-join returns no inner columns */
     node->slot_count = node->input->slot_count;
     return STATUS_OK;

@@ -29,6 +29,8 @@ struct join_relation {
     /* Its rows are computed anew for each row of the relations in `after`, as for JSON_TABLE and
      * LATERAL. */
     bool reads_outer_row;
+    /* It was written as a LEFT JOIN, so the query may read its columns even after an anti-join. */
+    bool is_left_join;
 };
 struct join_relations {
     struct join_relation *items;
@@ -102,6 +104,10 @@ MUST_USE enum status join_consider_probe(struct planner *planner,
  * else NULL. */
 const struct bound_select *join_semijoin_block(struct planner *planner,
                                                const struct bound_subquery *subquery);
+/* Turns the LEFT JOIN into an anti-join if a condition of `where` rejects all of its matches, and
+ * marks that condition as used (rewrite/outer_to_anti.c). */
+void join_outer_to_anti(struct planner *planner, struct conditions *where,
+                        struct join_relation *relation);
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
                        struct join_relations *relations);

@@ -35,6 +35,7 @@ sources = files(
     'rewrite/decorrelate_aggregate.c',
     'rewrite/implicit_order.c',
     'rewrite/or_factoring.c',
+    'rewrite/outer_to_anti.c',
     'rewrite/in_to_exists.c',
     'rewrite/derived_pushdown.c',
     'rewrite/in_to_semijoin.c',

@@ -221,6 +221,12 @@ bool plan_locks_rows(const struct planner *planner, const struct bound_from *fro
     return from->table->lock_mode != LOCK_NONE;
 }
 
+bool plan_from_may_lock(const struct planner *planner, const struct bound_from *from) {
+    const struct plan_input *input = planner->input;
+    return input->is_serializable || input->bound->kind != BOUND_QUERY ||
+           plan_locks_rows(planner, from);
+}
+
 /* Yields between the passes that plan_base makes over a table's conditions, because a pass over
  * tens of thousands of conditions takes tens of milliseconds. It does nothing for fewer than
  * MANY_CONDITIONS. */

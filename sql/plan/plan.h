@@ -155,7 +155,7 @@ enum plan_join_kind {
     JOIN_INNER,
     JOIN_LEFT,
     JOIN_SEMI, /* returns each outer row that has a match, once, without inner columns */
-    JOIN_ANTI, /* returns each outer row that has no match */
+    JOIN_ANTI, /* returns each outer row that has no match, with NULL in the inner slots */
 };
 
 struct plan_join {

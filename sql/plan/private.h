@@ -480,6 +480,8 @@ MUST_USE enum status plan_apply_item(struct planner *planner, const struct plan_
                                      const uint64_t *known, struct plan_apply *item);
 /* Returns whether the statement changes rows, or one of the tables of `from` is read with locks. */
 bool plan_locks_rows(const struct planner *planner, const struct bound_from *from);
+/* Returns whether plan_may_lock could hold for one of the tables of `from`. */
+bool plan_from_may_lock(const struct planner *planner, const struct bound_from *from);
 
 /* Returns the keys and aggregates of a grouped block, with the columns of merged views replaced. */
 struct plan_group plan_group_of(struct planner *planner, const struct bound_select *select);

@@ -262,7 +262,10 @@ static void verify_join(struct verifier *verifier, const struct plan_node *node)
     fill_output(verifier, inner);
     fill_output(verifier, verify_node(verifier, join->apply));
     verify_exprs(verifier, join->conditions, join->condition_count, "a join condition");
-    if (join->kind == JOIN_SEMI || join->kind == JOIN_ANTI) unfill(verifier, mark);
+    /* An anti-join that stands for a LEFT JOIN lists the inner slots (OUTER-TO-ANTI-2). */
+    const bool returns_inner = node->slot_count > node->input->slot_count;
+    if (join->kind == JOIN_SEMI || (join->kind == JOIN_ANTI && !returns_inner))
+        unfill(verifier, mark);
 }
 
 /* The input of the node has the same joins, with which the SQL daemon evaluates the inner sides. */

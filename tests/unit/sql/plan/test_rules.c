@@ -42,6 +42,12 @@ struct rule_case {
 };
 
 static const struct rule_case cases[] = {
+    {RULE_OUTER_TO_ANTI,
+     "SELECT COUNT(*), COUNT(half.n) FROM few LEFT JOIN half ON half.id = few.id WHERE half.id IS "
+     "NULL",
+     {"anti join", "outer_to_anti"},
+     "left join",
+     "20|0"},
     {RULE_EARLY_LIMIT,
      "SELECT a.id FROM many a JOIN many b ON b.id = a.w WHERE b.id + a.v = 714 ORDER BY a.id DESC "
      "LIMIT 2",
