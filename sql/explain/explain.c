@@ -292,8 +292,9 @@ static void print_line(struct tree *tree, const struct plan_node *node) {
         return;
     case PLAN_LIMIT: buffer_printf(&tree->out, "Limit"); return;
     case PLAN_SET:
-        buffer_printf(&tree->out,
-                      node->set.is_of_one_table ? "Union of ranges" : "Union, except or intersect");
+        buffer_printf(&tree->out, node->set.is_choice         ? "Choice of one plan by value"
+                                  : node->set.is_of_one_table ? "Union of ranges"
+                                                              : "Union, except or intersect");
         return;
     case PLAN_WINDOW: print_window(tree, node); return;
     }

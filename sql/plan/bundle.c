@@ -199,6 +199,10 @@ const struct plan_bundle *plan_bundle_scans(struct planner *planner,
     if (!rule_is_on(planner, RULE_BUNDLED_READS) || bound->assigns_variables ||
         !plan_list_nodes(planner, query, &bundler.queue))
         return NULL;
+    /* A bundle would also start the scans of the plans that a choice does not run. */
+    for (uint32_t i = 0; i < bundler.queue.count; i++)
+        if (bundler.queue.nodes[i]->kind == PLAN_SET && bundler.queue.nodes[i]->set.is_choice)
+            return NULL;
     bundler.is_handled = arena_alloc_zeroed(planner->sets, planner->node_count);
     for (uint32_t i = 0; i < bundler.queue.count; i++)
         bundler_visit(&bundler, bundler.queue.nodes[i]);

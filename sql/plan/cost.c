@@ -91,6 +91,36 @@ static double most_common_fraction(const struct table *table,
     return (double)longest_run / count;
 }
 
+/* Returns a sampled row that has these stored bytes in the column. */
+static struct slice sample_row_with(const struct table *table,
+                                    const struct table_statistics *statistics, uint32_t column,
+                                    struct slice value) {
+    struct slice sample[SAMPLE_ROWS_ALL], bytes;
+    const uint32_t row_count = statistics_rows(statistics, table, sample);
+    for (uint32_t i = 0; i < row_count; i++)
+        if (row_stored_bytes(table->layout, sample[i], column, &bytes) && slice_equal(bytes, value))
+            return sample[i];
+    UNREACHABLE();
+}
+
+uint32_t frequent_values(const struct table *table, const struct table_statistics *statistics,
+                         uint32_t column, struct frequent_value *values_out, uint32_t count_max) {
+    struct slice values[SAMPLE_ROWS_ALL];
+    const uint32_t count = sample_values(table, statistics, column, values);
+    uint32_t found = 0;
+    /* A value with only two or three rows in a small sample may well be rare. */
+    for (uint32_t run = count; run >= MAX(count / 20, 4u); run--) {
+        for (uint32_t i = 0, next; i < count && found < count_max; i = next) {
+            for (next = i + 1; next < count && slice_equal(values[i], values[next]);) next++;
+            if (next - i != run || values[i].size == 0) continue;
+            values_out[found++] =
+                (struct frequent_value){sample_row_with(table, statistics, column, values[i]),
+                                        (double)statistics->rows * run / count};
+        }
+    }
+    return found;
+}
+
 void cost_discount_skew(struct access_path *path, const struct table_statistics *statistics) {
     if (path->cold_row_cost == 0 || path->kind != ACCESS_RANGE || path->is_sampled) return;
     const struct index_definition *index = &path->table->definition->indexes[path->index];

@@ -75,6 +75,15 @@ double cost_loop(double outer_rows, double inner_rows, double inner_cost);
  * on the column if there is one, and otherwise the sampled rows. */
 double distinct_values(const struct table *table, const struct table_statistics *statistics,
                        uint32_t column, double rows);
+/* A value that is frequent in the sample. `row` has it, and belongs to the table's statistics. */
+struct frequent_value {
+    struct slice row;
+    double rows; /* the estimated rows of the table that have the value */
+};
+/* Finds up to `count_max` values that at least a twentieth of the sampled rows have, the most
+ * frequent first, and returns their number. NULL does not count. */
+uint32_t frequent_values(const struct table *table, const struct table_statistics *statistics,
+                         uint32_t column, struct frequent_value *values_out, uint32_t count_max);
 /* distinct_is_unknown returns true if no index counts the column's values and no value occurs twice
  * in the sample. distinct_values is then only an upper bound, and the true number is probably at
  * least DISTINCT_UNKNOWN_MIN. */

@@ -640,11 +640,37 @@ static void relations_request_statistics(const struct planner *planner,
     }
 }
 
+enum status join_relations_build(struct planner *planner, struct join_relations *relations,
+                                 struct conditions *conditions, const uint64_t *known,
+                                 struct plan_node **out) {
+    struct join_step steps[JOIN_RELATIONS_MAX];
+    plan_first_rows_relations(planner, conditions, relations);
+    if (conditions->block != NULL && relations->count > 1 &&
+        !planner->input->bound->is_deterministic)
+        join_order_for_variables(conditions->block, relations);
+    join_order_find(planner, relations, conditions, known, steps);
+    struct join_relation *first = &relations->items[steps[0].relation];
+    if (conditions->has_leader && first->leading_node != NULL) first->node = first->leading_node;
+    plan_first_rows_note_leader(planner, conditions);
+    struct joining joining = {.planner = planner, .where = conditions, .known = known};
+    enum status status = join_steps(&joining, relations, steps, relations->count);
+    if (status == STATUS_OK)
+        status = plan_barriers_close(planner, conditions, known, &joining.node);
+    if (status != STATUS_OK) return status;
+    if (conditions->has_leader && planner->has_order)
+        joining.node = plan_first_rows(planner, joining.node, conditions);
+    if (plan_wants_first_groups(planner, conditions) &&
+        plan_may_run_trials(planner, conditions, relations) &&
+        (conditions->has_leader || (relations->count == 1 && conditions->block->is_grouped)))
+        plan_first_groups_scan(planner, joining.node);
+    *out = joining.node;
+    return STATUS_OK;
+}
+
 enum status plan_from(struct planner *planner, const struct bound_from *from,
                       struct conditions *conditions, const uint64_t *known,
                       struct plan_node **out) {
     struct join_relations relations = {0};
-    struct join_step steps[JOIN_RELATIONS_MAX];
     struct plan_gate gate = {0};
     enum status status = relations_collect(planner, from, conditions, &relations);
     if (status == STATUS_OK) relations_request_statistics(planner, &relations);
@@ -665,25 +691,12 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     if (conditions->block != NULL && conditions->block->is_distinct)
         join_for_distinct(planner, conditions, known, &relations);
     if (conditions->block != NULL) join_apply_order_hints(planner, conditions->block, &relations);
-    plan_first_rows_relations(planner, conditions, &relations);
-    if (conditions->block != NULL && relations.count > 1 &&
-        !planner->input->bound->is_deterministic)
-        join_order_for_variables(conditions->block, &relations);
-    join_order_find(planner, &relations, conditions, known, steps);
-    struct join_relation *first = &relations.items[steps[0].relation];
-    if (conditions->has_leader && first->leading_node != NULL) first->node = first->leading_node;
-    plan_first_rows_note_leader(planner, conditions);
-    struct joining joining = {.planner = planner, .where = conditions, .known = known};
-    status = join_steps(&joining, &relations, steps, relations.count);
-    if (status == STATUS_OK)
-        status = plan_barriers_close(planner, conditions, known, &joining.node);
+    const struct join_outer_side side = {conditions, known, &relations};
+    struct plan_node *node;
+    status = join_constant_tables(planner, &side, &node);
+    if (status == STATUS_OK && node == NULL)
+        status = join_relations_build(planner, &relations, conditions, known, &node);
     if (status != STATUS_OK) return status;
-    if (conditions->has_leader && planner->has_order)
-        joining.node = plan_first_rows(planner, joining.node, conditions);
-    if (plan_wants_first_groups(planner, conditions) &&
-        plan_may_run_trials(planner, conditions, &relations) &&
-        (conditions->has_leader || (relations.count == 1 && conditions->block->is_grouped)))
-        plan_first_groups_scan(planner, joining.node);
-    *out = plan_gate_close(planner, joining.node, &gate);
+    *out = plan_gate_close(planner, node, &gate);
     return STATUS_OK;
 }

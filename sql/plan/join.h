@@ -83,6 +83,15 @@ struct join_outer_side {
     const uint64_t *known;
     struct join_relations *relations;
 };
+/* Chooses the order of the relations, and builds their scans and joins. */
+MUST_USE enum status join_relations_build(struct planner *planner, struct join_relations *relations,
+                                          struct conditions *conditions, const uint64_t *known,
+                                          struct plan_node **out);
+/* Plans the whole join with its constant tables first, and takes all of its conditions. Sets *out
+ * to NULL if that does not pay (rewrite/constant_table.c). */
+MUST_USE enum status join_constant_tables(struct planner *planner,
+                                          const struct join_outer_side *side,
+                                          struct plan_node **out);
 /* Makes relation `place` run for each row of the relations that give it keys, if it is a fenced
  * view (BARRIER-3) and that costs less than reading it once (plan/dependent_join.c). */
 MUST_USE enum status join_consider_dependent_view(struct planner *planner,

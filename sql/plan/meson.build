@@ -25,6 +25,7 @@ sources = files(
     'range.c',
     'reads.c',
     'rewrite/constant.c',
+    'rewrite/constant_table.c',
     'rewrite/distinct_join.c',
     'rewrite/min_max.c',
     'rewrite/equality_propagation.c',

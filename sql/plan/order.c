@@ -340,7 +340,9 @@ static void keep_usual_order(struct planner *planner, struct plan_node *root,
         if (node->kind == PLAN_GROUP && !group_shows_order(node->group))
             order = SCAN_USUAL_ORDER_IF_SMALL;
         if (node->kind == PLAN_LOOKUP) node->join->keeps_order |= order == SCAN_USUAL_ORDER;
-        if (node->kind == PLAN_LOOP) keep_usual_order(planner, node->inner, order);
+        if (node->kind == PLAN_LOOP ||
+            (node->kind == PLAN_LATERAL && node->join->has_constant_input))
+            keep_usual_order(planner, node->inner, order);
         if (node->kind == PLAN_HASH)
             keep_usual_order(planner, node->inner, SCAN_USUAL_ORDER_IF_SMALL);
     }

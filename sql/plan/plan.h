@@ -183,6 +183,8 @@ struct plan_join {
      * runs of the subquery, and its outer side is a PLAN_ONCE that gives one row per run
      * (plan/automatic_index.c). */
     uint8_t is_automatic_index;
+    /* The outer side of this lateral join has at most one row (rewrite/constant_table.c). */
+    uint8_t has_constant_input;
 };
 
 static inline bool plan_join_has_bloom_filter(const struct plan_join *join) {
@@ -314,6 +316,8 @@ struct plan_node {
             const struct bound_item *items;
             uint32_t item_count;
             uint8_t is_of_one_table; /* an index merge, not a UNION in the SQL text */
+            /* The arms are plans of the same tables, and their gates let only one of them run. */
+            uint8_t is_choice;
         } set;
         struct {
             struct expr ***rows;

@@ -411,6 +411,8 @@ enum upsert_mode plan_blind_upsert(struct planner *planner, const struct bound_i
 /* Sets planner->limited if the query's LIMIT may be applied before its outer joins and subqueries
  * (rewrite/first_rows.c). */
 void plan_first_rows_begin(struct planner *planner, const struct bound_query *query);
+/* Returns whether the conditions are the WHERE of the block that planner->limited is about. */
+bool plan_is_limited_early(const struct planner *planner, const struct conditions *where);
 /* Applies the query's ORDER BY and LIMIT directly above the node, if no later step can remove a
  * row. Otherwise returns the node itself. */
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,

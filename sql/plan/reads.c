@@ -112,7 +112,10 @@ static void note_node(const struct plan_node *node, enum place place, struct pla
 static void note_parts(const struct plan_node *node, struct plan_reads *reads) {
     if (node->query != NULL) note_node(node->query->root, PLACE_FIRST, reads);
     if (node->step != NULL) note_node(node->step->root, PLACE_FIRST, reads);
-    for (uint32_t i = 0; node->kind == PLAN_SET && i < node->set.arm_count; i++)
+    /* Only one plan of a choice runs. The last one counts, because it serves most values. */
+    const uint32_t first =
+        node->kind == PLAN_SET && node->set.is_choice ? node->set.arm_count - 1 : 0;
+    for (uint32_t i = first; node->kind == PLAN_SET && i < node->set.arm_count; i++)
         note_node(node->set.arms[i].plan->root, PLACE_FIRST, reads);
     for (uint32_t i = 0; node->kind == PLAN_APPLY && i < node->apply.count; i++)
         note_node(node->apply.items[i].plan->root, PLACE_FIRST, reads);

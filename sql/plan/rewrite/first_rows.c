@@ -117,7 +117,7 @@ static bool order_reads(struct planner *planner, const uint64_t *set) {
     return false;
 }
 
-static bool is_of_limited(const struct planner *planner, const struct conditions *where) {
+bool plan_is_limited_early(const struct planner *planner, const struct conditions *where) {
     return planner->limited != NULL && where->block == planner->limited->arms[0].select;
 }
 
@@ -128,7 +128,7 @@ static bool is_of_leading_view(const struct planner *planner, const struct condi
 
 /* Returns whether the block's joins should be planned for the first rows of planner->limited. */
 static bool feeds_limited(const struct planner *planner, const struct conditions *where) {
-    return is_of_limited(planner, where) || is_of_leading_view(planner, where);
+    return plan_is_limited_early(planner, where) || is_of_leading_view(planner, where);
 }
 
 static bool is_awaited(struct planner *planner, const struct join_relation *relation,
@@ -146,7 +146,7 @@ static bool is_awaited(struct planner *planner, const struct join_relation *rela
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
                                struct join_relations *relations) {
     uint64_t late = 0, all = BIT(relations->count) - 1, before;
-    if (!is_of_limited(planner, where) || relations->is_straight) return;
+    if (!plan_is_limited_early(planner, where) || relations->is_straight) return;
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct join_relation *relation = &relations->items[i];
         if (relation->kind == JOIN_LEFT && !is_awaited(planner, relation, where)) late |= BIT(i);
@@ -225,7 +225,7 @@ double join_rows_wanted(struct planner *planner, const struct join_relations *re
 
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
                            const struct join_relations *relations) {
-    for (uint32_t i = 0; i < relations->count && is_of_limited(planner, where); i++) {
+    for (uint32_t i = 0; i < relations->count && plan_is_limited_early(planner, where); i++) {
         const struct bound_table *table = join_relation_table(&relations->items[i]);
         if (table != NULL && table->lock_mode != LOCK_NONE) return true;
     }
@@ -333,7 +333,7 @@ static bool joins_keep_order(struct planner *planner, struct plan_node *node,
 
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where) {
-    if (!is_of_limited(planner, where)) return node;
+    if (!plan_is_limited_early(planner, where)) return node;
     /* The LIMIT can be applied here only if no condition is left that could still remove rows
      * (FIRST-ROWS-1). */
     for (uint32_t i = 0; i < where->count; i++)

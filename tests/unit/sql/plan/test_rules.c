@@ -42,6 +42,11 @@ struct rule_case {
 };
 
 static const struct rule_case cases[] = {
+    {RULE_CONSTANT_TABLES,
+     "SELECT v FROM few JOIN many ON k = m_w WHERE few.id = 1 ORDER BY v LIMIT 2",
+     {"Index lookup on many using kv, with pushed limit", "constant_tables"},
+     "Batched key lookup",
+     "3\n3"},
     {RULE_OUTER_TO_ANTI,
      "SELECT COUNT(*), COUNT(half.n) FROM few LEFT JOIN half ON half.id = few.id WHERE half.id IS "
      "NULL",
