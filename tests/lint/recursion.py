@@ -65,7 +65,7 @@ OTHERS = {
     "an index has KEY_PARTS_MAX parts": "sql/plan/access_positions.c:make_part",
     "the arms of a path follow the ORs of an expression": "sql/plan/access_positions.c:make_path sql/plan/access.c:path_of_arms "
         "sql/plan/access.c:is_sampled sql/plan/access.c:access_path_slots sql/plan/order.c:single_value "
-        "sql/explain/fan_out.c:arm_is_known",
+        "sql/explain/fan_out.c:arm_is_known sql/plan/access.c:access_position_count",
     "each level ends one recall, and a shard has at most one": "cluster/rpc/recall.c:recall_on_answer",
     "a join has JOIN_RELATIONS_MAX units": "sql/plan/join_order.c:steps_fill",
     "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path sql/plan/verify.c:verify_path",
