@@ -11,6 +11,9 @@
  *       depend only on the input's slots and on values known earlier. It has no pushed-down
  *       aggregate, sort or limit, except that a scan of one key or range may have LIMIT 1
  *       (PLAN-GATHER-5).
+ *   (GATHER-2) A batch also computes the keys of rows for which the scan never runs, because a
+ *       one-time filter rejects them. So each run sends its own request if a key raises an error
+ *       or a warning.
  *   - If a batch finds more than FOUND_BYTES_MAX, each run sends its own request, and the next
  *     batch is smaller.
  */
@@ -81,8 +84,20 @@ static void reverse(struct lookup_result *found) {
     }
 }
 
-/* Fetches the rows that one scan will read for the whole batch. If they are too many, or
- * PLAN-GATHER-5 does not hold in this execution, found->is_whole is false. */
+/* Computes the keys of the batch. Returns false if that has raised a condition (GATHER-2). */
+static bool keys_find_silently(struct lookup_keys *lookup_keys,
+                               const struct outer_batch *outer_batch, struct execution *execution,
+                               const struct access_path *path) {
+    struct diagnostics *reported = execution->eval->diagnostics, ignored;
+    diagnostics_open(&ignored, outer_batch->arena, 0);
+    execution->eval->diagnostics = &ignored;
+    const enum status status = lookup_keys_find(lookup_keys, outer_batch, execution, path);
+    execution->eval->diagnostics = reported;
+    return status == STATUS_OK && ignored.warning_count == 0 && ignored.error.number == 0;
+}
+
+/* Fetches the rows that one scan will read for the whole batch. If they are too many, or GATHER-2
+ * or PLAN-GATHER-5 forbids the batch, found->is_whole is false. */
 static enum status scan_gather(struct gatherer *gatherer, struct execution *execution,
                                const struct plan_scan *scan, struct lookup_result *found) {
     const struct outer_batch *outer_batch = &gatherer->outer_batch;
@@ -94,8 +109,9 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     found->is_whole = false;
     enum status status = exec_count(execution, scan->limit, 1, &limit);
     if (status != STATUS_OK || limit != 1) return status;
-    status = lookup_keys_find(&lookup_keys, outer_batch, execution, scan->path);
-    if (status != STATUS_OK || (scan->limit != NULL && lookup_keys.has_lists)) return status;
+    if (!keys_find_silently(&lookup_keys, outer_batch, execution, scan->path) ||
+        (scan->limit != NULL && lookup_keys.has_lists))
+        return STATUS_OK;
     if (lookup_keys.request_count == 0) {
         found->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
         memset(found->groups, 0xff, outer_batch->rows.count * sizeof *found->groups);

@@ -335,6 +335,13 @@ static enum status choice_plan(struct planner *planner, const struct join_outer_
     return STATUS_OK;
 }
 
+/* Returns whether a join order can begin with one of the relations. An outer join cannot. */
+static bool has_first_relation(const struct join_relations *relations) {
+    for (uint32_t i = 0; i < relations->count; i++)
+        if (relations->items[i].on == NULL && relations->items[i].after == 0) return true;
+    return false;
+}
+
 enum status join_constant_tables(struct planner *planner, const struct join_outer_side *side,
                                  struct plan_node **out) {
     *out = NULL;
@@ -345,6 +352,7 @@ enum status join_constant_tables(struct planner *planner, const struct join_oute
     for (uint32_t i = 0; i < planner->slot_words; i++)
         values[i] = have[i] & (planner->filled[i] | ~side->known[i]);
     struct join_relations others = relations_of(planner, side->relations, ~constants);
+    if (!has_first_relation(&others)) return STATUS_OK;
     const struct join_outer_side rest = {side->where, have, &others};
     const struct constant_key key = key_find(planner, &rest, values);
     if (key.equality == NULL || (constants == 0 && key.frequent_count == 0)) return STATUS_OK;
