@@ -238,26 +238,44 @@ static void node_replace(struct arena *arena, struct plan_node *node, struct exp
     }
 }
 
+/* Returns the node below `node` at which the slot enters its rows. That is the lookup join that
+ * fetches it, or else the first input. */
+static struct plan_node *slot_source(struct planner *planner, struct plan_node *node,
+                                     uint32_t slot) {
+    for (; node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER || node->kind == PLAN_APPLY ||
+           node->kind == PLAN_HASH || node->kind == PLAN_LOOKUP;
+         node = node->input)
+        if (node->kind == PLAN_LOOKUP && node->join->kind == JOIN_INNER &&
+            slots_have(node_slots(planner, node->inner), slot))
+            break;
+    return node;
+}
+
+static void node_replace_slot(struct plan_node *node, uint32_t old_slot, uint32_t new_slot) {
+    for (uint32_t i = 0; i < node->slot_count; i++)
+        if (node->slots[i] == old_slot) node->slots[i] = new_slot;
+}
+
 static void vector_prune(struct planner *planner, const struct plan_query *query,
                          struct plan_node *project, struct expr *key) {
     struct expr *distance = expr_find_distance(key);
-    struct plan_node *node = project;
-    while (node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER || node->kind == PLAN_APPLY ||
-           node->kind == PLAN_HASH || node->kind == PLAN_LOOKUP)
-        node = node->input;
-    if (distance == NULL || node->kind != PLAN_SCAN || node->scan->is_gathered) return;
+    if (distance == NULL) return;
     const uint32_t side = distance->args[0]->kind != EXPR_COLUMN;
     const struct expr *vector = distance->args[side];
-    if (node->scan->path->kind == ACCESS_POINT || vector->kind != EXPR_COLUMN ||
-        !column_type_is_vector(&vector->type) || vector->type.length == 0 ||
-        slots_are_read_by(planner, distance->args[!side], node_slots(planner, node)) ||
-        slots_are_read_by(planner, distance->args[2], node_slots(planner, node)) ||
+    if (vector->kind != EXPR_COLUMN) return;
+    struct plan_node *source = slot_source(planner, project, vector->slot);
+    struct plan_node *node = source->kind == PLAN_LOOKUP ? source->inner : source;
+    if (node->kind != PLAN_SCAN || node->scan->is_gathered ||
+        node->scan->path->kind == ACCESS_POINT || !column_type_is_vector(&vector->type) ||
+        vector->type.length == 0 ||
+        slots_are_read_by(planner, distance->args[!side], node_slots(planner, source)) ||
+        slots_are_read_by(planner, distance->args[2], node_slots(planner, source)) ||
         !plan_is_computable(planner, node->scan->bound, distance))
         return;
     /* A placeholder stands for the distance, to find out whether the vector has other readers. */
     struct expr *value = expr_new(planner->arena, EXPR_CONSTANT, 0);
     value->origin = distance;
-    for (struct plan_node *user = project; user != node; user = user->input)
+    for (struct plan_node *user = project; user != source; user = user->input)
         node_replace(planner->arena, user, value);
     struct pruning pruning = pruning_of(planner, query);
     *value = *distance;
@@ -266,9 +284,9 @@ static void vector_prune(struct planner *planner, const struct plan_query *query
         !scan_prune(&pruning, node->scan, &push))
         return;
     *value = *plan_pushed_key(planner, node->scan, node->scan->column_count - 1, distance);
+    node_replace_slot(node, vector->slot, value->slot);
     for (node = project; node != NULL; node = node->input)
-        for (uint32_t i = 0; i < node->slot_count; i++)
-            if (node->slots[i] == vector->slot) node->slots[i] = value->slot;
+        node_replace_slot(node, vector->slot, value->slot);
     for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
 }
 

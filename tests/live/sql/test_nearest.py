@@ -69,6 +69,13 @@ def test_the_shards_compute_the_distances_for_a_filter_that_they_lack(connection
     assert [row[0] for row in run(connection, query.replace("id,", "VECTOR_DIM(v),"))] == [384, 384]
 
 
+def test_a_lookup_join_fetches_distances_instead_of_vectors(connection):
+    query = "SELECT id, {} AS d FROM owners o STRAIGHT_JOIN t {} ON t.a = o.owner WHERE o.owner IN (6, 8) ORDER BY d, id LIMIT 2"
+    for call in (CALL, "DISTANCE(v, REPEAT(TO_VECTOR(CONCAT('[', o.owner, ']')), 384), 'EUCLIDEAN')"):
+        assert run(connection, query.format(call, "FORCE INDEX (a)")) == run(connection, query.format(call, "IGNORE INDEX (a)"))
+    assert measured(connection, query.format(CALL, "FORCE INDEX (a)"), "bytes") < ROWS * SIZE / 50
+
+
 def test_a_rejected_or_hidden_row_causes_no_error(connection):
     run(connection, "CREATE TABLE mixed (id INT PRIMARY KEY, v VECTOR) SELECT id, LEFT(v, 4 * id) AS v FROM t WHERE id < 3")
     run(connection, "CREATE VIEW nothing AS SELECT * FROM t WHERE HEX(a) = 'F'")
