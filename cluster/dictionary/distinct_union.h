@@ -24,7 +24,7 @@ struct distinct_union {
     uint64_t hashes[DISTINCT_UNION_KEPT + 1]; /* in ascending order */
 };
 
-/* What one shard has reported for one index. */
+/* The statistics that one shard has reported for one index. */
 struct distinct_report {
     uint64_t row_count, estimate;
     struct slice sketch; /* ascending u64 hashes, as in the reply to STATISTICS (wire/request.h) */
