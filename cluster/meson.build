@@ -67,6 +67,7 @@ cluster_sources = files(
     'scan/scan.c',
     'scan/scan_join.c',
     'scan/scan_merge.c',
+    'scan/scan_reply.c',
     'scan/scan_unique.c',
     'txn/sequence.c',
     'txn/sequence_scan.c',

@@ -72,6 +72,11 @@ struct scan_spec {
     enum scan_extent extent;
     enum scan_counting counting;
     uint32_t row_limit; /* The most rows to return from all shards together. 0 means no limit. */
+    /* If it is not 0, a non-locking scan first asks each shard for this many rows, and later for
+     * ever more. With may_prefetch, all shards are asked as soon as one has to be (SCAN-15). That
+     * requires that the transaction writes nothing during the scan. */
+    uint32_t first_rows;
+    uint8_t may_prefetch;
     /* A locking scan also locks the scanned ranges against inserts, from REPEATABLE READ upwards
      * (X12). Without this flag it locks only existing rows. */
     uint8_t locks_ranges;
@@ -150,6 +155,9 @@ MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, st
 /* Returns OK with at least one row, END, or an error. The rows are valid until the next call on
  * this scan. FULL means that a long row exceeds the memory budget of the scan's arena. */
 MUST_USE enum status scan_next(struct scan *scan, struct scan_batch *batch_out);
+/* Works like scan_next, but returns an empty batch whenever the shards have examined many rows
+ * without finding one. A scan must be read with only one of the two functions. */
+MUST_USE enum status scan_poll(struct scan *scan, struct scan_batch *batch_out);
 /* Tells a scan with locks_on_demand that the caller will take at least this many more rows, if they
  * exist. The demand is 1 at first. */
 void scan_set_demand(struct scan *scan, uint32_t row_count);

@@ -7,12 +7,13 @@
  *
  * scan_open sends the first request of all parts in parallel. A part sends its next request when
  * its rows have been consumed. The returned rows stay in the part's arena until the scan's next
- * call.
+ * call. This file opens a scan and builds its requests, and scan_reply.c takes the replies.
  *
  *   (SCAN-1) A read of the newest versions is a single request to a single shard (T8). If the shard
  *       cannot answer it in one step, it is repeated at a snapshot before any row is returned.
  *   (SCAN-2) A batch of an ordered scan ends when the reply of an unfinished part is used up,
- *       because the next row in order may be in that part's next reply.
+ *       because the next row in order may be in that part's next reply. The rows before the part's
+ *       cursor need not wait for that reply, which matters if its shard has no match for long.
  *   (SCAN-3) A refused request is repeated from the part's last cursor, so no row is returned
  *       twice.
  *   (SCAN-4) A read without a locking clause takes shared locks where InnoDB does. That is in an
@@ -41,6 +42,8 @@
  *       of its part. A part whose buckets have moved is divided (scan_divide.c).
  *   (SCAN-14) A transaction may see two rows with one unique key: its own, and one in its snapshot
  *       that has lost the key since. As in InnoDB, a search for the key returns only the first.
+ *   (SCAN-15) A scan with first_rows sends growing requests. Its parts run dry at about the same
+ *       row, so when one does, the others prefetch. Each would otherwise cost a round trip.
  */
 #include "cluster/scan/scan.h"
 
@@ -83,7 +86,8 @@ static struct scan *scan_take(struct txn *txn) {
     scan->bundle = SLICE_EMPTY;
     scan->is_cached = scan->unites_parts = false;
     scan->waited_us = 0;
-    scan->examined = 0;
+    scan->examined = scan->request_rows = 0;
+    scan->examined_max = UINT64_MAX;
     return scan;
 }
 
@@ -125,6 +129,7 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
     part->reroute.refusal_count = 0;
     part->has_more = part->has_head = part->is_prefetching = part->avoids_backups = false;
     part->requests_keys = false;
+    part->row_limit = 0;
     part->target = TARGET_PRIMARY;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = part->until = SLICE_EMPTY;
@@ -156,14 +161,6 @@ void scans_close(struct cluster *cluster) {
         arena_close(&scan->row_arena);
         arena_close(&scan->input_arena);
     }
-}
-
-static bool scan_is_locking(const struct scan *scan) { return scan->spec.lock_mode != LOCK_NONE; }
-
-/* Returns whether the scan's requests take locks. Such requests are numbered, so that a shard can
- * detect a lost or repeated one (X2). */
-static bool scan_is_counted(const struct scan *scan) {
-    return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
 }
 
 /* Returns whether the scan's next locking request may wait for a lock. */
@@ -276,7 +273,8 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
         read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
         return;
     }
-    read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
+    read->row_limit =
+        spec->row_limit == 0 ? scan->request_rows : spec->row_limit - scan->rows_given;
     if (spec->join != NULL) {
         scan_join_fill_read(spec->join, arena, read);
         return;
@@ -285,7 +283,7 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
     read->parameters = arena_copy(arena, spec->parameters);
 }
 
-static void part_forget_rpc(struct scan_part *part) {
+void scan_part_forget_rpc(struct scan_part *part) {
     struct txn *txn = part->scan->txn;
     if (scan_is_counted(part->scan))
         txn_forget_rpc(txn, &part->rpc);
@@ -345,7 +343,9 @@ enum status scan_part_request(struct scan_part *part) {
         entry = scan->entries_of != NULL ? NULL : txn_shard_find_used(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
-    part->requests_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
+    part->requests_keys =
+        scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED || scan->request_rows != 0;
+    part->row_limit = scan->request_rows;
     part->statement_below = scan_statement_below(scan);
     scan_part_fill_read(part, entry, message);
     message->read.omits_lost = txn->omits_lost;
@@ -364,9 +364,7 @@ enum status scan_part_request(struct scan_part *part) {
     return STATUS_OK;
 }
 
-/* Sends the next READ to every shard that needs one, among those that the scan is currently reading
- * (SCAN-8). */
-static enum status scan_request_idle(struct scan *scan) {
+enum status scan_request_idle(struct scan *scan) {
     uint32_t end = scan->part_end;
     if (!scan_is_locking(scan)) /* Prefetch the first replies of the following partitions too. */
         end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
@@ -523,7 +521,10 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
         scan->parts[i]->number = i;
     }
     scan_choose_order(scan);
-    if (scan_is_locking(scan)) scan_choose_locks(scan);
+    if (scan_is_locking(scan))
+        scan_choose_locks(scan);
+    else if (scan_has_row_cursors(scan))
+        scan->request_rows = spec->first_rows;
     scan->is_newest =
         !scan_is_locking(scan) && split_count <= 1 && scan_spec_may_be_newest(txn, spec);
     list_push_last(&cluster->open_scans, &scan->link);
@@ -608,10 +609,7 @@ static void part_move_arenas(struct scan_part *part, struct chunk_source *to) {
     part->is_charged = to != part->scan->txn->cluster->options.source;
 }
 
-/* Charges the memory for one shard's replies to the statement's memory meter, until the scan is
- * closed. The reply arenas are pooled, and moving them to the meter is only worthwhile for large
- * replies. */
-static void part_charge(struct scan_part *part) {
+void scan_part_charge(struct scan_part *part) {
     struct meter *meter = meter_of(part->scan->arena->source);
     if (meter != NULL && meter->parent == part->scan->txn->cluster->options.source)
         part_move_arenas(part, &meter->source);
@@ -637,7 +635,7 @@ void scan_close(struct scan *scan) {
     scan_unlock_rejected(scan);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];
-        part_forget_rpc(part);
+        scan_part_forget_rpc(part);
         arena_reset(&part->part_arena);
         if (part->given_arena.used_bytes > 0) arena_close(&part->given_arena);
         if (part->is_charged) part_move_arenas(part, cluster->options.source);
@@ -648,337 +646,4 @@ void scan_close(struct scan *scan) {
     if (scan->row_arena.used_bytes > 0) arena_close(&scan->row_arena);
     list_remove(&scan->link);
     list_push_first(&cluster->free_scans, &scan->link);
-}
-
-/* ---- replies ---- */
-
-/* Turns a read of the newest rows into a read at a snapshot, which has its own time (X17). */
-static enum status scan_switch_to_snapshot(struct scan *scan) {
-    scan->is_newest = false;
-    const enum status status = txn_need_snapshot(scan->txn);
-    if (status != STATUS_OK) return scan_fail(scan, status);
-    if (scan->spec.expiry == NULL) scan->expiry = expiry_filter_of_scan(scan);
-    return STATUS_OK;
-}
-
-/* Restarts a scan at a snapshot. It had tried to read the newest committed rows without one, which
- * is consistent only if a single reply holds the whole result (SCAN-1). */
-static enum status scan_repeat_at_snapshot(struct scan *scan) {
-    struct scan_part *part = scan->parts[0];
-    part->resume = SLICE_EMPTY;
-    part->state = PART_IDLE;
-    CHECK(scan->part_count == 1 && scan->rows_given == 0);
-    return scan_switch_to_snapshot(scan);
-}
-
-/* Continues a part in the shards that now have its buckets (SCAN-13). */
-static enum status part_moved(struct scan_part *part) {
-    struct scan *scan = part->scan;
-    if (scan_is_counted(scan)) txn_note_moved(scan->txn, &part->rpc);
-    enum status status = txn_await_route(scan->txn, &part->reroute);
-    if (status != STATUS_OK) return scan_fail(scan, status);
-    if (scan->spec.resume_out != NULL) return scan_fail(scan, STATUS_OLD_MAP);
-    scan_divide_part(part);
-    if (!scan->is_newest || scan->part_count == 1) return STATUS_OK;
-    return scan_switch_to_snapshot(scan); /* SCAN-1 */
-}
-
-static enum status part_refused(struct scan_part *part, enum status status) {
-    struct scan *scan = part->scan;
-    /* The backup has refused the read, so send it to the primary instead (SCAN-9). */
-    if (part->target != TARGET_PRIMARY) {
-        part->avoids_backups = true;
-        read_balancer_on_refusal(scan->txn->cluster, part->shard);
-        part->state = PART_IDLE;
-        return STATUS_OK;
-    }
-    if (status == STATUS_OLD_MAP) return part_moved(part);
-    struct txn_refusal refusal = {&part->rpc, status, scan_is_counted(scan)};
-    struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
-    if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
-    status = scan_plan_status(scan->txn->cluster, scan->spec.table, status);
-    refusal.status = status;
-    status = txn_on_refusal(scan->txn, &refusal, &part->since_us);
-    if (status != STATUS_OK) return scan_fail(scan, status);
-    part->state = PART_IDLE;
-    return STATUS_OK;
-}
-
-/* Stops merging the rows by key if this shard needs more than one reply, and the caller wants key
- * order only for small results (SCAN-5). */
-static void part_decide_merge(const struct scan_part *part, uint8_t more) {
-    struct scan *scan = part->scan;
-    bool is_enough = scan->spec.row_limit != 0 && part->row_count >= scan->spec.row_limit;
-    bool is_long = more == ROWS_MORE_FULL && !is_enough;
-    if (scan->merge == MERGE_UNDECIDED && is_long) scan->merge = MERGE_NOT;
-}
-
-/* Sends the next request to this part's shard while the rows of its current reply are still being
- * returned (SCAN-11). */
-static enum status part_prefetch(struct scan_part *part) {
-    const struct scan *scan = part->scan;
-    if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
-    if (scan->spec.row_limit != 0 || part->row_count == 0 || part->is_unfinished) return STATUS_OK;
-    if (scan->unites_parts && scan_part_must_defer(part)) return STATUS_OK;
-    const struct arena answered = part->part_arena;
-    part->part_arena = part->given_arena;
-    part->given_arena = answered;
-    enum status status = scan_part_request(part);
-    part->state = PART_FULL;
-    part->is_prefetching = status == STATUS_OK;
-    return status;
-}
-
-/* Handles a request that met a lock and was not allowed to wait. The scan fails if it uses NOWAIT,
- * or if its statement locks in batches without waiting and must now restart. If the statement has
- * left that mode since, the request is sent again and may wait. */
-static enum status part_meet_lock(struct scan_part *part) {
-    struct scan *scan = part->scan;
-    enum status status =
-        scan->spec.wait_policy == WAIT_TIMEOUT ? txn_admit_wait(scan->txn) : STATUS_LOCK_NOWAIT;
-    if (status != STATUS_OK) return scan_fail(scan, status);
-    part->state = PART_IDLE;
-    return STATUS_OK;
-}
-
-enum status scan_part_take_rows(struct scan_part *part, const struct rows *rows) {
-    struct scan *scan = part->scan;
-    if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
-    part->rows = reader_of(rows->rows);
-    part->row_count = rows->row_count;
-    expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
-    if (scan->entries_of == NULL) scan_note_examined(scan, rows->examined);
-    if (scan->spec.join != NULL) scan_join_note_examined(scan, rows->join_examined);
-    part->has_more = rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE &&
-                     rows->more != ROWS_MORE_LOCKED;
-    if (scan->spec.resume_out != NULL && part->has_more) {
-        *scan->spec.resume_out = arena_copy(scan->arena, rows->resume);
-        part->has_more = false;
-    }
-    part->has_keys = part->requests_keys;
-    part->is_unfinished = rows->has_stubs || scan->keeps_program;
-    part->resume = rows->resume;
-    if (part->until.size > 0 && !part->has_more) { /* It has reached another part (DIVIDE-4). */
-        part->resume = part->until;
-        part->has_more = true;
-    }
-    part->has_head = false;
-    part->state = PART_FULL;
-    part->since_us = 0;
-    part->reroute.refusal_count = 0;
-    part_decide_merge(part, rows->more);
-    return part_prefetch(part);
-}
-
-/* Processes the finished READ to one shard. On success it stores the rows in the part. After a
- * refusal it marks the request for a retry, or fails the scan. */
-static enum status part_absorb(struct scan_part *part) {
-    struct scan *scan = part->scan;
-    CHECK(part->state == PART_REQUESTED && part->rpc.state != RPC_SENT);
-    bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
-    enum status status = txn_request_status(scan->txn, &part->rpc);
-    txn_note_request(scan->txn, part->shard);
-    if (scan->is_newest && status == STATUS_TOO_LARGE) return scan_repeat_at_snapshot(scan);
-    if (status != STATUS_OK) return part_refused(part, status);
-    if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
-    const struct rows *rows = &part->rpc.answer.rows;
-    if (scan->is_newest && rows->more) return scan_repeat_at_snapshot(scan);
-    if (scan_is_counted(scan)) {
-        struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
-        if (entry != NULL) entry->is_answered = true;
-        row_cache_absorb(scan->txn, scan->spec.table, part->partition, &part->cache, &part->rpc);
-    }
-    bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
-    if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
-    /* The row with the unique key is locked. Remember the shard, so that scan_lock_unique_key can
-     * release its other locks and then wait there (SCAN-12). */
-    if (is_blocked) scan->locking.blocked = part;
-    scan->txn->read_bytes += rows->rows.size;
-    return scan_part_take_rows(part, rows);
-}
-
-/* ---- returning rows ---- */
-
-/* Locks the unique key for which the scan found no row (absent.h). Returns END if the key is still
- * missing or needs no lock. Returns OK if a row may have appeared, and the shards are then read
- * again. */
-static enum status scan_lock_absent_key(struct scan *scan) {
-    if (scan->rows_given > 0 || !scan->locks_absent_key) return STATUS_END;
-    scan->locks_absent_key = false;
-    bool is_there;
-    const struct absent_key key = scan_absent_key(&scan->spec);
-    enum status status = absent_lock(scan->txn, &key, scan->arena, &is_there);
-    if (status != STATUS_OK) return scan_fail(scan, status);
-    if (!is_there) return STATUS_END;
-    for (uint32_t i = 0; i < scan->part_count; i++) {
-        scan->parts[i]->resume = SLICE_EMPTY;
-        scan->parts[i]->state = PART_IDLE;
-    }
-    scan->part_first = scan->turn = 0;
-    scan_merge_begin_group(scan);
-    return STATUS_OK;
-}
-
-/* Decides which of the parts without rows or a request are deferred now (DIVIDE-4). Returns whether
- * any part needs a reply. */
-static bool scan_defer_parts(struct scan *scan) {
-    bool is_pending = false;
-    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
-        struct scan_part *part = scan->parts[i];
-        if (part->state == PART_IDLE || part->state == PART_DEFERRED)
-            part->state = scan_part_must_defer(part) ? PART_DEFERRED : PART_IDLE;
-        is_pending |= part->state == PART_REQUESTED || part->state == PART_IDLE;
-    }
-    return is_pending;
-}
-
-/* Processes the replies that have arrived. Sets *is_pending_out if the scan still needs a reply
- * from some shard. */
-static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
-    *is_pending_out = false;
-    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
-        struct scan_part *part = scan->parts[i];
-        if (part->state == PART_REQUESTED && part->rpc.state != RPC_SENT) {
-            enum status status = part_absorb(part);
-            if (status != STATUS_OK) return status;
-        }
-        if (part->state == PART_FULL && part->row_count == 0) scan_part_drained(part);
-        *is_pending_out |= part->state == PART_REQUESTED || part->state == PART_IDLE;
-    }
-    if (scan->unites_parts) *is_pending_out = scan_defer_parts(scan);
-    return STATUS_OK;
-}
-
-/* Suspends the fiber until a reply arrives, unless one is ready or some shard needs a new request.
- */
-static enum status scan_await(struct scan *scan) {
-    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
-        const struct scan_part *part = scan->parts[i];
-        bool is_answered = part->state == PART_REQUESTED && part->rpc.state != RPC_SENT;
-        if (is_answered || part->state == PART_IDLE) return STATUS_OK;
-    }
-    if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
-    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_rpc(scan->parts[i]);
-    return scan_fail(scan, STATUS_CANCELLED);
-}
-
-enum status scan_await_parts(struct scan *scan) {
-    for (;;) {
-        bool is_pending;
-        enum status status = scan_request_idle(scan);
-        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
-        if (status != STATUS_OK || !is_pending) return status;
-        status = scan_await(scan);
-        if (status != STATUS_OK) return status;
-    }
-}
-
-/* Returns whether `row` is the last committed version of the locked row that blocks the scan. */
-static bool scan_row_is_preview(const struct scan *scan, const struct scan_row *row) {
-    const struct scan_part *blocked = scan->locking.blocked;
-    return scan->locking.round != ROUND_NONE && scan->locking.has_preview && blocked != NULL &&
-           blocked->number == row->part && reader_left(&blocked->rows) == 0 && !blocked->has_head &&
-           row->lock_hash == blocked->head.lock_hash;
-}
-
-void scan_reject(struct scan *scan, const struct scan_row *row) {
-    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
-    if (scan_row_is_preview(scan, row))
-        scan->locking.blocked = NULL;
-    else
-        pack_u64(&scan_part_of_row(scan, row)->rejected, row->lock_hash);
-}
-
-void scan_set_demand(struct scan *scan, uint32_t row_count) {
-    scan->locking.demand = MAX(row_count, 1u);
-}
-
-/* Builds the next batch from the current replies. Returns END if that yields no row, which does not
- * have to be the end of the scan. */
-static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
-    const struct scan_spec *spec = &scan->spec;
-    scan->unfinished = NULL;
-    uint32_t count = scan_merge_rows(scan);
-    if (scan->txn->is_kept && !scan_rows_fit(scan, count))
-        return scan_fail(scan, STATUS_OLD_SCHEMA);
-    bool is_joined = spec->join != NULL && !scan->keeps_program;
-    if (scan->unfinished != NULL) {
-        is_joined &= !row_is_stub(scan->rows[0].bytes);
-        enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
-        if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);
-        if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
-    }
-    if (spec->gives_one_row_per_key) count = scan_merge_drop_repeated(scan, count);
-    if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
-    if (count == 0) return STATUS_END;
-    scan->rows_given += count;
-    scan->rows_in_use = count;
-    *batch_out = (struct scan_batch){scan->rows, count,
-                                     scan_row_is_preview(scan, &scan->rows[count - 1]), is_joined};
-    return STATUS_OK;
-}
-
-/* The fast path of scan_await_batch, for a non-locking scan of one shard. It also returns OK when
- * the part has been divided. */
-static enum status scan_await_only_part(struct scan *scan) {
-    struct scan_part *part = scan->parts[0];
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK && scan->part_count == 1) {
-        switch (part->state) {
-        case PART_IDLE: status = scan_part_request(part); break;
-        case PART_REQUESTED:
-            status = part->rpc.state == RPC_SENT ? scan_await(scan) : part_absorb(part);
-            break;
-        case PART_FULL:
-            if (part->row_count > 0) return STATUS_OK;
-            scan_part_drained(part);
-            break;
-        case PART_DEFERRED: UNREACHABLE();
-        case PART_DONE: return STATUS_END;
-        }
-    }
-    return status;
-}
-
-/* Waits until the next batch can be built. Returns END when the scan has no more rows. */
-static enum status scan_await_batch(struct scan *scan) {
-    if (scan->part_count == 1 && !scan_is_locking(scan)) {
-        enum status status = scan_await_only_part(scan);
-        if (status != STATUS_OK || scan->part_count == 1) return status;
-    }
-    for (;;) {
-        bool is_pending;
-        enum status status = scan_request_idle(scan);
-        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
-        if (status != STATUS_OK || scan_merge_is_ready(scan)) return status;
-        if (is_pending)
-            status = scan_await(scan);
-        else if (scan->locking.round != ROUND_NONE)
-            status = lock_scan_next(scan);
-        else if (!scan_merge_advance(scan))
-            status = scan_lock_absent_key(scan);
-        if (status != STATUS_OK) return status;
-    }
-}
-
-enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
-    const struct scan_spec *spec = &scan->spec;
-    if (scan->is_cached) return cached_scan_next(scan, batch_out);
-    if (scan->temp != NULL) return temp_scan_next(scan, batch_out);
-    if (scan_is_locking(scan)) txn_count_lock_steps(scan->txn, scan->rows_in_use);
-    if (scan->locks_unique_key) {
-        enum status status = scan_lock_unique_key(scan);
-        if (status != STATUS_OK) return status;
-    }
-    while (scan->failed == STATUS_OK) {
-        scan_unlock_rejected(scan);
-        if (spec->row_limit != 0 && scan->rows_given >= spec->row_limit) return STATUS_END;
-        const uint64_t since_us = scan->txn->cluster->now_us;
-        enum status status = scan_await_batch(scan);
-        scan->waited_us += scan->txn->cluster->now_us - since_us;
-        if (status != STATUS_OK) return status;
-        status = scan_give_batch(scan, batch_out);
-        if (status != STATUS_END) return status;
-    }
-    return scan->failed;
 }

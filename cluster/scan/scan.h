@@ -71,6 +71,7 @@ struct scan_part {
     struct slice until;  /* The cursor at which the last request ends (DIVIDE-4), or empty. */
     struct reader rows;  /* In the state PART_FULL, the rows that have not been returned yet. */
     uint32_t row_count;
+    uint32_t row_limit; /* The last request's limit if that was scan->request_rows. */
     /* The last request saw the transaction's own writes below this statement number. */
     uint32_t statement_below;
     bool has_head;
@@ -182,9 +183,11 @@ struct scan {
      * reply is returned next. */
     uint32_t turn;
     uint32_t rows_given;
+    uint32_t request_rows;  /* The row limit of a growing request (SCAN-15), or 0. */
     uint32_t ordinal_given; /* The point of the last row that was returned (SCAN-14). */
     uint64_t waited_us;     /* How long scan_next has waited for the shards. */
     uint64_t examined;      /* The rows that the scan has looked at, before any filter. */
+    uint64_t examined_max;  /* At this count, scan_poll returns even without a row. */
     /* The size of the last batch, which the caller has processed by its next call. */
     uint32_t rows_in_use;
     /* Range scans skip the transaction's own writes from this statement number on. */
@@ -226,8 +229,27 @@ static inline void scan_part_drained(struct scan_part *part) {
     part->is_prefetching = false;
 }
 
-/* ---- scan.c ---- */
+static inline bool scan_is_locking(const struct scan *scan) {
+    return scan->spec.lock_mode != LOCK_NONE;
+}
 
+/* Returns whether the scan's requests take locks. Such requests are numbered, so that a shard can
+ * detect a lost or repeated one (X2). */
+static inline bool scan_is_counted(const struct scan *scan) {
+    return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
+}
+
+/* ---- scan.c and scan_reply.c ---- */
+
+/* Sends the next READ to every shard that needs one, among those that the scan is currently reading
+ * (SCAN-8). */
+MUST_USE enum status scan_request_idle(struct scan *scan);
+/* Abandons the part's request, if one is in flight. */
+void scan_part_forget_rpc(struct scan_part *part);
+/* Charges the memory for one shard's replies to the statement's memory meter, until the scan is
+ * closed. The reply arenas are pooled, and moving them to the meter is only worthwhile for large
+ * replies. */
+void scan_part_charge(struct scan_part *part);
 /* Sends a READ to each shard in parts[part_first] to parts[part_end - 1] that needs one, and
  * suspends the fiber until all have answered. */
 MUST_USE enum status scan_await_parts(struct scan *scan);
@@ -316,6 +338,14 @@ bool scan_merge_advance(struct scan *scan);
 void scan_merge_begin_group(struct scan *scan);
 /* Returns whether all replies that the next batch needs have arrived. */
 bool scan_merge_is_ready(struct scan *scan);
+/* Returns whether some rows come before the cursors of all parts that await a reply, so that a
+ * batch can be built without those replies (SCAN-2). */
+bool scan_merge_is_ahead(struct scan *scan);
+/* Returns whether the scan takes no locks, and the key of each of its rows is a valid cursor. */
+bool scan_has_row_cursors(const struct scan *scan);
+/* Lets the part go on after the last row of its reply, which has keys. A shard sends no cursor when
+ * it has reached the row limit (SCAN-15). */
+void scan_part_resume_after_rows(struct scan_part *part);
 /* Puts the next rows into scan->rows and returns their number, which may be 0. */
 uint32_t scan_merge_rows(struct scan *scan);
 /* Prepares the scan for gives_one_row_per_key, or clears that flag if no key can repeat. */

@@ -41,7 +41,7 @@ static const struct bucket_set *part_buckets(const struct scan_part *part) {
 static bool scan_may_unite(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
     return spec->lock_mode == LOCK_NONE && spec->position_kind == POSITION_RANGES &&
-           spec->row_limit == 0 &&
+           spec->row_limit == 0 && scan->request_rows == 0 &&
            !index_has_key_list(&spec->table->definition->indexes[spec->index]);
 }
 

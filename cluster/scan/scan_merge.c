@@ -10,6 +10,8 @@
  */
 #include "cluster/scan/scan.h"
 
+#include "base/planted.h"
+
 /* ---- groups of parts ---- */
 
 void scan_merge_begin_group(struct scan *scan) {
@@ -168,6 +170,62 @@ static bool heap_advance(struct scan *scan) {
     return has_next;
 }
 
+/* ---- cursors ---- */
+
+bool scan_has_row_cursors(const struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    return spec->lock_mode == LOCK_NONE && spec->position_kind == POSITION_RANGES &&
+           !spec->is_collected && spec->prefix_parts == 0 && scan->entries_of == NULL &&
+           (spec->flags & READ_ONE_OF_EACH) == 0 && !scan->keeps_program &&
+           !index_has_key_list(&spec->table->definition->indexes[spec->index]);
+}
+
+void scan_part_resume_after_rows(struct scan_part *part) {
+    struct reader rows = part->rows;
+    struct pack_row row, last = {0};
+    while (unpack_row(&rows, &row)) last = row;
+    struct reader bytes = reader_of(last.bytes);
+    struct buffer cursor = buffer_of(&part->part_arena);
+    pack_u32(&cursor, last.ordinal);
+    buffer_append(&cursor, reader_take(&bytes, reader_u16(&bytes)));
+    part->resume = buffer_slice(&cursor);
+    part->has_more = !PLANTED(END_AT_ROW_LIMIT);
+}
+
+/* Finds the earliest cursor of the parts that await a reply. Returns false if there is none. */
+static bool scan_find_bound(const struct scan *scan, struct scan_cursor *bound_out) {
+    bool is_found = false;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        const struct scan_part *part = scan->parts[i];
+        if (part->state != PART_IDLE && part->state != PART_REQUESTED) continue;
+        const struct scan_split split = scan_split_of_part(part);
+        const struct scan_cursor cursor = scan_split_cursor(&split, part->resume);
+        if (!is_found || scan_cursor_compare(scan, cursor, *bound_out) < 0) *bound_out = cursor;
+        is_found = true;
+    }
+    return is_found;
+}
+
+static bool head_is_before(const struct scan_part *part, struct scan_cursor bound) {
+    const struct scan_cursor head = {part->head.ordinal, part->row_key};
+    return scan_cursor_compare(part->scan, head, bound) < 0;
+}
+
+bool scan_merge_is_ahead(struct scan *scan) {
+    struct scan_cursor bound;
+    /* A scan that reads ahead needs all rows, and its requests should leave early. */
+    if (scan->merge != MERGE_BY_KEY || scan->spec.reads_ahead || scan->unites_parts ||
+        !scan_has_row_cursors(scan) || !scan_find_bound(scan, &bound))
+        return false;
+    bool is_ahead = false;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        if (scan->parts[i]->state != PART_FULL) continue;
+        if (!part_load_head(scan, i)) return false;
+        is_ahead |= head_is_before(scan->parts[i], bound);
+    }
+    return is_ahead;
+}
+
 /* ---- merging ---- */
 
 /* Returns an upper bound for the number of rows in the current replies. Returns 0 if a shard's
@@ -193,8 +251,11 @@ static uint32_t scan_give_merged(struct scan *scan) {
     uint32_t count = 0, count_max = scan_count_rows(scan);
     scan_make_room(scan, count_max);
     heap_build(scan);
+    struct scan_cursor bound;
+    const bool has_bound = scan_find_bound(scan, &bound); /* SCAN-2 */
     while (scan->heap_count > 0 && count < count_max) {
         struct scan_part *first = scan->parts[scan->heap[0]];
+        if (has_bound && !head_is_before(first, bound) && !PLANTED(MERGE_PAST_CURSOR)) break;
         /* A long row whose values must still be fetched gets a batch of its own (SCAN-10). */
         if (first->is_unfinished && count > 0) break;
         scan->rows[count++] = first->head;

@@ -122,6 +122,10 @@ static void scan_groups(struct bucket_client *client) {
         {"SELECT COUNT(DISTINCT spot) n FROM strip FORCE INDEX (spot) WHERE spot > 0", 1,
          BUCKET_CLIENT_ROWS},
         {"SELECT COUNT(*) n FROM strip GROUP BY id % 4 ORDER BY n LIMIT 9", 4, BUCKET_CLIENT_ROWS},
+        /* The first has growing requests, and the second has replies without rows. */
+        {"SELECT MAX(id) n FROM strip GROUP BY id HAVING n > 120 ORDER BY id LIMIT 2", 2,
+         121 + 122},
+        {"SELECT id n FROM strip WHERE id % 8 = 0 ORDER BY id LIMIT 9", 9, 8 * 45},
     };
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     const uint32_t choice = some_number(client, 0, ARRAY_COUNT(queries) - 1);

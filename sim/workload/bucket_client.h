@@ -16,6 +16,7 @@
  *   (BUCKET-CLIENT-4) A snapshot does not change (E4, E5).
  *   (BUCKET-CLIENT-5) A deleted row stays deleted, also when its bucket returns to a shard (E4).
  *   (BUCKET-CLIENT-6) A grouping that the shards compute or finish has every row once (T13, T14).
+ *       A scan that a LIMIT stops has the first rows (SCAN-2, SCAN-15).
  */
 #ifndef SIM_WORKLOAD_BUCKET_CLIENT_H
 #define SIM_WORKLOAD_BUCKET_CLIENT_H
