@@ -25,6 +25,7 @@ struct table_statistics {
     uint32_t analysis_count; /* How often this daemon has been asked to analyze the table. */
     uint64_t cold_rows;      /* The rows that are only on disk. */
     bool is_sampling;        /* The histograms and sample rows do not cover those yet. */
+    bool is_outdated;        /* The table may have grown much since (cluster_statistics_expire). */
     /* The rows that the shards have entered into the table's newest indexes, summed over those. */
     uint64_t backfilled_rows;
     /* The estimated number of distinct complete keys, parallel to definition->indexes. */
@@ -51,9 +52,17 @@ bool statistics_selectivity(const struct table_statistics *statistics, uint32_t 
  * they are old. Returns NULL if none have arrived yet. */
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
                                                   const struct table *table);
-/* Returns the statistics like cluster_statistics, but waits up to 20 ms if none are cached yet. */
+/* Returns the statistics like cluster_statistics, but waits up to 20 ms if none are cached yet,
+ * or if they are outdated. */
 const struct table_statistics *
 cluster_statistics_first(struct cluster *cluster, struct waiter *waiter, const struct table *table);
+/* Marks the cached statistics as outdated until a refresh has ended that begins after this call.
+ * It starts that refresh if it can. */
+void cluster_statistics_expire(struct cluster *cluster, const struct table *table);
+/* Counts rows that this daemon has inserted. If the table has thereby grown fourfold since its last
+ * refresh, expires its statistics and returns true. */
+bool cluster_statistics_count_inserts(struct cluster *cluster, const struct table *table,
+                                      uint64_t row_count);
 /* Fetches the table's statistics from its shards now, and waits up to 2 s for the replies. */
 MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
                                                 const struct table *table);

@@ -35,8 +35,12 @@
  * (N6). A size is steady if it has changed by less than one part in STEADY_PARTS. */
 #define STEADY_SHARD_US 125000
 #define STEADY_PARTS    10
-#define LOOK_AGAIN_US   1000
-#define FIRST_WAIT_US   20000
+/* The statistics expire when this daemon has inserted so many times the known rows. A table counts
+ * as having at least ROWS_FEW, so that a small one does not expire with every statement. */
+#define GROWTH_MAX    3
+#define ROWS_FEW      100
+#define LOOK_AGAIN_US 1000
+#define FIRST_WAIT_US 20000
 /* While a shard samples its files, refreshes follow each other faster. Their interval doubles this
  * often until it is the usual one, and a statement waits only for the first few. */
 #define SAMPLING_ROUNDS 10u
@@ -54,6 +58,7 @@ struct statistics_entry {
     /* When the last refresh began, and how long after that the next may begin. */
     uint64_t refreshed_us, interval_us;
     uint64_t schema_version; /* That of the table when the last refresh began. */
+    uint64_t inserted_count; /* The rows that this daemon has inserted since then. */
     bool is_steady;          /* That refresh has found about the same size as the one before. */
     uint32_t sampling_count; /* The refreshes in a row that have found a shard sampling. */
     struct table_statistics known; /* known.samples is NULL until the first refresh has finished. */
@@ -194,6 +199,7 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     entry->refreshed_us = cluster->now_us;
     entry->schema_version = definition->schema_version;
     entry->is_steady = false;
+    entry->inserted_count = 0;
     struct physical_table physical = {0};
     while (table_next_physical(definition, &physical))
         if (physical.partition > 0 || definition->partitioning == NULL)
@@ -362,6 +368,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct arena before = entry->known_arena;
     entry->is_steady = size_is_steady(&entry->known, &round->gathered);
     round->gathered.analysis_count = entry->known.analysis_count;
+    round->gathered.is_outdated = entry->known.is_outdated && entry->refreshed_us == 0;
     entry->known = round->gathered;
     if (entry->known.is_sampling) {
         entry->interval_us >>= SAMPLING_ROUNDS - entry->sampling_count;
@@ -468,16 +475,40 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
                                                         const struct table *table) {
     const struct table_statistics *known = cluster_statistics(cluster, table);
     const uint64_t until_us = cluster->now_us + FIRST_WAIT_US;
-    while ((known == NULL || known->is_sampling) && cluster->route.configuration != NULL &&
-           cluster->now_us < until_us) {
+    while ((known == NULL || known->is_sampling || known->is_outdated) &&
+           cluster->route.configuration != NULL && cluster->now_us < until_us) {
         const struct statistics_entry *entry = entry_of(cluster, table);
-        if (known == NULL ? entry->round == NULL : entry->sampling_count > AWAITED_ROUNDS) break;
+        if (known == NULL || known->is_outdated ? entry->round == NULL
+                                                : entry->sampling_count > AWAITED_ROUNDS)
+            break;
         if (cluster_wait_change(cluster, waiter, WAIT_CLUSTER, cluster->now_us + LOOK_AGAIN_US) !=
             STATUS_OK)
             return NULL;
         known = cluster_statistics(cluster, table);
     }
     return known;
+}
+
+void cluster_statistics_expire(struct cluster *cluster, const struct table *table) {
+    if (table_is_temporary(table)) return;
+    struct statistics_entry *entry = entry_of(cluster, table);
+    entry->known.is_outdated = true;
+    entry->refreshed_us = 0;
+    (void)cluster_statistics(cluster, table);
+}
+
+bool cluster_statistics_count_inserts(struct cluster *cluster, const struct table *table,
+                                      uint64_t row_count) {
+    if (table_is_temporary(table)) return false;
+    struct statistics_entry *entry =
+        map_find(&cluster->statistics, (uint32_t)table->definition->id);
+    if (entry == NULL) return false;
+    entry->inserted_count += row_count;
+    if (entry->inserted_count < GROWTH_MAX * MAX(entry->known.rows, (uint64_t)ROWS_FEW))
+        return false;
+    entry->inserted_count = 0;
+    cluster_statistics_expire(cluster, table);
+    return true;
 }
 
 enum awaited { AWAIT_COUNTS, AWAIT_SAMPLES };

@@ -126,6 +126,7 @@ static uint32_t put_executions(const struct work_counts *work, struct counter *o
         {"Sort_range", executed->sort_ranges, COUNTER_OWN},
         {"Sort_rows", executed->sort_rows, COUNTER_OWN},
         {"Sort_scan", executed->sort_scans, COUNTER_OWN},
+        {"Tessera_replans", executed->replans, COUNTER_OWN},
         {"Tessera_shard_requests", work->shard_requests, COUNTER_OWN},
     };
     memcpy(out, list, sizeof list);

@@ -501,6 +501,21 @@ enum status privilege_check_explain(struct session *session, const struct bound_
     return STATUS_OK;
 }
 
+bool privilege_reads_view_tables(struct session *session, const struct bound_statement *bound) {
+    if (bound->definer_view_count == 0 || principal_is_system(session_principal(session)))
+        return false;
+    for (uint32_t i = 0; i < bound->call_count; i++)
+        if (bound->calls[i].security != NULL) return false;
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        if (access->security == NULL) continue;
+        if (catalog_is_virtual(access->schema) ||
+            (privilege_table(session, access->schema, access->table) & PRIVILEGE(SELECT)) == 0)
+            return false;
+    }
+    return true;
+}
+
 enum status privilege_check_columns(struct session *session, uint64_t needed,
                                     const struct ast_name *table, const struct slice *columns,
                                     uint32_t column_count) {

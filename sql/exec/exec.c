@@ -13,6 +13,7 @@
 
 #include "base/spill_pages.h"
 #include "cluster/binlog/budget.h"
+#include "cluster/txn/work.h"
 #include "sql/common/binlog_budget.h"
 #include "sql/exec/match.h"
 #include "sql/exec/measure.h"
@@ -21,7 +22,8 @@
 #define TURN_OPERATORS_MAX (1u << 15) /* most expression nodes evaluated between two yields */
 #define ROW_WORK           128 /* the cost of a row in one operator, without expressions (WAIT-7) */
 /* most bytes of result rows that are withheld from the client while the statement may restart */
-#define HELD_BYTES_MAX (1u << 20)
+#define HELD_BYTES_MAX            (1u << 20)
+#define HELD_FOR_REPLAN_BYTES_MAX (64u << 10) /* the same while it may get another plan */
 
 /* ---- operators ---- */
 
@@ -152,13 +154,30 @@ static uint32_t turn_start(const struct plan *plan) {
     return EXEC_YIELD_ROWS - (uint32_t)(TURN_OPERATORS_MAX / operator_count);
 }
 
+uint64_t exec_budget_work(const struct exec_budget *budget) {
+    const struct txn_work *shards = budget->shard_work;
+    return shards->examined_count + shards->request_count * WORK_OF_REQUEST + budget->row_count -
+           budget->work_before;
+}
+
+enum status exec_check_budget(struct execution *execution) {
+    struct exec_budget *budget = execution->context->budget;
+    if (budget == NULL) return STATUS_OK;
+    const uint64_t work = exec_budget_work(budget);
+    if (work > budget->work_max && !budget->is_exhausted) budget->review(budget, work);
+    return budget->is_exhausted ? exec_report_failure(execution, STATUS_CANCELLED) : STATUS_OK;
+}
+
 enum status exec_yield_slow(struct execution *execution) {
     struct waiter *waiter = execution->context->waiter;
+    struct exec_budget *budget = execution->context->budget;
+    if (budget != NULL) budget->row_count += EXEC_YIELD_ROWS;
     execution->since_yield = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return report_over_budget(execution);
     waiter_count(waiter, EXEC_YIELD_ROWS *
                              (ROW_WORK + 2 * execution->context->plan->bound->operator_count));
-    return waiter_must_stop(waiter) ? exec_report_failure(execution, STATUS_CANCELLED) : STATUS_OK;
+    return waiter_must_stop(waiter) ? exec_report_failure(execution, STATUS_CANCELLED)
+                                    : exec_check_budget(execution);
 }
 
 enum status exec_conditions(struct execution *execution, struct expr **conditions, uint32_t count,
@@ -363,20 +382,26 @@ static void send_columns(struct execution *execution, struct exec_result *result
     uint32_t count;
     exec_describe(execution->context->plan, execution->arena, &columns, &count);
     execution->context->sink->columns(execution->context->sink, columns, count);
+    execution->context->budget = NULL;
     result->has_rows = 1;
 }
 
+/* Returns whether the statement may still run again, and `held` has room for more of its rows. */
+static bool may_hold(const struct exec_context *context, const struct row_store *held) {
+    if (context->budget != NULL) return held->arena->used_bytes <= HELD_FOR_REPLAN_BYTES_MAX;
+    return txn_is_optimistic(context->txn) && held->arena->used_bytes <= HELD_BYTES_MAX;
+}
+
 /* Buffers result rows, starting with the current one, for as long as the statement may still be
- * restarted because a batched lock request meets another lock (X16). Returns STATUS_END after the
- * last row, and STATUS_OK if more may follow. */
+ * restarted. That happens if a batched lock request meets another lock (X16), or if the plan
+ * exceeds its budget. Returns STATUS_END after the last row, and STATUS_OK if more may follow. */
 static enum status hold_rows(struct execution *execution, struct stage *root,
                              struct row_store *held) {
     const struct exec_context *context = execution->context;
     uint64_t most = row_limit(execution, context->plan->query);
     for (;;) {
         row_store_add(held, execution->slots, context->waiter);
-        if (!txn_is_optimistic(context->txn) || held->arena->used_bytes > HELD_BYTES_MAX)
-            return STATUS_OK;
+        if (!may_hold(context, held)) return STATUS_OK;
         if (held->count == most) return STATUS_END;
         exec_free_temporaries(execution);
         enum status status = exec_yield(execution);
@@ -385,9 +410,8 @@ static enum status hold_rows(struct execution *execution, struct stage *root,
     }
 }
 
-/* Sends the rows of a locking read that may still be undone and restarted after a lock conflict.
- * The rows are buffered until a restart is ruled out, because the client must not see them twice.
- * The first row has already been read. */
+/* Sends the rows of a query that may still be restarted. The rows are buffered until a restart is
+ * ruled out, because the client must not see them twice. The first row has already been read. */
 static enum status send_held(struct execution *execution, struct stage *root,
                              struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
@@ -397,14 +421,19 @@ static enum status send_held(struct execution *execution, struct stage *root,
     struct row_store held;
     row_store_open(&held, exec_arena_open(execution), slots, query->item_count);
     enum status held_status = hold_rows(execution, root, &held);
-    if (held_status != STATUS_OK && held_status != STATUS_END) return held_status;
-    txn_forbid_restart(execution->context->txn);
+    /* As in MySQL, the rows before an error reach the client, unless the statement runs again. */
+    const struct exec_budget *budget = execution->context->budget;
+    const bool has_failed = held_status != STATUS_OK && held_status != STATUS_END;
+    if (has_failed && (budget == NULL || budget->is_exhausted || held_status != STATUS_INVALID))
+        return held_status;
+    if (budget == NULL) txn_forbid_restart(execution->context->txn);
     send_columns(execution, result);
     for (; result->rows_sent < held.count; result->rows_sent++) {
         row_store_load(&held, result->rows_sent, execution->slots);
         enum status status = send_row(execution, query, values);
         if (status != STATUS_OK) return status;
     }
+    if (has_failed) return held_status;
     return held_status == STATUS_OK ? send_rows(execution, root, query, result) : STATUS_OK;
 }
 
@@ -412,6 +441,7 @@ static enum status send_held(struct execution *execution, struct stage *root,
 static enum status send_result(struct execution *execution, struct stage *root,
                                struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
+    if (execution->context->budget != NULL) return send_held(execution, root, result);
     if (execution->context->may_restart) {
         if (txn_is_optimistic(execution->context->txn)) return send_held(execution, root, result);
         txn_forbid_restart(execution->context->txn);

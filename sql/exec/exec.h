@@ -12,6 +12,7 @@
 #include "base/spill_files.h"
 #include "sql/parse/ast.h"
 
+struct access_observation;
 struct cluster;
 struct eval_context;
 struct dml_fill;
@@ -25,6 +26,7 @@ struct schema;
 struct table;
 struct table_definition;
 struct txn;
+struct txn_work;
 struct value;
 struct waiter;
 
@@ -46,6 +48,7 @@ struct exec_counts {
     uint64_t table_scans;            /* as in struct plan_reads */
     uint64_t keys_read, whole_reads; /* keys and ranges requested, and full index scans */
     uint64_t rows_inserted, rows_updated, rows_deleted;
+    uint64_t replans; /* executions that were given up for another plan */
 };
 
 /* The AUTO_INCREMENT values that a statement has reserved. A statement that locks rows in batches
@@ -64,6 +67,20 @@ struct early_scan {
     const struct plan_node *node;
     struct scan *scan; /* NULL if there is none, or once an execution has taken it over */
 };
+
+/* The work after which a query's plan is reviewed, in the unit of struct plan_estimate. */
+struct exec_budget {
+    const struct txn_work *shard_work;       /* the session's counters */
+    uint64_t work_before;                    /* what these had counted before the execution */
+    uint64_t row_count;                      /* the rows that the operators have processed */
+    struct access_observation *observations; /* indexed by bound_table.number */
+    uint64_t work_max;
+    /* Raises work_max, or else sets is_exhausted. It may suspend the fiber. */
+    void (*review)(struct exec_budget *budget, uint64_t work);
+    bool is_exhausted; /* The execution fails, without having sent anything to its sink. */
+};
+/* Returns the work that has been done since work_before was set. */
+uint64_t exec_budget_work(const struct exec_budget *budget);
 
 struct exec_context {
     const struct plan *plan;
@@ -116,6 +133,9 @@ struct exec_context {
     struct exec_pages *pages;      /* the results of exec_pages_open, which exec_abandon frees */
     struct early_scan *early_scan; /* the first scan, if exec_start_early has opened it; or NULL */
     struct exec_counts *counts;    /* the server's counters, or NULL */
+    struct exec_budget *budget;    /* NULL if there is none, and once a row has been sent */
+    /* For EXPLAIN, the work after which an earlier plan for these values was given up, or 0. */
+    uint64_t replaced_work;
     struct measure *measures;   /* one per node for EXPLAIN ANALYZE (measure.h); otherwise NULL */
     uint64_t (*clock_ns)(void); /* the clock for `measures`; NULL uses the waiter's time */
 };

@@ -75,6 +75,11 @@ struct stage {
     /* Rows that the consumer still needs (exec_demand). It is 0 if the consumer takes all rows or
      * no row is locked. */
     uint32_t demand;
+    /* The rows after which the consumer will probably stop (exec_expect_rows), or 0. */
+    uint32_t expected_rows;
+    /* A consumer with enough rows for a batch allows a lookup join to pause instead of sending its
+     * next request. The join then returns STATUS_END, and goes on at the next call. */
+    enum { PAUSE_FORBIDDEN, PAUSE_ALLOWED, PAUSE_TAKEN } pause;
 };
 
 /* Begin and end an execution. Call execution_close even if execution_open or an operator has
@@ -95,6 +100,27 @@ MUST_USE static inline enum status stage_step(struct stage *stage, struct execut
  * InnoDB locks a row only when it is needed, so they must not lock ahead of that. A consumer calls
  * it before each step, if exec_locks_rows. */
 void exec_demand(struct stage *stage, uint64_t row_count);
+/* Tells the operators from `stage` down that their consumer needs about `row_count` rows. Their
+ * first batches then have EXPECTED_ROWS_MORE rows more, and each later one is EXPECTED_GROWTH times
+ * as large. */
+#define EXPECTED_ROWS_MORE 16
+#define EXPECTED_GROWTH    4
+void exec_expect_rows(struct stage *stage, uint64_t row_count);
+/* Returns whether the rows of `node` are in the order that the plan expects. They are not if a join
+ * has spilled (PRESORTED-1), or if a stored program makes an ordered GROUP lock its rows. The node
+ * must have returned a row. */
+bool exec_is_presorted(const struct execution *execution, const struct plan_node *node);
+/* Returns whether the inner side of a hash join or nested loop join is in a spill file. */
+bool exec_join_has_spilled(const struct stage *stage);
+
+/* The values of some keys in one row, which later rows of a presorted input are compared with. */
+struct run_keys {
+    struct arena *arena; /* NULL until the first run_keys_set */
+    struct value *values;
+};
+void run_keys_set(struct run_keys *run, struct execution *execution, const struct value *keys,
+                  uint32_t count);
+
 static inline bool exec_locks_rows(const struct execution *execution) {
     return execution->context->plan->locks_rows || txn_reads_lock(execution->context->txn);
 }
@@ -151,6 +177,19 @@ MUST_USE static inline enum status exec_yield(struct execution *execution) {
         return STATUS_OK;
     return exec_yield_slow(execution);
 }
+/* Counts the keys that a join has looked up with the scan, and the rows that it has returned. */
+static inline void exec_observe(struct execution *execution, const struct plan_scan *scan,
+                                uint64_t key_count, uint64_t row_count) {
+    if (execution->context->budget == NULL || scan->is_grouped || scan->is_top) return;
+    struct access_observation *seen =
+        &execution->context->budget->observations[scan->bound->number];
+    seen->index = scan->path->index;
+    seen->key_count += key_count;
+    seen->row_count += row_count;
+}
+/* Has the plan reviewed if the execution has exceeded its budget of work. Fails if the plan is to
+ * be replaced. */
+MUST_USE enum status exec_check_budget(struct execution *execution);
 /* Reports a failure status, such as one from cluster/, as an error in the diagnostics. Returns the
  * status to pass up. */
 MUST_USE enum status exec_report_failure(struct execution *execution, enum status status);
@@ -191,6 +230,7 @@ struct scan_run {
     struct arena *arena;  /* must live until the scan is closed */
     bool reads_ahead;     /* the scan may prefetch rows (exec_may_read_ahead) */
     bool locks_on_demand; /* lock only as many rows as the consumer needs (exec_demand) */
+    uint32_t first_rows;  /* as in scan_spec */
     bool rejects_rows;    /* a later condition may reject its rows, and calls scan_reject */
     /* The caller handles a batch whose last row is a preview: the committed version of a row that
      * another transaction has locked (scan_batch.ends_with_preview). */

@@ -106,7 +106,7 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     struct lookup_keys lookup_keys;
     struct scan *open;
     uint64_t limit;
-    found->is_whole = false;
+    *found = (struct lookup_result){0};
     enum status status = exec_count(execution, scan->limit, 1, &limit);
     if (status != STATUS_OK || limit != 1) return status;
     if (!keys_find_silently(&lookup_keys, outer_batch, execution, scan->path) ||
@@ -144,13 +144,16 @@ static enum status batch_begin(struct gatherer *gatherer, struct execution *exec
     return STATUS_OK;
 }
 
-/* Returns the size of the next batch: double this one, or a quarter of it if a scan found too many
- * rows. */
-static uint32_t next_size(const struct gatherer *gatherer) {
-    uint32_t size = gatherer->outer_batch.size;
+/* Makes the next batch larger, or a quarter as large if a scan found too many rows. */
+static void batch_resize(struct gatherer *gatherer, const struct stage *input) {
+    struct outer_batch *outer_batch = &gatherer->outer_batch;
+    bool is_whole = true;
     for (uint32_t i = 0; i < gatherer->scan_count; i++)
-        if (!gatherer->scans[i].found.is_whole) return MAX(size / 4, 1u);
-    return MIN(size * 2, gatherer->outer_batch.size_max);
+        is_whole &= gatherer->scans[i].found.is_whole;
+    if (is_whole)
+        outer_batch_grow(outer_batch, input);
+    else
+        outer_batch->size = MAX(outer_batch->size / 4, 1u);
 }
 
 enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,
@@ -161,7 +164,7 @@ enum status gatherer_next(struct gatherer *gatherer, struct execution *execution
         enum status status = outer_batch_read(outer_batch, execution, input);
         if (status == STATUS_OK) status = batch_begin(gatherer, execution);
         if (status != STATUS_OK) return status;
-        outer_batch->size = next_size(gatherer);
+        batch_resize(gatherer, input);
         gatherer->at = 0;
         gatherer->has_batch = true;
     }

@@ -11,6 +11,8 @@
  *       Each row is added to its group at every level, and is spilled once for each level whose
  *       group is not in memory. The finished groups are sorted, each subtotal after the groups that
  *       it sums up.
+ *   (EXEC-GROUP-3) A presorted input is aggregated one run of equal keys at a time (PRESORTED-2).
+ *       The row that begins the next run waits while the groups of the last one are returned.
  */
 #include "sql/exec/group.h"
 
@@ -22,6 +24,23 @@
 #include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 #include "sql/plan/shard_join.h"
+
+enum run_step {
+    RUN_FIRST,   /* no row has been read */
+    RUN_OPEN,    /* the rows belong to the current run */
+    RUN_ENDED,   /* the first row of the next run waits */
+    RUN_RESUMED, /* that row is the next to be aggregated */
+    RUN_LAST,    /* the rest of the input is one run */
+};
+
+/* The state of an input that is aggregated in runs (EXEC-GROUP-3). */
+struct runs {
+    enum run_step step;
+    struct run_keys current;
+    struct value *keys; /* the presorted keys of the input's latest row */
+    struct slot_image waiting;
+    struct holds *held; /* protects the temporary values of the waiting row */
+};
 
 struct group_stage {
     struct stage stage;
@@ -45,6 +64,7 @@ struct group_stage {
     /* A cache of recently used groups, indexed by a cheap fingerprint. A hit avoids hashing the
      * keys in their collations. */
     uint32_t recent[VALUE_FINGERPRINTS];
+    struct runs runs;
     bool is_read;
 };
 
@@ -107,10 +127,43 @@ static enum status group_add(struct group_stage *self, struct execution *executi
     return status;
 }
 
-/* Reads the next row of the input, or of the current spill file. */
+/* Returns STATUS_END if the input's current row begins another run, and then keeps that row. */
+static enum status run_check(struct group_stage *self, struct execution *execution) {
+    const struct plan_group *plan = self->stage.node->group;
+    struct runs *runs = &self->runs;
+    bool is_same = runs->step == RUN_OPEN;
+    for (uint32_t i = 0; i < plan->run_key_count; i++) {
+        const enum status status = expr_eval(plan->run_keys[i], execution->eval, &runs->keys[i]);
+        if (status != STATUS_OK) return status;
+        is_same = is_same && value_compare_total(&runs->keys[i], &runs->current.values[i],
+                                                 plan->run_keys[i]->type.collation) == 0;
+    }
+    if (is_same) return STATUS_OK;
+    run_keys_set(&runs->current, execution, runs->keys, plan->run_key_count);
+    if (runs->step == RUN_FIRST) {
+        runs->step = exec_is_presorted(execution, self->stage.node->input) ? RUN_OPEN : RUN_LAST;
+        return STATUS_OK;
+    }
+    slot_image_take(&runs->waiting, execution->slots);
+    exec_hold(execution, &runs->held);
+    runs->step = RUN_ENDED;
+    return STATUS_END;
+}
+
+/* Reads the next row of the input's current run, or of the current spill file. */
 static enum status row_take(struct group_stage *self, struct execution *execution) {
-    if (self->parts.reading == NULL) return stage_step(self->stage.input, execution);
-    return partitions_read_slots(&self->parts, execution, self->stage.node->input);
+    struct runs *runs = &self->runs;
+    if (self->parts.reading != NULL)
+        return partitions_read_slots(&self->parts, execution, self->stage.node->input);
+    if (runs->step == RUN_LAST) return stage_step(self->stage.input, execution);
+    if (runs->step == RUN_RESUMED) {
+        slot_image_restore(&runs->waiting, execution->slots);
+        exec_release_hold(&runs->held);
+        runs->step = RUN_OPEN;
+        return STATUS_OK;
+    }
+    const enum status status = stage_step(self->stage.input, execution);
+    return status == STATUS_OK ? run_check(self, execution) : status;
 }
 
 /* Returns whether the group's keys are bytewise identical to self->keys. `group` may be out of
@@ -182,10 +235,20 @@ static void groups_forget(struct group_stage *self) {
     self->is_read = false;
 }
 
-/* Aggregates the next spill file, after the groups in memory have been returned. Returns STATUS_END
- * if no file is left. */
+static void spills_forget(struct group_stage *self, struct execution *execution) {
+    partitions_reset(&self->parts, execution);
+    if (self->distinct_spill != NULL) distinct_spill_reset(self->distinct_spill, execution);
+}
+
+/* Aggregates the next spill file or run, after the groups in memory have been returned. Returns
+ * STATUS_END if none is left. */
 static enum status next_part(struct group_stage *self, struct execution *execution) {
     enum status status = partitions_next(&self->parts, execution);
+    if (status == STATUS_END && self->runs.step == RUN_ENDED) {
+        spills_forget(self, execution);
+        self->runs.step = RUN_RESUMED;
+        status = STATUS_OK;
+    }
     if (status != STATUS_OK) return status;
     groups_forget(self);
     return group_read(self, execution);
@@ -277,9 +340,17 @@ static void group_rewind(struct stage *stage, struct execution *execution) {
     struct group_stage *self = (struct group_stage *)stage;
     groups_forget(self);
     if (self->rollup != NULL) sorter_reset(self->rollup, UINT64_MAX);
-    partitions_reset(&self->parts, execution);
-    if (self->distinct_spill != NULL) distinct_spill_reset(self->distinct_spill, execution);
+    spills_forget(self, execution);
+    exec_release_hold(&self->runs.held);
+    if (stage->node->group->run_key_count > 0) self->runs.step = RUN_FIRST;
     stage->input->rewind(stage->input, execution);
+}
+
+static void runs_open(struct runs *runs, const struct plan_node *node, struct arena *arena) {
+    runs->step = node->group->run_key_count > 0 ? RUN_FIRST : RUN_LAST;
+    if (runs->step == RUN_LAST) return;
+    runs->keys = arena_array(arena, struct value, node->group->run_key_count);
+    slot_image_open(&runs->waiting, arena, node->input);
 }
 
 struct stage *exec_group_open(struct execution *execution, const struct plan_node *node) {
@@ -302,6 +373,7 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
     for (uint32_t i = 0; i < node->group->aggregate_count; i++)
         self->collect_spills[i] = collect_spill_open(execution, &node->group->aggregates[i]);
     self->stage.node = node;
+    runs_open(&self->runs, node, execution->arena);
     if (node->group->has_rollup) rollup_open(self, execution);
     groups_forget(self);
     return &self->stage;

@@ -204,6 +204,10 @@ enum status exec_hash_build(struct stage *stage, struct execution *execution,
     return status;
 }
 
+bool exec_join_has_spilled(const struct stage *stage) {
+    return ((const struct kept_join_stage *)stage)->block != NULL;
+}
+
 static enum status next_outer(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
     enum status status = stage_step(self->stage.input, execution);

@@ -23,6 +23,9 @@
  *   (LOOKUP-8) If an outer row has a range or several keys, the join always keeps the order of the
  *       outer rows. After a batch with too many matches, all further batches are smaller. A batch
  *       of one row stores no matches, and is the only size in a statement that locks.
+ *   (LOOKUP-9) Under a LIMIT, the matches of the first outer row may suffice. So the join stores
+ *       only a few matches of a batch at first. If there are more, it looks up one outer row by
+ *       itself, then stores four times as many, and so on.
  */
 #include "cluster/cluster.h"
 #include "row/text/collation.h"
@@ -37,6 +40,9 @@
 #define ORDERED_BYTES_MAX (256u << 10)
 /* replaces ORDERED_BYTES_MAX for a join that must keep the order of its outer rows */
 #define KEPT_ORDER_BYTES_MAX (4u << 20)
+/* For LOOKUP-9, the first rows of each shard and the first bytes to store, for each outer row. */
+#define FIRST_MATCHES 6
+#define FIRST_BYTES   (1u << 10)
 
 /* The state of joining a batch in the order of its outer rows (LOOKUP-4). */
 struct ordered {
@@ -47,7 +53,9 @@ struct ordered {
     /* The finished scan. Under READ COMMITTED it stays open, so that the locks of inner rows
      * without a match can be released (LOOKUP-6). Otherwise NULL. */
     struct scan *whole_scan;
-    bool *is_joined;    /* for each of found.rows, whether it has matched (LOOKUP-6) */
+    bool *is_joined; /* for each of found.rows, whether it has matched (LOOKUP-6) */
+    /* The batch's scan while single outer rows are looked up (LOOKUP-9), or NULL. */
+    struct scan *paused_scan;
     bool is_one_by_one; /* each outer row gets a scan of its own */
 };
 
@@ -76,6 +84,7 @@ struct lookup_stage {
     struct ordered *ordered; /* NULL if rows are returned as the inner rows arrive */
     bool has_batch, has_ahead;
     bool has_ranges;                 /* the path is more than one key (LOOKUP-8) */
+    size_t found_bytes_max;          /* most bytes of inner rows that are stored for a batch */
     bool releases_rows;              /* release the locks of unmatched inner rows (LOOKUP-6) */
     const struct scan_row *unjoined; /* the current inner row, until an outer row matches it */
     /* Keeps the inner row's temporary values from being freed while more outer rows may match it.
@@ -88,6 +97,12 @@ struct lookup_stage {
 static void close_scan(struct batch *batch) {
     if (batch->scan != NULL) scan_close(batch->scan);
     batch->scan = NULL;
+}
+
+/* Returns whether a LIMIT will probably stop the join, and nothing is locked (LOOKUP-9). */
+static bool expects_few_rows(const struct lookup_stage *self, const struct execution *execution) {
+    return self->stage.expected_rows > 0 && !exec_locks_rows(execution) && !self->has_ranges &&
+           !exec_join_is_semi_or_anti(self->stage.node->join);
 }
 
 /* Opens a scan for the current outer row alone, unless its key cannot match any row. */
@@ -103,21 +118,41 @@ static enum status request_one(struct lookup_stage *self, struct execution *exec
         .positions = &positions,
         .order = keeps_order ? SCAN_USUAL_ORDER : SCAN_USUAL_ORDER_IF_SMALL,
         .arena = arena,
+        .first_rows =
+            expects_few_rows(self, execution) ? self->stage.expected_rows + EXPECTED_ROWS_MORE : 0,
         .reads_ahead = exec_may_read_ahead(execution, self->stage.node, plan->bound)};
     status = exec_scan_start(execution, plan, &run, &self->batch.scan);
     if (status != STATUS_OK) self->batch.scan = NULL;
     return status;
 }
 
-/* Releases the locks of the batch's inner rows that matched no outer row (LOOKUP-6). After an error
- * or a LIMIT, that includes rows that were never tested. */
+/* Closes the batch's scan, and releases the locks of its rows that matched no outer row (LOOKUP-6).
+ * After an error or a LIMIT, that includes rows that were never tested. */
 static void release_unjoined(struct lookup_stage *self) {
     struct ordered *ordered = self->ordered;
-    if (ordered == NULL || ordered->whole_scan == NULL) return;
+    if (ordered == NULL) return;
+    if (ordered->paused_scan != NULL) scan_close(ordered->paused_scan);
+    ordered->paused_scan = NULL;
+    if (ordered->whole_scan == NULL) return;
     for (uint32_t i = 0; i < ordered->found.taken.count; i++)
         if (!ordered->is_joined[i]) scan_reject(ordered->whole_scan, &ordered->found.rows[i]);
     scan_close(ordered->whole_scan);
     ordered->whole_scan = NULL;
+}
+
+/* Stores further inner rows of the batch, up to `bytes_max` in all. */
+static enum status store_matches(struct lookup_stage *self, struct execution *execution,
+                                 struct ordered *ordered, struct scan *scan, size_t bytes_max) {
+    struct outer_batch *outer_batch = &self->batch.outer_batch;
+    const uint32_t count_before = ordered->found.taken.count;
+    outer_batch->found_bytes_max = MIN(bytes_max, self->found_bytes_max);
+    const enum status status =
+        lookup_result_take(&ordered->found, &self->batch.lookup_keys, outer_batch, scan);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    ordered->is_one_by_one = !ordered->found.is_whole;
+    exec_observe(execution, self->stage.node->inner->scan, 0,
+                 ordered->found.taken.count - count_before);
+    return STATUS_OK;
 }
 
 static enum status begin_outer(struct lookup_stage *self, struct execution *execution,
@@ -128,6 +163,11 @@ static enum status begin_outer(struct lookup_stage *self, struct execution *exec
     ordered->at = 0;
     ordered->inner = (struct scan_batch){0};
     if (outer == self->batch.outer_batch.rows.count) return STATUS_OK;
+    if (ordered->paused_scan != NULL && outer > 0 && ordered->is_one_by_one) {
+        const enum status status = store_matches(self, execution, ordered, ordered->paused_scan,
+                                                 ordered->found.bytes * EXPECTED_GROWTH);
+        if (status != STATUS_OK) return status;
+    }
     if (ordered->is_one_by_one) return request_one(self, execution);
     ordered->inner = lookup_result_rows(&ordered->found, outer);
     return STATUS_OK;
@@ -144,11 +184,16 @@ static void limit_batches(struct outer_batch *outer_batch, uint32_t row_count) {
 static enum status order_batch(struct lookup_stage *self, struct execution *execution) {
     struct outer_batch *outer_batch = &self->batch.outer_batch;
     struct ordered *ordered = arena_new(outer_batch->arena, struct ordered);
-    enum status status = lookup_result_take(&ordered->found, &self->batch.lookup_keys, outer_batch,
-                                            self->batch.scan);
+    const bool pauses = expects_few_rows(self, execution) && self->stage.node->join->keeps_order;
+    const size_t first_bytes = (outer_batch->rows.count + EXPECTED_ROWS_MORE) * FIRST_BYTES;
+    enum status status =
+        store_matches(self, execution, ordered, self->batch.scan, pauses ? first_bytes : SIZE_MAX);
     self->inner = ordered->found.taken;
-    if (status != STATUS_OK) return exec_report_failure(execution, status);
-    ordered->is_one_by_one = !ordered->found.is_whole;
+    if (status != STATUS_OK) return status;
+    if (ordered->is_one_by_one && pauses) {
+        ordered->paused_scan = self->batch.scan;
+        self->batch.scan = NULL;
+    }
     if (ordered->is_one_by_one && self->has_ranges) {
         limit_batches(outer_batch, (uint32_t)outer_batch->rows.count / 4);
         limit_batches(&self->ahead.outer_batch, outer_batch->size_max);
@@ -180,21 +225,26 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
         self->stage.node->join->keeps_order || (self->has_ranges && outer_batch->rows.count > 1);
     batch->is_ordered = keeps_order || self->outer_count < ORDERED_OUTERS_MAX;
     self->outer_count += outer_batch->rows.count;
+    exec_observe(execution, plan, outer_batch->rows.count, 0);
     const bool reads_all = exec_may_read_ahead(execution, self->stage.node, plan->bound);
     if (reads_all && plan->has_long_reads && !keeps_order && !self->has_ranges &&
         self->outer_count >= ORDERED_OUTERS_MAX)
         outer_batch->size_max = cluster_batch_rows(execution->context->cluster, LONG_BATCH_ROWS);
     batch->is_full = outer_batch->rows.count == outer_batch->size;
-    outer_batch->size = MIN(outer_batch->size * 2, outer_batch->size_max);
+    outer_batch_grow(outer_batch, self->stage.input);
     if (batch->lookup_keys.request_count == 0) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->lookup_keys.positions, outer_batch->arena, &positions);
     enum scan_order order = batch->is_ordered ? SCAN_USUAL_ORDER_IF_SMALL : SCAN_ANY_ORDER;
-    const struct scan_run run = {.positions = &positions,
-                                 .order = keeps_order ? SCAN_USUAL_ORDER : order,
-                                 .arena = outer_batch->arena,
-                                 .reads_ahead = reads_all,
-                                 .rejects_rows = self->releases_rows};
+    const struct scan_run run = {
+        .positions = &positions,
+        .order = keeps_order ? SCAN_USUAL_ORDER : order,
+        .arena = outer_batch->arena,
+        .first_rows = expects_few_rows(self, execution)
+                          ? ((uint32_t)outer_batch->rows.count + EXPECTED_ROWS_MORE) * FIRST_MATCHES
+                          : 0,
+        .reads_ahead = reads_all,
+        .rejects_rows = self->releases_rows};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
     return status;
@@ -246,7 +296,8 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
      * rows one at a time (X16), they must not be read in advance either, because that would lock
      * them too early. */
     bool is_batched = batch->outer_batch.rows.count > 1 ||
-                      (!self->has_ranges && !txn_is_row_by_row(execution->context->txn));
+                      (!self->has_ranges && !txn_is_row_by_row(execution->context->txn) &&
+                       !expects_few_rows(self, execution));
     return batch->scan != NULL && batch->is_ordered && is_batched ? order_batch(self, execution)
                                                                   : STATUS_OK;
 }
@@ -265,6 +316,7 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
                 break;
             }
             if (status != STATUS_OK) return exec_report_failure(execution, status);
+            exec_observe(execution, plan, 0, self->inner.count);
         }
         const struct scan_row *row = &self->inner.rows[self->inner_at++];
         bool passes;
@@ -390,6 +442,10 @@ static enum status next_of_batch(struct lookup_stage *self, struct execution *ex
 static enum status lookup_next(struct stage *stage, struct execution *execution) {
     struct lookup_stage *self = (struct lookup_stage *)stage;
     for (;;) {
+        if (!self->has_batch && stage->pause == PAUSE_ALLOWED) {
+            stage->pause = PAUSE_TAKEN;
+            return STATUS_END;
+        }
         if (!self->has_batch) {
             enum status status = start_batch(self, execution);
             if (status != STATUS_OK) return status;
@@ -432,8 +488,7 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     const bool stores_many = self->has_ranges
                                  ? !node->may_stop_early && !exec_join_is_semi_or_anti(node->join)
                                  : node->join->keeps_order;
-    self->batch.outer_batch.found_bytes_max =
-        stores_many ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
+    self->found_bytes_max = stores_many ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
     if (self->has_ranges)
         limit_batches(&self->batch.outer_batch,
                       exec_locks_rows(execution) ? 1 : node->join->range_batch_rows);

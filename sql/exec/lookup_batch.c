@@ -3,7 +3,7 @@
  *   (LOOKUP-BATCH-1) Before the input is asked for more rows, the values of its latest row are
  *       restored. The input may be a join that changes only some of them for its next row.
  *   - If a LIMIT may stop the reader, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows,
- *     so that few rows are read in vain.
+ *     so that few rows are read in vain. If its size is known, the first batch has about that size.
  *   (LOOKUP-BATCH-2) Equal keys or ranges of several outer rows are requested once. Ranges that
  *       only overlap stay apart, and the scan returns a row once for each of them. So a row's
  *       ordinal always names its outer rows, and a batch reads no more than separate scans would.
@@ -49,23 +49,39 @@ static uint32_t outer_batch_size(struct outer_batch *outer_batch, const struct e
     return MIN(outer_batch->size, MAX(input->demand, growth));
 }
 
+void outer_batch_grow(struct outer_batch *outer_batch, const struct stage *input) {
+    const uint32_t growth = input->expected_rows > 0 ? EXPECTED_GROWTH : 2;
+    outer_batch->size = MIN(outer_batch->size * growth, outer_batch->size_max);
+}
+
+/* Reads the input's next row. An input that pauses saves a round trip if the batch may already have
+ * the rows that are expected. */
+static enum status input_step(struct outer_batch *outer_batch, struct execution *execution,
+                              struct stage *input) {
+    const bool may_suffice =
+        input->expected_rows > 0 && outer_batch->rows.count >= input->expected_rows;
+    input->pause = may_suffice ? PAUSE_ALLOWED : PAUSE_FORBIDDEN;
+    const enum status status = stage_step(input, execution);
+    outer_batch->is_input_done = status == STATUS_END && input->pause != PAUSE_TAKEN;
+    return status;
+}
+
 enum status outer_batch_read(struct outer_batch *outer_batch, struct execution *execution,
                              struct stage *input) {
     arena_reset(outer_batch->arena);
     row_store_open(&outer_batch->rows, outer_batch->arena, outer_batch->left.slots,
                    outer_batch->left.slot_count);
     slot_image_restore(&outer_batch->left, execution->slots);
+    if (input->expected_rows > 0 && !outer_batch->left.is_taken)
+        outer_batch->size = MIN(input->expected_rows + EXPECTED_ROWS_MORE, outer_batch->size_max);
     const uint32_t size = outer_batch_size(outer_batch, execution, input);
     if (outer_batch->keeps_sources)
         outer_batch->sources = arena_array(outer_batch->arena, struct scan_source, size);
     while (outer_batch->rows.count < size && !outer_batch->is_input_done &&
            outer_batch->arena->used_bytes < OUTER_BATCH_BYTES_MAX) {
         if (input->demand != 0) exec_demand(input, size - outer_batch->rows.count);
-        enum status status = stage_step(input, execution);
-        if (status == STATUS_END) {
-            outer_batch->is_input_done = true;
-            break;
-        }
+        enum status status = input_step(outer_batch, execution, input);
+        if (status == STATUS_END) break;
         if (status == STATUS_OK && outer_batch->keeps_sources)
             outer_batch->sources[outer_batch->rows.count] = *input->source;
         if (status == STATUS_OK)
@@ -221,29 +237,25 @@ static uint32_t group_of(const struct lookup_keys *lookup_keys, uint32_t ordinal
                : ordinal;
 }
 
-static enum status take_rows(const struct lookup_keys *lookup_keys,
-                             const struct outer_batch *outer_batch, struct scan *scan,
-                             struct scan_batch *taken_out) {
+static enum status take_rows(struct lookup_result *result, const struct lookup_keys *lookup_keys,
+                             const struct outer_batch *outer_batch, struct scan *scan) {
     struct arena *arena = outer_batch->arena;
-    struct scan_row *rows = NULL;
-    uint32_t count = 0, capacity = 0;
-    size_t bytes = 0;
-    enum status status = STATUS_OK;
-    while (bytes <= outer_batch->found_bytes_max) {
+    struct scan_row *rows = (struct scan_row *)(uintptr_t)result->taken.rows;
+    while (result->bytes <= outer_batch->found_bytes_max) {
         struct scan_batch batch;
-        status = scan_next(scan, &batch);
-        if (status != STATUS_OK) break;
+        const enum status status = scan_next(scan, &batch);
+        if (status != STATUS_OK) return status;
         for (uint32_t i = 0; i < batch.count; i++) {
-            rows = array_grow(arena, rows, count, &capacity, sizeof *rows);
-            rows[count] = batch.rows[i];
-            rows[count++].bytes =
-                yielding_arena_copy(outer_batch->waiter, arena, batch.rows[i].bytes);
-            bytes += batch.rows[i].bytes.size +
-                     group_count_of(lookup_keys, batch.rows[i].ordinal) * sizeof *rows;
+            rows = array_grow(arena, rows, result->taken.count, &result->capacity, sizeof *rows);
+            struct scan_row *row = &rows[result->taken.count++];
+            *row = batch.rows[i];
+            row->bytes = yielding_arena_copy(outer_batch->waiter, arena, row->bytes);
+            result->bytes +=
+                row->bytes.size + group_count_of(lookup_keys, row->ordinal) * sizeof *rows;
         }
+        result->taken.rows = rows;
     }
-    *taken_out = (struct scan_batch){.rows = rows, .count = count};
-    return status;
+    return STATUS_OK;
 }
 
 /* Sorts the rows by group, with a counting sort. The rows of one group keep their order. */
@@ -275,8 +287,7 @@ enum status lookup_result_take(struct lookup_result *lookup_result,
                                const struct lookup_keys *lookup_keys,
                                const struct outer_batch *outer_batch, struct scan *scan) {
     struct arena *arena = outer_batch->arena;
-    *lookup_result = (struct lookup_result){0};
-    enum status status = take_rows(lookup_keys, outer_batch, scan, &lookup_result->taken);
+    enum status status = take_rows(lookup_result, lookup_keys, outer_batch, scan);
     lookup_result->is_whole = status == STATUS_END;
     if (status != STATUS_END) return status;
     uint32_t ordinal_count = lookup_keys->positions.count,

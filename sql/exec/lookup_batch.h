@@ -40,6 +40,8 @@ void outer_batch_open(struct outer_batch *outer_batch, struct execution *executi
 /* Replaces the batch with the input's next rows. Returns STATUS_END if no row is left. */
 MUST_USE enum status outer_batch_read(struct outer_batch *outer_batch, struct execution *execution,
                                       struct stage *input);
+/* Makes the next batch larger, up to size_max. */
+void outer_batch_grow(struct outer_batch *outer_batch, const struct stage *input);
 void outer_batch_rewind(struct outer_batch *outer_batch);
 
 /* ---- the keys to look up ---- */
@@ -66,6 +68,8 @@ MUST_USE enum status lookup_keys_find(struct lookup_keys *lookup_keys,
 
 struct lookup_result {
     struct scan_batch taken; /* the rows in the order in which they arrived */
+    uint32_t capacity;       /* of taken.rows */
+    size_t bytes;            /* the memory of the rows */
     bool is_whole;           /* the scan has ended, so `taken` has all its rows */
     /* The remaining fields are set only if is_whole is true. */
     struct scan_row *rows; /* the rows, sorted by group (LOOKUP-BATCH-3) */
@@ -73,8 +77,8 @@ struct lookup_result {
     uint32_t *groups;      /* for each outer row, its group; ROW_NONE if it has no key */
     uint32_t group_count;
 };
-/* Copies the scan's rows until it ends or they exceed outer_batch->found_bytes_max. If it ends,
- * also groups them by outer row. */
+/* Adds copies of the scan's rows to the result, which is zeroed at first, until the scan ends or
+ * they exceed outer_batch->found_bytes_max. If it ends, also groups them by outer row. */
 MUST_USE enum status lookup_result_take(struct lookup_result *lookup_result,
                                         const struct lookup_keys *lookup_keys,
                                         const struct outer_batch *outer_batch, struct scan *scan);

@@ -24,6 +24,7 @@ sources = files(
     'overflow.c',
     'hash_spill.c',
     'partition_choice.c',
+    'presorted.c',
     'row_set.c',
     'rows.c',
     'scan.c',

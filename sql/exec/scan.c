@@ -21,10 +21,8 @@ struct scan_stage {
     /* Holds the data of one pass over the table. Until the first rewind it is the execution's
      * arena. */
     struct arena *arena;
-    uint32_t at; /* next row of the batch */
-    /* rows returned since the last rewind; counted only if the sort above limits the scan
-     * (plan_scan.trial) */
-    uint64_t given;
+    uint32_t at;            /* next row of the batch */
+    uint64_t fetched_count; /* the rows of all batches since the last rewind */
     struct scan_source source;
     bool is_open, is_done;
 };
@@ -65,20 +63,12 @@ enum status exec_top_parameter(struct execution *execution, const struct plan_sc
     return STATUS_OK;
 }
 
-/* Returns the row limit that the sort above has set for this scan, or 0 for no limit. A sort with
- * LIMIT may read only the first rows of an ordered scan, and run it again with a higher limit if
- * too few rows come out (plan_scan.trial). */
-static uint32_t trial_count(const struct execution *execution, const struct plan_scan *scan) {
-    const struct value *count = scan->trial != NULL ? &execution->slots[scan->trial->slot] : NULL;
-    return count == NULL || value_is_null(count) ? 0 : (uint32_t)count->u;
-}
-
 /* Computes the row limit that is sent to the shards, usually LIMIT plus OFFSET. 0 means no limit.
  */
 static enum status pushed_limit(struct execution *execution, const struct plan_scan *scan,
                                 uint32_t *limit_out) {
     uint64_t limit, offset;
-    *limit_out = scan->filter_count == 0 ? trial_count(execution, scan) : 0;
+    *limit_out = 0;
     if (scan->limit == NULL) return STATUS_OK;
     enum status status = exec_count(execution, scan->limit, UINT64_MAX, &limit);
     if (status == STATUS_OK) status = exec_count(execution, scan->offset_in_limit, 0, &offset);
@@ -106,11 +96,15 @@ void exec_count_read(struct execution *execution, const struct access_path *path
     counts->whole_reads += path->kind == ACCESS_FULL;
 }
 
+static bool writes_nothing(const struct execution *execution) {
+    const struct plan *plan = execution->context->plan;
+    return plan->kind == BOUND_QUERY && !plan->bound->has_routine;
+}
+
 bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
                          const struct bound_table *table) {
-    const struct plan *plan = execution->context->plan;
-    return !node->may_stop_early && table->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
-           !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
+    return !node->may_stop_early && table->lock_mode == LOCK_NONE && writes_nothing(execution) &&
+           !txn_reads_lock(execution->context->txn);
 }
 
 /* Returns whether InnoDB would read the scan's table semi-consistently, that is, skip a locked row
@@ -164,6 +158,7 @@ enum status exec_scan_spec(struct execution *execution, const struct plan_scan *
                              .sees_statement = plan->bound->sees_statement,
                              .gives_one_row_per_key = 1,
                              .reads_ahead = run->reads_ahead,
+                             .first_rows = run->first_rows,
                              .locks_on_demand = run->locks_on_demand,
                              .rejects_rows = plan->filter_count > 0 || run->rejects_rows,
                              .is_for_update_statement =
@@ -175,6 +170,7 @@ enum status exec_scan_spec(struct execution *execution, const struct plan_scan *
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
     spec.has_long_reads = scan_is_long(plan, &spec);
+    spec.may_prefetch = spec.first_rows > 0 && writes_nothing(execution);
     spec.has_large_replies = spec.has_long_reads && plan->has_large_replies;
     exec_limit_bloom_filters(execution, plan, spec.has_long_reads ? SCAN_BLOOM_BYTES_MAX : 0);
     if (plan->is_whole_statement && execution->context->statement_extent && run->join == NULL) {
@@ -240,6 +236,20 @@ static bool scan_is_early(struct scan_stage *self, const struct execution *execu
     return true;
 }
 
+/* Returns the rows that a streamed scan requests first, or 0 for any other scan. */
+static uint32_t first_rows(const struct scan_stage *self) {
+    const bool is_known = self->stage.node->scan->is_streamed && self->stage.expected_rows > 0;
+    return is_known ? self->stage.expected_rows + EXPECTED_ROWS_MORE : 0;
+}
+
+/* Returns how many rows a locking scan should lock next, or 0 for all. */
+static uint32_t rows_to_lock(const struct scan_stage *self) {
+    const uint64_t first = first_rows(self), fetched = self->fetched_count;
+    if (first == 0) return self->stage.demand;
+    const uint64_t count = fetched < first ? first - fetched : fetched * (EXPECTED_GROWTH - 1);
+    return (uint32_t)MIN(count, (uint64_t)UINT32_MAX);
+}
+
 static enum status scan_start(struct scan_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->scan;
     if (scan_is_gathered(self, execution) || scan_is_early(self, execution)) return STATUS_OK;
@@ -250,7 +260,8 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
                            .arena = self->arena,
                            .reads_ahead =
                                exec_may_read_ahead(execution, self->stage.node, plan->bound),
-                           .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
+                           .first_rows = first_rows(self),
+                           .locks_on_demand = rows_to_lock(self) != 0 && plan->limit == NULL,
                            .rejects_rows = self->stage.source != NULL || self->stage.takes_previews,
                            .takes_previews = true};
     enum status status = plan->path->skips
@@ -262,7 +273,7 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
     if (access_is_large(plan->path) && !self->stage.node->may_stop_early && plan->limit == NULL &&
-        plan->trial == NULL && self->stage.demand == 0)
+        self->stage.demand == 0)
         waiter_make_long(execution->context->waiter);
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
@@ -270,10 +281,17 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
 }
 
 static enum status scan_fetch(struct scan_stage *self, struct execution *execution) {
-    if (self->stage.demand != 0) scan_set_demand(self->scan, self->stage.demand);
-    enum status status = scan_next(self->scan, &self->batch);
-    self->at = 0;
-    if (status == STATUS_OK) return STATUS_OK;
+    if (rows_to_lock(self) != 0) scan_set_demand(self->scan, rows_to_lock(self));
+    enum status status;
+    /* A scan that finds no rows must not escape the plan's budget. */
+    while ((status = scan_poll(self->scan, &self->batch)) == STATUS_OK) {
+        self->at = 0;
+        self->fetched_count += self->batch.count;
+        if (self->arena == execution->arena) /* The scan has not been rewound. */
+            exec_observe(execution, self->stage.node->scan, 0, self->batch.count);
+        status = exec_check_budget(execution);
+        if (status != STATUS_OK || self->batch.count > 0) return status;
+    }
     self->is_done = true;
     self->batch.count = 0;
     return status == STATUS_END ? STATUS_END : exec_report_failure(execution, status);
@@ -320,16 +338,6 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
     }
 }
 
-static enum status scan_trial_next(struct stage *stage, struct execution *execution) {
-    struct scan_stage *self = (struct scan_stage *)stage;
-    const struct plan_scan *plan = stage->node->scan;
-    if (self->given > 0 && self->given == trial_count(execution, plan)) return STATUS_END;
-    enum status status = scan_stage_next(stage, execution);
-    if (status == STATUS_END) execution->slots[plan->trial->slot] = value_null();
-    self->given += status == STATUS_OK;
-    return status;
-}
-
 static void scan_stage_close(struct stage *stage, struct execution *execution) {
     (void)execution;
     struct scan_stage *self = (struct scan_stage *)stage;
@@ -346,7 +354,7 @@ static void scan_stage_rewind(struct stage *stage, struct execution *execution) 
         arena_reset(self->arena);
     self->is_done = false;
     self->at = self->batch.count = 0;
-    self->given = 0;
+    self->fetched_count = 0;
 }
 
 void exec_scan_track_source(struct stage *stage) {
@@ -356,7 +364,7 @@ void exec_scan_track_source(struct stage *stage) {
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node) {
     if (node->scan->loose != NULL) return exec_loose_scan_open(execution, node);
     struct scan_stage *self = arena_new(execution->arena, struct scan_stage);
-    self->stage.next = node->scan->trial != NULL ? scan_trial_next : scan_stage_next;
+    self->stage.next = scan_stage_next;
     self->stage.rewind = scan_stage_rewind;
     self->stage.close = scan_stage_close;
     self->arena = execution->arena;
@@ -389,7 +397,7 @@ static const struct plan_node *first_scan(const struct plan *plan) {
     if (node->kind != PLAN_SCAN || node->gate.count > 0 || plan->bound->match_count > 0)
         return NULL;
     const struct plan_scan *scan = node->scan;
-    bool is_plain = scan->loose == NULL && scan->trial == NULL && !scan->path->skips &&
+    bool is_plain = scan->loose == NULL && !scan->is_streamed && !scan->path->skips &&
                     scan->bloom_filter_count == 0;
     return is_plain ? node : NULL;
 }

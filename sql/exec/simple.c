@@ -174,6 +174,8 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
         self->limit += MIN(self->offset, UINT64_MAX - self->limit);
         self->offset = 0;
     }
+    if (!exec_locks_rows(execution) && self->limit < UINT64_MAX - self->offset)
+        exec_expect_rows(self->stage.input, self->limit + self->offset);
     while (status == STATUS_OK && self->seen < self->offset) {
         status = limit_step(self, execution, self->offset - self->seen);
         if (status != STATUS_OK) return status;

@@ -4,56 +4,41 @@
  * slots. With a limit, the sorter keeps only the first LIMIT plus OFFSET rows. The sorter also
  * performs a DISTINCT whose columns are exactly the sort keys.
  *
- *   (SORT-1) If the input is a join that begins with a scan in the sort's order, the scan's first
- *       rows produce the first rows of the result. So the sort limits that scan to a few rows, and
- *       runs the input again with eight times as many while too few rows come out. Each run is a
- *       "trial". The failed trials together cost a seventh of the last one.
- *   (SORT-2) If the rows are grouped below the sort, or the scan is ordered by only the first keys,
- *       a trial may end in the middle of the rows that are equal in those keys. So the rows with
- *       the last value of those keys do not count (plan/rewrite/first_groups.c).
+ *   (SORT-1) If the input is already ordered by the first keys (sql/plan/presorted.c), the sort
+ *       stops reading when it has enough rows and these keys change.
+ *   (SORT-2) If it is ordered by all keys, the sort passes its rows on and stores none.
  */
 #include "sql/exec/sorter.h"
 
-/* A sort with LIMIT may limit the ordered scan below it, and retry with more rows if too few come
- * out. The first try reads this many rows beyond the LIMIT. */
-#define TRIAL_ROWS_MORE 16
-#define TRIAL_GROWTH    8
+enum sort_step { SORT_UNREAD, SORT_PASSING, SORT_READ };
 
 struct sort_stage {
     struct stage stage;
+    enum sort_step step;
     struct sorter *sorter;
     struct value *values; /* the current row: its sort keys, then its slots */
-    /* The leading sort keys of the row that sorts last so far. A limited scan may have ended in the
-     * middle of the rows with these keys, so they do not count towards the LIMIT (SORT-2). */
-    struct value *last;
-    struct arena *last_arena;
-    uint64_t last_count; /* the number of rows whose leading keys equal `last` */
-    bool is_read;
+    uint64_t keep;        /* LIMIT plus OFFSET, or UINT64_MAX */
+    uint64_t row_count;   /* the rows that the input has returned */
+    struct run_keys last; /* the presorted keys of row number `keep` (SORT-1) */
 };
 
-/* Updates `last`, the greatest leading sort keys so far, and `last_count`, the number of rows that
- * have them, for the row in self->values. Those rows may be incomplete if the scan below was
- * limited (SORT-2). */
-static void last_keys_note(struct sort_stage *self, struct execution *execution) {
-    const struct plan_node *node = self->stage.node;
-    const uint32_t count = node->sort.trial_key_count;
-    int order = self->last_count == 0;
-    for (uint32_t i = 0; i < count && order == 0; i++) {
-        const struct bound_order *key = &node->sort.order[i];
-        order = value_compare_total(&self->values[i], &self->last[i], key->expr->type.collation);
-        if (key->is_descending) order = -order;
-    }
-    self->last_count += order == 0;
-    if (order <= 0) return;
-    if (self->last_arena == NULL) self->last_arena = exec_arena_open(execution);
-    arena_reset(self->last_arena);
-    self->last = arena_array(self->last_arena, struct value, count);
-    for (uint32_t i = 0; i < count; i++)
-        self->last[i] = value_copy(&self->values[i], self->last_arena);
-    self->last_count = 1;
+/* Returns whether the row in self->values and all later ones sort after the rows to keep. */
+static bool is_after_limit(struct sort_stage *self, struct execution *execution,
+                           uint32_t presorted_count) {
+    const struct bound_order *order = self->stage.node->sort.order;
+    if (self->row_count == self->keep)
+        run_keys_set(&self->last, execution, self->values, presorted_count);
+    if (self->row_count <= self->keep) return false;
+    for (uint32_t i = 0; i < presorted_count; i++)
+        if (self->keep == 0 || value_compare_total(&self->values[i], &self->last.values[i],
+                                                   order[i].expr->type.collation) != 0)
+            return true;
+    return false;
 }
 
-static enum status sort_add(struct sort_stage *self, struct execution *execution) {
+/* Adds the input's current row. Returns STATUS_END if no further row is needed (SORT-1). */
+static enum status sort_add(struct sort_stage *self, struct execution *execution,
+                            uint32_t presorted_count) {
     const struct plan_node *node = self->stage.node;
     uint32_t key_count = node->sort.order_count;
     for (uint32_t i = 0; i < key_count; i++) {
@@ -63,7 +48,8 @@ static enum status sort_add(struct sort_stage *self, struct execution *execution
     for (uint32_t i = 0; i < node->slot_count; i++) {
         self->values[key_count + i] = execution->slots[node->slots[i]];
     }
-    if (node->sort.trial_key_count > 0) last_keys_note(self, execution);
+    self->row_count++;
+    if (presorted_count > 0 && is_after_limit(self, execution, presorted_count)) return STATUS_END;
     return sorter_add(self->sorter, self->values);
 }
 
@@ -109,56 +95,51 @@ static void sort_count(struct execution *execution, uint64_t rows) {
         counts->sort_scans++;
 }
 
-static enum status sort_add_all(struct sort_stage *self, struct execution *execution,
-                                uint64_t *count_out) {
-    enum status status;
-    for (*count_out = 0; (status = stage_step(self->stage.input, execution)) == STATUS_OK;
-         ++*count_out) {
-        status = sort_add(self, execution);
+/* Sorts the input. `status` is that of its first step. */
+static enum status sort_read(struct sort_stage *self, struct execution *execution,
+                             enum status status, uint32_t presorted_count) {
+    sorter_begin(self, execution, self->keep);
+    while (status == STATUS_OK) {
+        status = sort_add(self, execution, presorted_count);
         if (status == STATUS_OK) status = exec_yield(execution);
-        if (status != STATUS_OK) return status;
+        if (status != STATUS_OK) break;
         exec_free_temporaries(execution);
+        status = stage_step(self->stage.input, execution);
     }
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
-/* Reads the input of a sort with LIMIT whose first scan is already in the sort's order. It limits
- * that scan, and runs the input again with a higher limit until at least `keep` rows are certain to
- * be the first of the result, or the scan has ended (SORT-1). */
-static enum status sort_add_on_trial(struct sort_stage *self, struct execution *execution,
-                                     uint64_t keep, uint64_t *count_out) {
-    struct value *scan_limit = &execution->slots[self->stage.node->sort.trial->slot];
-    for (uint64_t count = MIN(keep, (uint64_t)UINT32_MAX) + TRIAL_ROWS_MORE;;
-         count *= TRIAL_GROWTH) {
-        *scan_limit = count < UINT32_MAX ? value_of_uint(count) : value_null();
-        self->last_count = 0;
-        enum status status = sort_add_all(self, execution, count_out);
-        if (status != STATUS_OK || value_is_null(scan_limit)) return status;
-        if (*count_out - self->last_count >= keep) return STATUS_OK;
-        sorter_reset(self->sorter, keep);
-        self->stage.input->rewind(self->stage.input, execution);
-    }
-}
-
-static enum status sort_read(struct sort_stage *self, struct execution *execution) {
-    uint64_t keep, rows;
-    enum status status = rows_wanted(self->stage.node, execution, &keep);
-    if (status != STATUS_OK) return status;
-    sorter_begin(self, execution, keep);
-    status = self->stage.node->sort.trial != NULL ? sort_add_on_trial(self, execution, keep, &rows)
-                                                  : sort_add_all(self, execution, &rows);
-    if (status != STATUS_OK) return status;
-    self->is_read = true;
-    sort_count(execution, rows);
+    if (status != STATUS_END) return status;
+    self->step = SORT_READ;
+    sort_count(execution, self->row_count);
     return sorter_finish(self->sorter);
+}
+
+/* Reads the first row, which shows whether the input is presorted, and sorts the input if needed.
+ */
+static enum status sort_start(struct sort_stage *self, struct execution *execution) {
+    const struct plan_node *node = self->stage.node;
+    enum status status = rows_wanted(node, execution, &self->keep);
+    if (status != STATUS_OK) return status;
+    uint32_t presorted_count = node->sort.presorted_count;
+    if (presorted_count > 0) exec_expect_rows(self->stage.input, self->keep);
+    self->row_count = 0;
+    status = stage_step(self->stage.input, execution);
+    if (status == STATUS_OK && presorted_count > 0 && !exec_is_presorted(execution, node->input))
+        presorted_count = 0;
+    if (presorted_count == 0 || presorted_count < node->sort.order_count)
+        return sort_read(self, execution, status, presorted_count);
+    self->step = SORT_PASSING;
+    self->row_count = 1;
+    return status == STATUS_OK && self->keep == 0 ? STATUS_END : status;
 }
 
 static enum status sort_next(struct stage *stage, struct execution *execution) {
     struct sort_stage *self = (struct sort_stage *)stage;
     const struct plan_node *node = stage->node;
-    enum status status = self->is_read ? STATUS_OK : sort_read(self, execution);
+    if (self->step == SORT_PASSING)
+        return self->row_count++ < self->keep ? stage_step(stage->input, execution) : STATUS_END;
+    enum status status = self->step == SORT_UNREAD ? sort_start(self, execution) : STATUS_OK;
+    if (status != STATUS_OK || self->step == SORT_PASSING) return status;
     const struct value *values;
-    if (status == STATUS_OK) status = sorter_next(self->sorter, &values);
+    status = sorter_next(self->sorter, &values);
     for (uint32_t i = 0; status == STATUS_OK && i < node->slot_count; i++) {
         execution->slots[node->slots[i]] = values[node->sort.order_count + i];
     }
@@ -167,18 +148,14 @@ static enum status sort_next(struct stage *stage, struct execution *execution) {
 
 static void sort_rewind(struct stage *stage, struct execution *execution) {
     struct sort_stage *self = (struct sort_stage *)stage;
-    self->is_read = false;
+    self->step = SORT_UNREAD;
     stage->input->rewind(stage->input, execution);
 }
 
-static enum status presorted_next(struct stage *stage, struct execution *execution) {
-    return stage_step(stage->input, execution);
-}
-
 struct stage *exec_sort_open(struct execution *execution, const struct plan_node *node) {
-    const bool is_presorted = node->sort.is_presorted && !txn_reads_lock(execution->context->txn);
+    (void)node;
     struct sort_stage *self = arena_new(execution->arena, struct sort_stage);
-    self->stage.next = is_presorted ? presorted_next : sort_next;
+    self->stage.next = sort_next;
     self->stage.rewind = sort_rewind;
     return &self->stage;
 }

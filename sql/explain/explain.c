@@ -160,6 +160,7 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
     }
     if (scan->bloom_filter_count > 0) buffer_printf(&tree->out, ", with Bloom filter");
     if (scan->is_gathered) buffer_printf(&tree->out, ", batched over outer rows");
+    if (scan->is_streamed) buffer_printf(&tree->out, ", in growing batches");
     if (scan->is_top) buffer_printf(&tree->out, ", with pushed order and limit");
     if (scan->limit != NULL) buffer_printf(&tree->out, ", with pushed limit");
     const char *shards = explain_fan_out(tree->execution, scan);
@@ -217,7 +218,8 @@ static void print_order(struct tree *tree, const struct plan_node *node) {
         if (node->sort.order[i].is_descending) buffer_printf(&tree->out, " DESC");
     }
     if (node->sort.limit != NULL) buffer_printf(&tree->out, ", limit input to the first rows");
-    if (node->sort.trial != NULL) buffer_printf(&tree->out, ", retried with a growing scan limit");
+    if (node->sort.presorted_count > 0)
+        buffer_printf(&tree->out, ", presorted keys: %u", node->sort.presorted_count);
 }
 
 static void print_window(struct tree *tree, const struct plan_node *node) {
@@ -326,8 +328,9 @@ static void print_node(struct tree *tree, const struct plan_node *node, uint32_t
     const struct plan_shard_join *joins = explain_shard_join(tree->execution, node);
     if (joins != NULL) tree->joins = joins;
     /* An operator that only passes its rows on gets no line of its own. */
-    if (node->kind == PLAN_PROJECT || (node->kind == PLAN_SORT && node->sort.is_presorted) ||
-        (node->kind == PLAN_SHARD_JOIN && joins == NULL && node->gate.count == 0)) {
+    const bool is_idle =
+        plan_is_presorted(node) || (node->kind == PLAN_SHARD_JOIN && joins == NULL);
+    if (node->kind == PLAN_PROJECT || (is_idle && node->gate.count == 0)) {
         print_node(tree, node->input, depth);
         return;
     }
@@ -399,6 +402,9 @@ static enum status explain_tree(struct execution *execution, struct exec_result 
     const struct exec_context *context = execution->context;
     if (context->measures != NULL && context->waiter != NULL)
         print_waits(&tree, &context->waiter->waits);
+    if (context->replaced_work > 0)
+        buffer_printf(&tree.out, "\nPlanned again: the first plan was given up after %llu rows",
+                      (unsigned long long)context->replaced_work);
     print_rules(&tree, plan->rules_used);
     buffer_append_byte(&tree.out, '\n');
     return explain_send(execution, buffer_slice(&tree.out), result);

@@ -263,7 +263,7 @@ static void print_union(struct report *report, const struct plan_node *node) {
 
 static void print_operation(struct report *report, const struct plan_node *node, const char *name) {
     begin(report, name, '{');
-    put_truth(report, "using_filesort", node->kind == PLAN_SORT && !node->sort.is_presorted);
+    put_truth(report, "using_filesort", node->kind == PLAN_SORT && !plan_is_presorted(node));
     if (node->kind != PLAN_SORT)
         put_truth(report, "using_temporary_table",
                   node->kind == PLAN_DISTINCT ||

@@ -172,7 +172,7 @@ static enum status send_block(struct table_list *list, const struct plan_node *r
 static enum status send_nodes(struct table_list *list, const struct plan_node *node,
                               enum explain_side side) {
     enum status status = STATUS_OK;
-    if (node->kind == PLAN_SORT && !node->sort.is_presorted) list->has_sort = true;
+    if (node->kind == PLAN_SORT && !plan_is_presorted(node)) list->has_sort = true;
     if (node->kind == PLAN_WINDOW) {
         list->has_window = true;
         note_ignored_frames(list->execution, node->window);

@@ -67,7 +67,8 @@ double access_average_rows(const struct access_path *path,
                      (double)MAX(statistics->distinct[path->index], (uint64_t)1));
 }
 
-static void path_estimate(struct access_path *path, const struct access_input *input) {
+static void path_estimate_by_statistics(struct access_path *path,
+                                        const struct access_input *input) {
     const struct table_statistics *statistics = input->statistics;
     double rows = ASSUMED_TABLE_ROWS, distinct = ASSUMED_TABLE_ROWS / 10;
     if (statistics != NULL && statistics->rows > 0) {
@@ -94,6 +95,17 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     path->weight = MAX(is_precise ? 1.0 : path->weight, rows * scale * selectivity);
     if (path->is_broad && path->index > 0 && selectivity > ACCESS_SELECTIVE_MAX)
         path->weight = rows * scale;
+}
+
+static void path_estimate(struct access_path *path, const struct access_input *input) {
+    const struct access_observation *seen = input->observed;
+    path_estimate_by_statistics(path, input);
+    if (seen == NULL || seen->index != path->index || path->kind == ACCESS_POINT ||
+        access_reads_no_slot(path, input) != (seen->key_count == 0))
+        return;
+    const double rows = (double)seen->row_count / (double)MAX(seen->key_count, (uint64_t)1);
+    path->rows = MAX(path->rows, rows);
+    path->weight = MAX(path->weight, rows);
 }
 
 bool access_part_has_null(const struct access_part *part) {

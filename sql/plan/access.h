@@ -162,6 +162,14 @@ struct access_ranges {
     uint32_t count;
 };
 
+/* What an unfinished execution has read from one table, which is a lower bound for the next plan.
+ */
+struct access_observation {
+    uint32_t index;
+    uint64_t key_count; /* the keys that a join has looked up, or 0 for a scan */
+    uint64_t row_count; /* the rows that have satisfied the pushed-down conditions */
+};
+
 struct access_input {
     struct arena *arena, *sets;
     const struct bound_table *table;
@@ -176,6 +184,7 @@ struct access_input {
     uint32_t slot_words;
     const struct table_statistics *statistics; /* NULL if the table has no statistics yet */
     struct range_counter *counter;             /* supplies index dives (RANGE-5); may be NULL */
+    const struct access_observation *observed; /* NULL unless the statement is planned again */
     struct eval_context *eval; /* supplies values for bounds; NULL if there are none yet */
     /* If not NULL, access_best adds the paths whose size it estimated from the statement's values
      * and a sample of keys. The plan is cached only for values that give similar sizes. */

@@ -5,8 +5,8 @@
  *
  * If `number + 0` ran before `owner = 'ann'`, its warning would quote the number of another owner.
  * So only leakproof conditions (plan/leakproof.c) may run before the filter of a view that has its
- * definer's privileges. This is PostgreSQL's security_barrier. It holds for every reader, also for
- * the definer, because accounts share plans. A merged view is protected in one of three ways:
+ * definer's privileges. This is PostgreSQL's security_barrier. A merged view is protected in one
+ * of three ways:
  *
  *   (BARRIER-1) If one scan evaluates the whole filter, no operator above it sees a hidden row. The
  *       scan guards each condition that is not leakproof: `filter IS TRUE AND condition`. It still
@@ -21,6 +21,10 @@
  *
  * A view that is not merged takes only leakproof conditions too (rewrite/derived_pushdown.c).
  * In `v.id = f(7)`, the right side is computed first there as well.
+ *
+ *   (BARRIER-4) No view is a barrier for a reader who may read all tables of the statement's views,
+ *       because it hides nothing from that reader. Accounts share plans, so this property is one of
+ *       the plan's classes (plan/range.c).
  */
 #include "sql/expr/node.h"
 #include "sql/plan/join.h"
@@ -37,8 +41,9 @@ static const struct bound_select *view_of(const struct planner *planner,
     return from->kind == FROM_TABLE ? plan_merged_select(planner, from->table) : NULL;
 }
 
-static bool hides_rows(const struct bound_select *view) {
-    return view->is_barrier && (view->where_count > 0 || view->from->kind == FROM_JOIN);
+static bool hides_rows(const struct planner *planner, const struct bound_select *view) {
+    return plan_is_barrier(planner, view) &&
+           (view->where_count > 0 || view->from->kind == FROM_JOIN);
 }
 
 /* Returns the table whose scan evaluates all conditions of the view and of the views below it.
@@ -62,7 +67,7 @@ static const struct bound_table *filtering_table(struct planner *planner,
 
 bool plan_barrier_admits(struct planner *planner, const struct bound_select *view,
                          const struct conditions *conditions) {
-    if (!hides_rows(view)) return true;
+    if (!hides_rows(planner, view)) return true;
     const struct bound_table *table = filtering_table(planner, view);
     if (table == NULL) return conditions->merges_barriers;
     for (const struct scan_barrier *known = planner->barriers; known != NULL; known = known->next)
@@ -113,7 +118,7 @@ struct expr *plan_guarded(struct planner *planner, const struct bound_table *tab
 /* ---- filters that are complete only above FROM (BARRIER-2) ---- */
 
 static bool filters_late(struct planner *planner, const struct bound_select *view) {
-    return hides_rows(view) && filtering_table(planner, view) == NULL;
+    return hides_rows(planner, view) && filtering_table(planner, view) == NULL;
 }
 
 static uint32_t count_late_filters(struct planner *planner, const struct bound_from *from) {
@@ -376,11 +381,11 @@ enum status plan_fenced(struct planner *planner, const struct bound_select *view
 
 /* ---- views that are not merged ---- */
 
-bool plan_has_barrier(const struct bound_query *query) {
+bool plan_has_barrier(const struct planner *planner, const struct bound_query *query) {
     for (uint32_t i = 0; i < query->arm_count; i++) {
         const struct bound_arm *arm = &query->arms[i];
-        if (arm->select != NULL && arm->select->is_barrier) return true;
-        if (arm->query != NULL && plan_has_barrier(arm->query)) return true;
+        if (arm->select != NULL && plan_is_barrier(planner, arm->select)) return true;
+        if (arm->query != NULL && plan_has_barrier(planner, arm->query)) return true;
     }
     return false;
 }

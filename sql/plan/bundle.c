@@ -166,8 +166,8 @@ static void bundler_visit_scan(struct bundler *bundler, const struct plan_node *
         keys == KEYS_ONE && !scan->is_whole_statement && bundler_add(bundler, member);
     /* The bundle's reply serves all runs, but not a request for first rows (PLAN-GATHER-5). */
     if (is_added && scan->limit != NULL) scan->is_gathered = 0;
-    /* A trial may be repeated with another limit, and a gathered scan in the other direction. */
-    if (!is_added || is_large || scan->trial != NULL || (scan->is_gathered && scan->is_descending))
+    /* A streamed scan has limits of its own, and a gathered scan may go in the other direction. */
+    if (!is_added || is_large || scan->is_streamed || (scan->is_gathered && scan->is_descending))
         bundler->bundle.is_whole_statement = false;
 }
 

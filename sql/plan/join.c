@@ -659,8 +659,10 @@ enum status join_relations_build(struct planner *planner, struct join_relations 
     if (status != STATUS_OK) return status;
     if (conditions->has_leader && planner->has_order)
         joining.node = plan_first_rows(planner, joining.node, conditions);
+    if (conditions->has_leader && !planner->has_order && !planner->locks_rows)
+        plan_stream_unordered(joining.node);
     if (plan_wants_first_groups(planner, conditions) &&
-        plan_may_run_trials(planner, conditions, relations) &&
+        plan_may_stream(planner, conditions, relations) &&
         (conditions->has_leader || (relations->count == 1 && conditions->block->is_grouped)))
         plan_first_groups_scan(planner, joining.node);
     *out = joining.node;

@@ -103,12 +103,15 @@ MUST_USE enum status join_consider_dependent_view(struct planner *planner,
 MUST_USE enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                                        const struct bound_subquery *subquery,
                                        enum plan_join_kind kind, bool *is_joined_out);
-/* Sets condition->is_probed if running the IN subquery once for each outer row costs less than
- * `whole`, the plan that computes all of its values once (rewrite/in_to_exists.c). */
+/* Returns whether the IN compares the subquery's columns without a conversion
+ * (rewrite/in_to_semijoin.c). */
+bool join_compares_as_they_are(const struct bound_subquery *subquery);
+/* Sets *is_probed_out if running the IN subquery once for each outer row costs less than `whole`,
+ * the plan that computes all of its values once (rewrite/in_to_exists.c). */
 MUST_USE enum status join_consider_probe(struct planner *planner,
                                          const struct join_outer_side *side,
-                                         const struct plan_query *whole,
-                                         struct condition_pending *condition);
+                                         const struct bound_subquery *subquery,
+                                         const struct plan_query *whole, bool *is_probed_out);
 /* Returns the subquery's block if it is simple enough to become a join (EXISTS-TO-SEMIJOIN-1), or
  * else NULL. */
 const struct bound_select *join_semijoin_block(struct planner *planner,
@@ -147,14 +150,16 @@ MUST_USE enum status plan_first_rows_view(struct planner *planner, const struct 
                                           const uint64_t *known, struct join_relation *view);
 /* Tells plan_first_rows_view whether the block that it is planning has got a driving table. */
 void plan_first_rows_note_leader(struct planner *planner, const struct conditions *where);
+/* Returns the typical LIMIT for which the block's joins are planned, or INFINITY. */
+double plan_first_rows_count(struct planner *planner, const struct conditions *where);
 /* Returns the relations that could drive the join in the order of ORDER BY, so that under a LIMIT
  * only their first rows need to be read. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_relations *relations);
-/* Returns whether the join may be run on only the first rows of its driving table, and run again
- * with more of them if the LIMIT is not filled (FIRST-ROWS-4). */
-bool plan_may_run_trials(const struct planner *planner, const struct conditions *where,
-                         const struct join_relations *relations);
+/* Returns whether the rows of a driving table may stream through the join in growing batches
+ * (FIRST-ROWS-4). */
+bool plan_may_stream(const struct planner *planner, const struct conditions *where,
+                     const struct join_relations *relations);
 /* Adds the slots of all tables in `from` to `set`. A merged view contributes the slots of its
  * underlying tables. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,

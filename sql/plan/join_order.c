@@ -56,13 +56,12 @@
 #define ROWS_FEW          100.0
 #define LATERAL_ROWS      10.0   /* assumed rows of a LATERAL table per outer row */
 #define STAR_COST_MIN     5000.0 /* a table that is cheaper to read needs no JOIN-ORDER-8 */
-#define ROWS_FIRST        20.0   /* assumed rows under a LIMIT */
 /* A hash join below this cost is always preferred to ranges (JOIN-ORDER-9). */
 #define HASH_COST_SMALL (10 * COST_REQUEST)
 /* Below this cost, the planner does not look for a join order that can stop early at the LIMIT. */
-#define LEADER_COST_MIN 10000.0
-/* A join order that can stop early at the LIMIT must be this many times cheaper, because the
- * matching rows may all be at the far end of its first table. */
+#define LEADER_COST_MIN 3000.0
+/* A join order that can stop early at the LIMIT must be this many times cheaper than one with
+ * another first table, because the matching rows may all be at the far end of its own. */
 #define LEADER_GAIN_MIN 4
 
 /* Limits the edges of the join graph, which are the conditions that read several relations, because
@@ -105,6 +104,7 @@ struct found_lookup {
 
 struct relation_estimate {
     double rows, cost;   /* estimates for reading the relation by itself */
+    double table_rows;   /* the rows before its conditions; 0 unless it is a base table */
     uint64_t neighbours; /* relations that share a condition with this one */
     struct found_lookup *lookups;
     uint32_t lookup_count;
@@ -126,6 +126,7 @@ struct search {
     /* Choose an order that stops early at the LIMIT even if it costs more, because it locks fewer
      * rows (FIRST-ROWS-5). */
     bool needs_leader;
+    double first_rows;            /* the rows that the block's LIMIT needs, or INFINITY */
     const struct join_path *best; /* after an exhaustive search, the best plan for each set */
 };
 
@@ -326,7 +327,10 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
         cost_read(path, path->kind == ACCESS_FULL ? MAX(path->rows, ROWS_FEW) : path->rows);
     bool locks_all = (path->kind == ACCESS_FULL || path->is_broad) && table->lock_mode != LOCK_NONE;
     if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
-    facts->rows = MAX(1.0, facts->rows * plan_selectivity(search->planner, &want, path->covered));
+    facts->rows = plan_matching_rows(search->planner, &want, path);
+    const struct table_statistics *statistics = plan_statistics(search->planner, table->base);
+    facts->table_rows =
+        statistics != NULL ? MAX(1.0, (double)statistics->rows) : ASSUMED_TABLE_ROWS;
 }
 
 static void facts_find(struct search *search) {
@@ -503,7 +507,7 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
                               pairing_of(search, set - first, BIT(relation), owner).selectivity;
     struct join_path next = {.last = {.relation = (uint8_t)relation}, .is_found = true};
     bool is_late = (search->relations->late & BIT(relation)) != 0;
-    double outer_rows = is_late ? MIN(ROWS_FIRST, join_path->rows) : join_path->rows;
+    double outer_rows = is_late ? MIN(search->first_rows, join_path->rows) : join_path->rows;
     next.rows = MAX(1.0, outer_rows * facts->rows * pairing.selectivity);
     next.rows = rows_left(search->relations->items[relation].kind, outer_rows, next.rows);
     pairing.has_key &= rule_is_on(search->planner, RULE_HASH_TABLES) &&
@@ -737,6 +741,7 @@ static struct search search_open(struct planner *planner, const struct join_rela
     struct search search = {
         .planner = planner, .relations = relations, .where = where, .known = known};
     search.facts = arena_alloc_zeroed(planner->arena, relations->count * sizeof *search.facts);
+    search.first_rows = plan_first_rows_count(planner, where);
     facts_find(&search);
     edges_find(&search);
     for (uint32_t i = 0; i < relations->count; i++) foreign_keys_find(&search, i);
@@ -749,21 +754,39 @@ static struct join_path search_best(struct search *search, struct join_step *ste
                                                                 : search_greedy(search, steps);
 }
 
+/* Chooses the driving table. If any order will do, it is the table whose conditions reject the most
+ * rows, because the joins then discard few. Among tables without conditions it is the largest,
+ * whose rows have few matches each. */
+static uint32_t leader_choose(const struct search *search, uint64_t leaders, uint32_t first) {
+    uint32_t best = (leaders & BIT(first)) != 0 ? first : (uint32_t)__builtin_ctzll(leaders);
+    if (search->planner->has_order || search->needs_leader || search->relations->is_straight)
+        return best;
+    for (; leaders != 0; leaders &= leaders - 1) {
+        const struct relation_estimate *old = &search->facts[best];
+        const struct relation_estimate *new = &search->facts[__builtin_ctzll(leaders)];
+        if (new->table_rows == 0 || old->table_rows == 0) continue;
+        const double ratio = (new->rows / new->table_rows) / (old->rows / old->table_rows);
+        if (ratio < 1 || (ratio == 1 && new->table_rows > old->table_rows))
+            best = (uint32_t)__builtin_ctzll(leaders);
+    }
+    return best;
+}
+
 /* Searches again with one of the relations in `leaders` in first place, assuming that only enough
  * of its rows are read to fill the LIMIT (JOIN-ORDER-6). Returns true if it replaced `steps` with
  * that join order. */
 static bool search_with_leader(struct search *search, uint64_t leaders,
                                const struct join_path *whole, struct join_step *steps) {
-    uint32_t leader = (leaders & BIT(steps[0].relation)) != 0 ? steps[0].relation
-                                                              : (uint32_t)__builtin_ctzll(leaders);
+    const uint32_t leader = leader_choose(search, leaders, steps[0].relation);
     if (search->relations->is_straight && leader != 0) return false;
     struct relation_estimate *facts = &search->facts[leader];
-    const double selectivity = MIN(1.0, ROWS_FIRST / whole->rows);
+    const double selectivity = MIN(1.0, search->first_rows / whole->rows);
     facts->rows = MAX(1.0, facts->rows * selectivity);
     facts->cost *= selectivity;
     search->leader = BIT(leader);
     struct join_step led[JOIN_RELATIONS_MAX];
-    bool is_dearer = search_best(search, led).cost * LEADER_GAIN_MIN > whole->cost;
+    const double gain = leader == steps[0].relation ? 1 : LEADER_GAIN_MIN;
+    bool is_dearer = search_best(search, led).cost * gain > whole->cost;
     if (is_dearer && !search->needs_leader) return false;
     memcpy(steps, led, search->relations->count * sizeof *steps);
     return true;

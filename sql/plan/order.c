@@ -121,6 +121,7 @@ static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan
                                  const struct bound_select *select) {
     if (scan->path->kind != ACCESS_FULL || query->limit == NULL) return;
     if (!rule_is_on(planner, RULE_ORDERING_INDEX)) return;
+    if (scan->pushed_count + scan->filter_count > 0 && !plan_expects_early_stop(planner)) return;
     const struct table_definition *definition = scan->bound->base->definition;
     struct access_path *best = NULL;
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -282,26 +283,30 @@ static bool sort_can_deduplicate(const struct plan_node *root, const struct boun
 static struct plan_node *sort_make(struct planner *planner, struct plan_node *root,
                                    const struct bound_query *query,
                                    const struct bound_select *select) {
-    bool is_distinct = sort_can_deduplicate(root, query);
+    const uint32_t presorted_count = plan_presort(root, query);
+    bool is_distinct = presorted_count == 0 && sort_can_deduplicate(root, query);
     bool counts_all = plan_counts_found_rows(planner, query);
     struct plan_node *sort = node_new(planner, PLAN_SORT, is_distinct ? root->input : root);
     sort->sort.order = query->order;
     sort->sort.order_count = query->order_count;
     sort->sort.is_distinct = is_distinct;
+    sort->sort.presorted_count = presorted_count;
     if (counts_all) return sort;
     sort->sort.limit = query->limit;
     sort->sort.offset = query->offset;
-    if (is_distinct) return sort;
+    if (is_distinct || presorted_count > 0) return sort;
     plan_push_top(planner, sort, select);
     plan_push_top_groups(planner, sort, select);
-    sort->sort.is_presorted = plan_groups_are_sorted(planner, sort, select);
+    if (plan_groups_are_sorted(planner, sort, select))
+        sort->sort.presorted_count = query->order_count;
     return sort;
 }
 
 void plan_mark_may_stop_early(struct plan_node *node) {
     for (; node != NULL; node = node->input) {
-        bool reads_all = node->kind == PLAN_SORT || node->kind == PLAN_GROUP ||
-                         node->kind == PLAN_WINDOW || node->kind == PLAN_DERIVED;
+        bool reads_all = node->kind == PLAN_SORT || node->kind == PLAN_WINDOW ||
+                         node->kind == PLAN_DERIVED ||
+                         (node->kind == PLAN_GROUP && node->group->run_key_count == 0);
         if (reads_all) return;
         node->may_stop_early = 1;
         for (uint32_t i = 0; node->kind == PLAN_SET && i < node->set.arm_count; i++)

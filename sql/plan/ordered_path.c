@@ -5,7 +5,7 @@
  * A scan first gets the path that reads the fewest rows. If only the first rows of some order are
  * needed, a path in that order can stop early although it is longer. The estimate assumes that the
  * matching rows are spread evenly over it. They may all be at its far end, so the estimated gain
- * must be large.
+ * must be large. If they are, the statement exceeds its budget and is planned again (budget.c).
  *
  * A locking read takes no longer path, because it would lock more (prefer_ordered_locking_path).
  */
@@ -14,7 +14,10 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define GAIN_MIN 8
+/* Each shard looks for a whole LIMIT of matches, so the gain must be that of many shards. In a
+ * join, the other path also pays for joining all its rows. */
+#define GAIN_MIN        8
+#define JOINED_GAIN_MIN 2
 
 static bool is_plain_read(const struct planner *planner, const struct scan_goal *want) {
     return planner->modify == NULL && want->table->lock_mode == LOCK_NONE;
@@ -35,7 +38,7 @@ struct access_path *plan_path_through(struct planner *planner, const struct plan
 
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
     return !scan_path_is_final(scan) && is_plain_read(planner, scan->want) && !scan->is_gathered &&
-           scan->bloom_filter_count == 0 && scan->trial == NULL && scan->limit == NULL &&
+           scan->bloom_filter_count == 0 && !scan->is_streamed && scan->limit == NULL &&
            !scan->is_top && scan->path->match == NULL;
 }
 
@@ -46,6 +49,7 @@ bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct ac
     planner->last_scan = scan;
     if (status != STATUS_OK) return false;
     other->want = scan->want;
+    other->matching_rows = scan->matching_rows;
     *scan = *other;
     return true;
 }
@@ -68,6 +72,8 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
                                       const struct access_path *best,
                                       const struct bound_query *query) {
     const struct access_input input = plan_access_input(planner, want);
+    const double gain =
+        query->arms[0].select->table_count > 1 && query->limit != NULL ? JOINED_GAIN_MIN : GAIN_MIN;
     struct access_path *found = NULL;
     /* `selectivity` is the fraction of a path that is read before the LIMIT is reached. It is 0
      * until it has been estimated. */
@@ -78,15 +84,15 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
         if (!gives_order(planner, want, path, query)) continue;
         if (selectivity == 0) {
             double wanted = query->limit != NULL ? plan_limit_rows(planner, query) : 1;
-            double matching = best->rows * plan_selectivity(planner, want, best->covered);
-            selectivity = MIN(1.0, wanted / MAX(1.0, matching));
+            double matching = plan_matching_rows(planner, want, best);
+            selectivity = plan_expects_early_stop(planner) ? MIN(1.0, wanted / matching) : 1;
             planner->depends_on_ranges = true;
         }
         /* The path's ranges enforce all conditions, so it reads only matching rows and no other
          * path reads fewer. */
         bool is_exact = decides_all(want, path);
         double cost = is_exact ? 0 : cost_read(path, path->rows * selectivity);
-        if (cost * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > cost_read(best, best->rows) ||
+        if (cost * gain + (is_exact ? 0 : COST_REQUEST) > cost_read(best, best->rows) ||
             cost >= found_cost)
             continue;
         found = path;

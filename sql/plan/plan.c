@@ -237,7 +237,8 @@ static enum status yield_after_pass(struct planner *planner, const struct scan_g
 }
 
 /* Waits for a table's first statistics if an OR or a negation may use an index to lock fewer rows.
- * A guess would change the order in which the statement visits the rows. */
+ * A guess would change the order in which the statement visits the rows. ORDER BY with LIMIT waits
+ * too, because its paths can differ a thousandfold in cost. */
 static void await_statistics(const struct planner *planner, const struct scan_goal *goal) {
     const struct plan_input *input = planner->input;
     const struct table *table = goal->table->base;
@@ -249,7 +250,8 @@ static void await_statistics(const struct planner *planner, const struct scan_go
                       (expr->flags & EXPR_IS_NEGATED) != 0 ||
                       (expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_NE);
     }
-    if (needs_them && plan_may_lock(planner, goal->table))
+    if ((needs_them && plan_may_lock(planner, goal->table)) ||
+        (planner->wants_first_rows && goal->conjunct_count > 0))
         (void)input->statistics_await(input->statistics_context, table);
 }
 
@@ -282,7 +284,8 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     node->rows = path->rows;
     node->cost = cost_read(path, path->rows);
     if (path->kind != ACCESS_POINT && want.conjunct_count > 0)
-        node->rows = MAX(1.0, path->rows * plan_selectivity(planner, &want, path->covered));
+        node->rows = plan_matching_rows(planner, &want, path);
+    node->scan->matching_rows = node->rows;
     *out = node;
     return STATUS_OK;
 }
@@ -325,7 +328,7 @@ enum status plan_table(struct planner *planner, struct bound_table *table,
         if (status == STATUS_OK) *out = filter_above(planner, *out, conditions, known);
         return status;
     }
-    if (table->kind == BOUND_DERIVED && plan_has_barrier(table->query))
+    if (table->kind == BOUND_DERIVED && plan_has_barrier(planner, table->query))
         return plan_materialized_barrier(planner, table, conditions, known, out);
     return plan_unmerged(planner, table, conditions, known, out);
 }
@@ -415,6 +418,8 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
     if (group->has_level) slots_set(slots, group->level_slot);
     node_set_slots(planner, grouped, slots);
     cardinality_set_groups(planner, grouped);
+    if (planner->first_groups != NULL && planner->first_groups->select == select)
+        plan_group_in_runs(planner, grouped, planner->first_groups->query);
     if (!plan_min_max(planner, grouped) && !plan_loose_groups(planner, grouped))
         plan_push_group(planner, grouped);
     plan_push_having(planner, grouped, select);
@@ -719,10 +724,7 @@ static enum status plan_sorted(struct planner *planner, const struct bound_query
         status = plan_set(planner, query, known, &(*out)->root);
     }
     if (status != STATUS_OK) return status;
-    struct plan_node *root = (*out)->root, *tried = NULL;
-    if (planner->first_groups != NULL)
-        tried = plan_first_groups_end(planner, planner->first_groups, root);
-    (*out)->root = tried != NULL ? tried : plan_order_and_limit(planner, root, query, select);
+    (*out)->root = plan_order_and_limit(planner, (*out)->root, query, select);
     return STATUS_OK;
 }
 
@@ -861,6 +863,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     plan->locks_rows = planner.locks_rows;
     plan->has_lock_steps = status == STATUS_OK && has_lock_steps(&planner, plan);
     plan->rules_used = planner.rules_used;
+    if (status == STATUS_OK) plan->estimate = plan_estimate_of(&planner, plan);
     if (status == STATUS_OK) plan_keep_ranges(&planner, plan);
     if (status == STATUS_OK) plan->reads = plan_reads_of(plan);
     plan->sizes = planner.sizes;

@@ -130,11 +130,10 @@ struct plan_scan {
      * Their number, LIMIT plus OFFSET, is the program's last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
-    /* If not NULL, a slot (an element of the execution's array of values) through which the SORT
-     * above limits this scan. The sort runs the scan again with a higher limit when too few rows
-     * come out (rewrite/first_rows.c). SQL NULL in the slot means no limit. A scan that ends before
-     * its limit stores SQL NULL there. */
-    const struct bound_column *trial;
+    /* The scan drives a join or a grouping that a LIMIT stops. Its
+     * requests start small and grow (plan/presorted.c). */
+    uint8_t is_streamed;
+    double matching_rows; /* the estimated rows of the whole path that satisfy all conditions */
     /* Bloom filters of hash joins above, which the program also tests (sql/plan/bloom_filter.c). */
     struct plan_bloom_filter *bloom_filters;
     uint32_t bloom_filter_count;
@@ -209,6 +208,10 @@ struct plan_group {
     /* Unless it locks, the scan below returns the partial results of each group one after the
      * other, and within a group those with equal DISTINCT arguments. */
     uint8_t is_ordered;
+    /* The input is sorted by these columns, which are equal in all rows of a group. The operator
+     * returns its groups whenever they change (PRESORTED-2). */
+    struct expr **run_keys;
+    uint32_t run_key_count;
     /* Not NULL if the shards can finish groups (plan/group_order.c). Execution does not use it. */
     struct group_finisher *finisher;
     /* The joins below if they may run in the shards and give partial aggregates, or else NULL. */
@@ -259,6 +262,10 @@ struct plan_node {
     double rows, cost;      /* estimates, which affect only the choice of a plan (SQL-PLAN-2) */
     uint8_t may_stop_early; /* its consumer may stop early, so it starts with small batches */
     struct plan_gate gate;
+    /* If `sorted_by` is not NULL, the node puts its rows into the order of the first `sorted_count`
+     * keys of that ORDER BY, and a sort above relies on it (plan/presorted.c). */
+    const struct bound_order *sorted_by;
+    uint32_t sorted_count;
     union {
         /* for a SCAN node, including the one on the inner side of a lookup join */
         struct plan_scan *scan;
@@ -293,17 +300,9 @@ struct plan_node {
             uint32_t order_count;
             struct expr *limit, *offset; /* for a top-N sort; NULL keeps all rows */
             uint8_t is_distinct;         /* keep only the first of rows with equal sort keys */
-            /* The GROUP below returns its rows in this order, so the sort runs only if a stored
-             * program makes the statement's reads lock (plan_group.is_ordered). */
-            uint8_t is_presorted;
-            /* If not NULL, the slot through which this sort limits an ordered scan below it. The
-             * sort raises the limit and runs its input again if too few rows come out
-             * (plan_scan.trial). */
-            const struct bound_column *trial;
-            /* With `trial`, the number of leading sort keys by which the limited scan is ordered.
-             * The limit may fall among rows that are equal in these keys, so the last such rows do
-             * not count (SORT-2). It is 0 if all rows count. */
-            uint32_t trial_key_count;
+            /* The number of leading sort keys by which the input is already ordered, unless
+             * exec_is_presorted finds otherwise. */
+            uint32_t presorted_count;
         } sort;
         struct {
             struct expr *limit, *offset;
@@ -341,6 +340,12 @@ struct plan_node {
 
 static inline bool plan_is_automatic_index(const struct plan_node *node) {
     return node->kind == PLAN_HASH && node->join->is_automatic_index;
+}
+
+/* Returns whether the node is a sort that usually passes its rows on unchanged. */
+static inline bool plan_is_presorted(const struct plan_node *node) {
+    return node->kind == PLAN_SORT && node->sort.order_count > 0 &&
+           node->sort.presorted_count == node->sort.order_count;
 }
 
 /* The plan of one query: its root operator and its result columns. */
@@ -401,9 +406,20 @@ struct plan_reads {
     struct shard_advice_list advice; /* for the statement's digest, if it uses several shards */
 };
 
-/* A table's conditions whose selectivity decided for or against a skip scan. The plan cache reuses
- * the plan only for values that give a similar selectivity. */
-struct plan_skipping {
+/* What the planner expects of one execution (plan/budget.c). */
+struct plan_estimate {
+    /* The rows that the shards examine and the operators pass on, plus WORK_OF_REQUEST for each
+     * request. It is 0 for a lookup by unique key, and unless the statement is a plain query. */
+    double work;
+    bool has_budget;  /* The statement may be planned again while it runs (BUDGET-1). */
+    uint64_t shape;   /* a hash of the operators, their tables and their indexes */
+    bool stops_early; /* `work` assumes that a LIMIT ends a scan long before its last row */
+};
+#define WORK_OF_REQUEST 20
+
+/* A table's conditions whose selectivity has affected the plan. The plan cache reuses the plan only
+ * for values that give a similar selectivity (RANGE-3). */
+struct plan_filter {
     struct bound_table *table;
     struct expr **conjuncts;
     uint32_t conjunct_count;
@@ -432,26 +448,35 @@ struct plan {
     uint8_t has_lock_steps;
     uint64_t rules_used; /* the rules that fired, as bits of enum plan_rule */
     struct plan_reads reads;
+    struct plan_estimate estimate;
     /* the sizes of the tables at planning; empty for a lookup by unique key, whose plan never
      * changes */
     struct plan_size *sizes;
     uint32_t size_count;
-    /* The plan's choices depended on the values in these key ranges, guards, skip scan conditions
+    /* The plan's choices depended on the values in these key ranges, guards, filters
      * and constants. `classes` holds a coarse estimate for each of them, in this order. The plan is
      * reused only for values that give the same classes (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
     struct expr_guards guards;
-    struct plan_skipping *skippings;
-    uint32_t skipping_count;
+    struct plan_filter *filters;
+    uint32_t filter_count;
     const struct expr **constants; /* Their class says whether they raise a condition (RANGE-4). */
     uint32_t constant_count;
+    bool has_views; /* A class says whether the plan lacks the views' barriers (BARRIER-4). */
     /* If not NULL, the plan also depended on the size of this LIMIT. The last entry of `classes` is
      * its order of magnitude at planning (FIRST-ROWS-3). */
     const struct expr *limit, *offset;
     uint8_t *classes;
     uint32_t class_count;
     bool counts_ranges; /* The classes may come from index dives (RANGE-5). */
+};
+
+/* What an execution that has exceeded its budget has shown about the statement's values. */
+struct plan_feedback {
+    const struct access_observation *observations; /* indexed by bound_table.number */
+    uint32_t observation_count;
+    bool expects_late_rows; /* It has not found the rows of a LIMIT early (BUDGET-2). */
 };
 
 struct range_counter;
@@ -473,8 +498,11 @@ struct plan_input {
     /* Supplies the values of literals and parameters, for estimates only. Errors and warnings of
      * such evaluations are discarded. NULL if there are no values yet. */
     struct eval_context *eval;
-    uint64_t rules_off;      /* the disabled rules, as bits of enum plan_rule */
-    uint8_t is_serializable; /* The isolation level may make plain reads lock their rows. */
+    uint64_t rules_off;            /* the disabled rules, as bits of enum plan_rule */
+    uint8_t is_serializable;       /* The isolation level may make plain reads lock their rows. */
+    struct plan_feedback feedback; /* zeroed unless the statement is planned again */
+    /* The account may read all tables of the statement's views by itself (BARRIER-4). */
+    bool reads_view_tables;
 };
 /* Plans a bound statement. The plan is allocated in input->arena. Errors are reported in
  * input->diagnostics, for example ER_NOT_SUPPORTED_YET (1235) if no operator implements a

@@ -33,8 +33,8 @@ struct gathering {
 struct value_dependencies {
     struct access_ranges ranges; /* the ranges whose size affected the plan */
     struct expr_guards guards;
-    struct plan_skipping *skippings;
-    uint32_t skipping_count, skipping_capacity;
+    struct plan_filter *filters;
+    uint32_t filter_count, filter_capacity;
     const struct expr **constants; /* the constants that plan_constant_is_quiet has examined */
     uint32_t constant_count, constant_capacity;
 };
@@ -97,6 +97,23 @@ static inline bool rule_is_on(const struct planner *planner, enum plan_rule rule
 /* Records that the rule changed the plan, so that EXPLAIN lists it. */
 static inline void rule_fired(struct planner *planner, enum plan_rule rule) {
     planner->rules_used |= (uint64_t)1 << rule;
+}
+/* Returns whether the planner may assume that the matches of a scan are spread evenly, so that a
+ * LIMIT stops it early (BUDGET-2). */
+static inline bool plan_expects_early_stop(const struct planner *planner) {
+    return !planner->input->feedback.expects_late_rows;
+}
+static inline const struct access_observation *plan_observed(const struct planner *planner,
+                                                             const struct bound_table *table) {
+    const struct plan_feedback *feedback = &planner->input->feedback;
+    return table->number < feedback->observation_count ? &feedback->observations[table->number]
+                                                       : NULL;
+}
+/* Returns whether the block is a view that must keep the reader's expressions from the rows that it
+ * hides (plan/barrier.c). */
+static inline bool plan_is_barrier(const struct planner *planner, const struct bound_select *view) {
+    return view->is_barrier &&
+           !(planner->input->reads_view_tables && rule_is_on(planner, RULE_BARRIER_REMOVAL));
 }
 /* Returns whether one more part of the statement may be planned only to learn its cost. The number
  * is bounded because nested parts would otherwise be planned exponentially often. */
@@ -302,7 +319,7 @@ MUST_USE enum status plan_fenced(struct planner *planner, const struct bound_sel
                                  struct conditions *conditions, const uint64_t *known,
                                  struct plan_node **out);
 /* Returns whether a SELECT of the query is a security barrier. */
-bool plan_has_barrier(const struct bound_query *query);
+bool plan_has_barrier(const struct planner *planner, const struct bound_query *query);
 /* Calls plan_unmerged for such a query, after computing the constant sides of its conditions. */
 MUST_USE enum status plan_materialized_barrier(struct planner *planner, struct bound_table *table,
                                                struct conditions *conditions, const uint64_t *known,
@@ -421,17 +438,26 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
  * a cached plan only if their classes are equal. */
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
-/* Returns a typical row count for LIMITs of about the size of the query's, or INFINITY for a LIMIT
- * in the thousands. It records that the cached plan is valid only for LIMITs in the same size
- * class. */
+/* Returns a typical row count for that class, or INFINITY for a LIMIT in the millions. */
+double plan_limit_typical(const struct expr *limit, const struct expr *offset,
+                          struct eval_context *eval);
+/* Returns the same for the query's LIMIT, and records that the cached plan depends on its class. */
 double plan_limit_rows(struct planner *planner, const struct bound_query *query);
-/* Returns the first scan of the joins at `node`, if it can be limited to its first rows and run
- * again with a higher limit when they do not fill the LIMIT. Otherwise returns NULL. */
+
+/* Returns the first scan of the joins at `node`, or NULL if they begin with something else
+ * (plan/presorted.c). */
 struct plan_node *plan_leading_scan(struct plan_node *node);
-/* Makes the scan `node` return its rows in the query's order, up to a limit that it reads from a
- * new slot. Returns that slot, or NULL if no index has the order. */
-const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
-                                           const struct bound_query *query);
+/* Makes that scan return its rows in the query's order and in growing batches, if it can. */
+void plan_stream_scan(struct planner *planner, struct plan_node *joins,
+                      const struct bound_query *query);
+/* Does the same for a LIMIT without ORDER BY. */
+void plan_stream_unordered(struct plan_node *joins);
+/* Lets the GROUP keep the order of such a scan below it. */
+void plan_group_in_runs(struct planner *planner, struct plan_node *grouped,
+                        const struct bound_query *query);
+/* Prepares `input` for a sort in the query's order. Returns the number of leading sort keys by
+ * which its rows are already ordered. */
+uint32_t plan_presort(struct plan_node *input, const struct bound_query *query);
 
 /* plan_buffer_insert and plan_buffer_update make a statement read all its source rows before it
  * writes any, if it could otherwise read its own changes (plan/source_buffer.c). */
@@ -450,10 +476,6 @@ const struct bound_query *plan_with_implicit_order(struct planner *planner,
 struct first_groups {
     const struct bound_query *query;
     const struct bound_select *select;
-    /* the slot through which the sort limits the rows of the join's first scan, or NULL */
-    const struct bound_column *trial;
-    /* the number of leading sort keys by which the join's first scan is ordered */
-    uint32_t key_count;
 };
 /* Starts the planning of a query that has GROUP BY or DISTINCT under a LIMIT. Returns NULL for any
  * other query. */
@@ -465,13 +487,9 @@ bool plan_wants_first_groups(const struct planner *planner, const struct conditi
  * computed from the first rows of some index of the table. */
 bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best);
-/* For GROUP BY or DISTINCT under a LIMIT, limits the first scan of the block's FROM if its first
- * rows determine the first groups. The limit grows at execution until enough groups come out. */
+/* For GROUP BY or DISTINCT under a LIMIT, streams the first scan of the block's FROM if its first
+ * rows determine the first groups. */
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from);
-/* Adds ORDER BY and LIMIT above a block whose first scan plan_first_groups_scan has limited.
- * Returns NULL if it has limited none. */
-struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
-                                        struct plan_node *root);
 
 /* Plans an IN subquery for the rows of want->input. If that costs less, the subquery looks up only
  * the rows that could equal the operand (rewrite/in_to_exists.c). */
@@ -606,6 +624,9 @@ struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct p
 /* Estimates the fraction of the table's rows that satisfy the conjuncts, ignoring those whose bit
  * is set in `covered` (plan/sample.c). */
 double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered);
+/* Estimates the rows of the path that satisfy all conditions, which are at least 1. */
+double plan_matching_rows(struct planner *planner, const struct scan_goal *want,
+                          const struct access_path *path);
 /* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
     const struct plan_group *group; /* the aggregation, or NULL for a top-N sort */
@@ -769,6 +790,11 @@ struct expr *plan_pushed_key(struct planner *planner, const struct plan_scan *sc
 /* Emits the filter section of a scan's program: the pushed-down conditions and the Bloom filter
  * tests. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan);
+
+/* Gives the selectivity of the conditions a class in the plan cache (RANGE-3). */
+void plan_depend_on_filter(struct planner *planner, const struct plan_filter *filter);
+/* Estimates the work of the finished plan (plan/budget.c). It precedes plan_keep_ranges. */
+struct plan_estimate plan_estimate_of(struct planner *planner, const struct plan *plan);
 
 /* Computes what one execution of the plan adds to MySQL's status counters (plan/reads.c). */
 struct plan_reads plan_reads_of(const struct plan *plan);

@@ -32,7 +32,7 @@ bool plan_scan_may_push(const struct planner *planner, const struct plan_scan *s
     if (access_is_null_safe_key(scan->path)) return false;
     return planner->modify == NULL && scan->filter_count == 0 && scan->row_slot == UINT32_MAX &&
            scan->limit == NULL && scan->bound->lock_mode == LOCK_NONE && !scan->is_grouped &&
-           !scan->is_top && !scan->is_gathered && scan->trial == NULL &&
+           !scan->is_top && !scan->is_gathered && !scan->is_streamed &&
            scan->bound->virtuals == NULL;
 }
 

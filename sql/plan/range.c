@@ -16,9 +16,9 @@
  *   (RANGE-2) The pattern of a LIKE over long strings has a class too. A pattern that may be very
  *       slow is evaluated in the SQL daemon, which can yield, and not in the shards. So is a
  *       division by a parameter that is zero, which only the SQL daemon can report.
- *   (RANGE-3) If the selectivity of a table's conditions decided for or against a skip scan
- *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
- *       execution.
+ *   (RANGE-3) The selectivity of a table's conditions in the sampled rows has a class if it decided
+ *       for or against a skip scan (plan/skip.c), whose ranges are known only at execution. It also
+ *       has one in an expensive plan (BUDGET-3).
  *   (RANGE-4) A constant that may run before a view's filter has a class, which says whether it
  *       raises an error or a warning (plan/leakproof.c). So has a constant in a branch that a
  *       statement which writes would push down (plan_has_raising_branch).
@@ -177,10 +177,16 @@ static uint8_t class_of(double selectivity) {
     return (uint8_t)MIN((double)CLASS_MAX, -log2(selectivity) / 2);
 }
 
-/* Returns the size class (a coarse logarithm of the selectivity) of the conditions that decided for
- * or against a skip scan (RANGE-3). */
-static uint8_t class_of_skipping(const struct plan *plan, const struct plan_input *input,
-                                 const struct plan_skipping *skipping) {
+void plan_depend_on_filter(struct planner *planner, const struct plan_filter *filter) {
+    struct value_dependencies *kept = &planner->dependencies;
+    kept->filters = array_grow(planner->arena, kept->filters, kept->filter_count,
+                               &kept->filter_capacity, sizeof *kept->filters);
+    kept->filters[kept->filter_count++] = *filter;
+}
+
+/* Returns the size class, a coarse logarithm of the selectivity, of the conditions (RANGE-3). */
+static uint8_t class_of_filter(const struct plan *plan, const struct plan_input *input,
+                               const struct plan_filter *filter) {
     struct plan_input own = *input;
     own.bound = plan->bound;
     struct plan_size size;
@@ -189,9 +195,9 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
                               .sets = input->sets != NULL ? input->sets : input->arena,
                               .slot_words = plan->slot_count / 64 + 1,
                               .sizes = &size};
-    const struct scan_goal want = {.table = skipping->table,
-                                   .conjuncts = skipping->conjuncts,
-                                   .conjunct_count = skipping->conjunct_count};
+    const struct scan_goal want = {.table = filter->table,
+                                   .conjuncts = filter->conjuncts,
+                                   .conjunct_count = filter->conjunct_count};
     return class_of(plan_selectivity(&planner, &want, 0));
 }
 
@@ -224,10 +230,11 @@ void plan_classify(const struct plan *plan, const struct plan_input *input,
     /* The class of a guard says whether its operation is pushed to the shards (RANGE-2). */
     for (uint32_t i = 0; i < plan->guards.count; i++)
         *next++ = expr_guard_fails(plan->guards.items[i], input->eval);
-    for (uint32_t i = 0; i < plan->skipping_count; i++)
-        *next++ = class_of_skipping(plan, input, &plan->skippings[i]);
+    for (uint32_t i = 0; i < plan->filter_count; i++)
+        *next++ = class_of_filter(plan, input, &plan->filters[i]);
     for (uint32_t i = 0; i < plan->constant_count; i++)
         *next++ = constant_raises(plan->constants[i], input);
+    if (plan->has_views) *next++ = input->reads_view_tables;
     if (plan->limit != NULL) *next = plan_limit_class(plan->limit, plan->offset, input->eval);
     for (uint32_t i = 0; i < plan->range_count; i++) {
         const struct access_path *path = plan->ranges[i];
@@ -262,14 +269,15 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     plan->counts_ranges = rule_is_on(planner, RULE_INDEX_DIVES);
     plan->guards = planner->dependencies.guards;
     plan->guards.eval = NULL; /* Each execution evaluates the guards with its own parameters. */
+    plan->has_views = plan->bound->definer_view_count > 0;
     plan->limit = planner->limit;
     plan->offset = planner->offset;
-    plan->skippings = planner->dependencies.skippings;
-    plan->skipping_count = planner->dependencies.skipping_count;
+    plan->filters = planner->dependencies.filters;
+    plan->filter_count = planner->dependencies.filter_count;
     plan->constants = planner->dependencies.constants;
     plan->constant_count = planner->dependencies.constant_count;
-    plan->class_count = plan->range_count + plan->guards.count + plan->skipping_count +
-                        plan->constant_count + (plan->limit != NULL);
+    plan->class_count = plan->range_count + plan->guards.count + plan->filter_count +
+                        plan->constant_count + plan->has_views + (plan->limit != NULL);
     if (plan->class_count == 0) return;
     plan->ranges = arena_array(planner->arena, const struct access_path *, plan->range_count);
     memcpy(plan->ranges, ranges->items, plan->range_count * sizeof *plan->ranges);

@@ -9,13 +9,17 @@
  *       yield.
  *   (SAMPLE-2) The conditions are evaluated together, because conditions such as `city = .. AND
  *       country = ..` are correlated.
+ *   (SAMPLE-3) They may also be correlated with the conditions that the access path covers. So only
+ *       the sampled rows in the path count. These may be few, and the selectivity in the whole
+ *       sample counts as PRIOR_ROWS more of them.
  */
 #include "cluster/statistics.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define LIST_MAX 64 /* a longer IN list or OR would take too long to evaluate */
+#define LIST_MAX   64  /* a longer IN list or OR would take too long to evaluate */
+#define PRIOR_ROWS 2.0 /* SAMPLE-3 */
 
 struct sample {
     struct planner *planner;
@@ -25,7 +29,8 @@ struct sample {
     struct diagnostics discarded;
     struct expr **conditions;
     uint32_t condition_count;
-    uint64_t *read; /* the slots that the conditions read */
+    uint32_t filter_count; /* The later conditions are those of the access path (SAMPLE-3). */
+    uint64_t *read;        /* the slots that the conditions read */
 };
 
 /* Returns whether the expression is cheap enough to evaluate on every sampled row (SAMPLE-1). */
@@ -81,7 +86,7 @@ static bool condition_take(struct sample *sample, const uint64_t *own, struct ex
     return true;
 }
 
-static bool row_passes(struct sample *sample, const struct bound_table *table, struct slice row) {
+static void row_load(struct sample *sample, const struct bound_table *table, struct slice row) {
     struct eval_context *eval = &sample->eval;
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct bound_column *column = table->columns[i];
@@ -90,9 +95,12 @@ static bool row_passes(struct sample *sample, const struct bound_table *table, s
         if (is_read)
             eval->slots[column->slot] = row_value(table->base->layout, row, i, eval->arena);
     }
-    for (uint32_t i = 0; i < sample->condition_count; i++) {
+}
+
+static bool row_passes(struct sample *sample, uint32_t first, uint32_t end) {
+    for (uint32_t i = first; i < end; i++) {
         int truth;
-        if (expr_truth(sample->conditions[i], eval, &truth) != STATUS_OK || truth <= 0)
+        if (expr_truth(sample->conditions[i], &sample->eval, &truth) != STATUS_OK || truth <= 0)
             return false;
     }
     return true;
@@ -101,14 +109,21 @@ static bool row_passes(struct sample *sample, const struct bound_table *table, s
 /* Returns the fraction of the sampled rows that satisfy all conditions together (SAMPLE-2). The
  * result is smoothed, so that it is never 0. */
 static double selectivity_of_rows(struct sample *sample, const struct bound_table *table) {
-    uint32_t passed = 0;
-    if (sample->condition_count == 0) return 1;
+    uint32_t passed = 0, in_path = 0, passed_in_path = 0;
+    const bool has_path = sample->condition_count > sample->filter_count;
     for (uint32_t i = 0; i < sample->row_count; i++) {
         const struct arena_mark mark = arena_mark(sample->eval.arena);
-        passed += row_passes(sample, table, sample->rows[i]);
+        row_load(sample, table, sample->rows[i]);
+        const bool passes = row_passes(sample, 0, sample->filter_count);
+        const bool is_in_path =
+            has_path && row_passes(sample, sample->filter_count, sample->condition_count);
+        passed += passes;
+        in_path += is_in_path;
+        passed_in_path += passes && is_in_path;
         arena_release(sample->eval.arena, &mark);
     }
-    return (passed + 0.5) / (sample->row_count + 1);
+    const double overall = (passed + 0.5) / (sample->row_count + 1);
+    return (passed_in_path + PRIOR_ROWS * overall) / (in_path + PRIOR_ROWS);
 }
 
 static bool sample_open(struct sample *sample, struct planner *planner,
@@ -132,7 +147,10 @@ static bool sample_open(struct sample *sample, struct planner *planner,
     return true;
 }
 
-double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered) {
+/* Estimates the selectivity of the conjuncts outside `covered`, among the rows that satisfy those
+ * in `given` (SAMPLE-3). */
+static double selectivity_among(struct planner *planner, const struct scan_goal *want,
+                                uint64_t covered, uint64_t given) {
     double selectivity = 1;
     struct sample *sample = NULL;
     const struct plan_mark mark = plan_mark(planner);
@@ -147,7 +165,24 @@ double plan_selectivity(struct planner *planner, const struct scan_goal *want, u
             sample->conditions != NULL && condition_take(sample, own, want->conjuncts[i]);
         if (!is_tried) selectivity *= selectivity_guess(want->conjuncts[i]);
     }
-    if (sample != NULL) selectivity *= selectivity_of_rows(sample, want->table);
+    if (sample != NULL && sample->condition_count > 0) {
+        sample->filter_count = sample->condition_count;
+        for (uint32_t i = 0; i < MIN(want->conjunct_count, 64u); i++)
+            if ((given >> i & 1) != 0) (void)condition_take(sample, own, want->conjuncts[i]);
+        selectivity *= selectivity_of_rows(sample, want->table);
+    }
     plan_release(planner, &mark);
     return selectivity;
+}
+
+double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered) {
+    return selectivity_among(planner, want, covered, 0);
+}
+
+double plan_matching_rows(struct planner *planner, const struct scan_goal *want,
+                          const struct access_path *path) {
+    const struct access_observation *seen = plan_observed(planner, want->table);
+    const double least =
+        seen != NULL && seen->key_count == 0 ? MAX(1.0, (double)seen->row_count) : 1;
+    return MAX(least, path->rows * selectivity_among(planner, want, path->covered, path->covered));
 }

@@ -36,6 +36,7 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
         .known_slots = plan_known_slots(planner, want),
         .slot_words = planner->slot_words,
         .eval = planner->input->eval,
+        .observed = plan_observed(planner, want->table),
         .counter = rule_is_on(planner, RULE_INDEX_DIVES) ? planner->input->counter : NULL,
         .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
         .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),

@@ -293,7 +293,7 @@ static bool columns_list(const struct join_chain *chain, const struct plan_node 
 
 static void push_below_sort(struct planner *planner, struct plan_node *sort) {
     const uint32_t order_count = sort->sort.order_count;
-    if (sort->sort.limit == NULL || sort->sort.is_distinct || sort->sort.trial != NULL ||
+    if (sort->sort.limit == NULL || sort->sort.is_distinct || sort->sort.presorted_count > 0 ||
         order_count > PLAN_KEYS_COMPARED_MAX)
         return;
     struct plan_node *above = sort;

@@ -26,7 +26,7 @@ static void size_remember(struct planner *planner, const struct table *table,
     planner->sizes[planner->size_count++] = (struct plan_size){
         .table = table,
         .rows = statistics != NULL ? weighted_rows(statistics) : (uint64_t)ASSUMED_TABLE_ROWS,
-        .is_known = statistics != NULL && !statistics->is_sampling};
+        .is_known = statistics != NULL && !statistics->is_sampling && !statistics->is_outdated};
 }
 
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table) {
@@ -51,6 +51,8 @@ bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input) {
         const struct table_statistics *statistics =
             input->statistics(input->statistics_context, size->table);
         if (statistics == NULL) continue;
+        if (statistics->is_outdated && size->is_known) return true;
+        if (statistics->is_outdated) continue;
         if (!size->is_known && !statistics->is_sampling) return true;
         if (size_has_changed(size, weighted_rows(statistics))) return true;
     }

@@ -12,7 +12,6 @@
  */
 #include <math.h>
 
-#include "base/grow.h"
 #include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
@@ -39,16 +38,6 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
     return (values + 1) * COST_REQUEST + values * COST_KEY + cost_read(path, path->rows);
 }
 
-/* Records the conditions in the plan, because with other literals or parameters the choice for or
- * against a skip scan may differ, and the plan cache must then not reuse this plan (RANGE-3). */
-static void skipping_keep(struct planner *planner, const struct scan_goal *want) {
-    struct value_dependencies *kept = &planner->dependencies;
-    kept->skippings = array_grow(planner->arena, kept->skippings, kept->skipping_count,
-                                 &kept->skipping_capacity, sizeof *kept->skippings);
-    kept->skippings[kept->skipping_count++] =
-        (struct plan_skipping){want->table, want->conjuncts, want->conjunct_count};
-}
-
 struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best) {
     const struct table *table = want->table->base;
@@ -71,7 +60,9 @@ struct access_path *plan_skip(struct planner *planner, const struct scan_goal *w
         found = path;
         cost = own;
     }
-    if (is_possible) skipping_keep(planner, want);
+    if (is_possible)
+        plan_depend_on_filter(
+            planner, &(struct plan_filter){want->table, want->conjuncts, want->conjunct_count});
     if (found == NULL) return NULL;
     /* Keep all conditions as filters, because the executor reads the rest of the index in full if
      * the first column has too many values (PLAN-SKIP-1). */

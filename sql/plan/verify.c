@@ -159,7 +159,6 @@ static void verify_request(struct verifier *verifier, const struct plan_scan *sc
     verify_exprs(verifier, scan->parameters, scan->parameter_count, "a parameter of a scan");
     verify_limit(verifier, scan->limit, scan->offset_in_limit);
     verify_limit(verifier, scan->top_limit, scan->top_offset);
-    if (scan->trial != NULL) verify_slot(verifier, scan->trial->slot, "the limit of a trial");
     if (scan->program.size > 0) verify_pointer(verifier, scan->program.data, "a program");
 }
 
@@ -288,6 +287,7 @@ static void verify_aggregate(struct verifier *verifier, const struct bound_aggre
 
 static void verify_group_input(struct verifier *verifier, const struct plan_group *group) {
     verify_exprs(verifier, group->keys, group->key_count, "a group key");
+    verify_exprs(verifier, group->run_keys, group->run_key_count, "a presorted key");
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
         if (group->partials == NULL || group->aggregates[i].is_distinct) {
             verify_aggregate(verifier, &group->aggregates[i]);
@@ -369,7 +369,6 @@ static void verify_operator(struct verifier *verifier, const struct plan_node *n
         return;
     case PLAN_SORT:
         verify_limit(verifier, node->sort.limit, node->sort.offset);
-        if (node->sort.trial != NULL) fill(verifier, node->sort.trial->slot);
         verify_input(verifier, node);
         verify_order(verifier, node->sort.order, node->sort.order_count);
         return;
@@ -488,9 +487,9 @@ static void verify_preamble(struct verifier *verifier, const struct plan *plan) 
     for (uint32_t i = 0; i < plan->range_count; i++) verify_path(verifier, plan->ranges[i]);
     for (uint32_t i = 0; i < plan->guards.count; i++)
         verify_pointer(verifier, plan->guards.items[i], "a guard");
-    if (verify_pointer(verifier, plan->skippings, "the list of skip scans"))
-        for (uint32_t i = 0; i < plan->skipping_count; i++)
-            verify_pointer(verifier, plan->skippings[i].conjuncts, "the filter of a skip scan");
+    if (verify_pointer(verifier, plan->filters, "the list of skip scans"))
+        for (uint32_t i = 0; i < plan->filter_count; i++)
+            verify_pointer(verifier, plan->filters[i].conjuncts, "the filter of a skip scan");
     if (verify_pointer(verifier, plan->constants, "the list of constants"))
         for (uint32_t i = 0; i < plan->constant_count; i++)
             verify_expr(verifier, plan->constants[i], "a constant");

@@ -43,11 +43,12 @@
 #include "sql/query/transaction.h"
 #include "sql/session/digest_table.h"
 
-#define NORMALISED_TEXT_MAX  (16 * KIB)
-#define NORMALISED_COUNT_MAX 2048
-#define LITERALS_FEW         32
-#define PLANS_TRIED_MAX      8
-#define SIZES_US             1000000
+#define NORMALISED_TEXT_MAX     (16 * KIB)
+#define NORMALISED_COUNT_MAX    2048
+#define LITERALS_FEW            32
+#define PLANS_TRIED_MAX         8
+#define SIZES_US                1000000
+#define EXCEPTION_KEY_BYTES_MAX (8 * KIB)
 
 /* ---- normalising ---- */
 
@@ -234,14 +235,27 @@ static const struct table_statistics *statistics_first(void *context, const stru
     return cluster_statistics_first(session_cluster(session), session->waiter, table);
 }
 
-/* Returns whether the sizes of the plan's tables have changed enough to plan again. It checks at
- * most once a second, because the statistics are not refreshed more often. */
-static bool entry_is_outgrown(struct session *session, struct plan_entry *entry) {
-    uint64_t now_us = session->server->wall_us;
-    if (entry->plan->size_count == 0 || now_us < entry->sized_us + SIZES_US) return false;
-    entry->sized_us = now_us;
+/* Returns a table's statistics, and waits only if they are known to be outdated. */
+static const struct table_statistics *statistics_current(void *context, const struct table *table) {
+    const struct table_statistics *known = statistics_of(context, table);
+    return known != NULL && known->is_outdated ? statistics_first(context, table) : known;
+}
+
+bool entry_has_old_sizes(struct session *session, const struct plan_entry *entry) {
     const struct plan_input input = {.statistics = statistics_of, .statistics_context = session};
     return plan_is_outgrown(entry->plan, &input);
+}
+
+/* Returns whether the statement should be planned again. The sizes of its tables are checked once a
+ * second, because the statistics are not refreshed more often, and after a large INSERT. */
+static bool entry_is_outgrown(struct session *session, struct plan_entry *entry) {
+    const uint64_t now_us = session->server->wall_us;
+    if (entry->plan->size_count == 0 ||
+        (now_us < entry->sized_us + SIZES_US && session->server->grown_us < entry->sized_us))
+        return false;
+    entry->sized_us = now_us;
+    return (entry->expires_us != 0 && now_us >= entry->expires_us) ||
+           entry_has_old_sizes(session, entry);
 }
 
 /* Takes the cached plan for `key`, or returns NULL. A plan is unusable if a temporary table of this
@@ -355,9 +369,9 @@ static enum status entry_bind(struct session *session, const struct query *query
 }
 
 /* Parses, binds and plans the statement into `entry`. Sets *is_cacheable_out if the plan may be
- * cached (QUERY-ENTRY-2). */
+ * cached (QUERY-ENTRY-2). `given` has the counter and the feedback for the planner. */
 static enum status entry_compile(struct session *session, const struct query *query,
-                                 struct range_counter *counter, struct plan_entry *entry,
+                                 const struct plan_input *given, struct plan_entry *entry,
                                  bool *is_cacheable_out) {
     struct catalog catalog;
     catalog_open(&catalog, session);
@@ -373,19 +387,21 @@ static enum status entry_compile(struct session *session, const struct query *qu
     if (status == STATUS_OK) status = system_table_check_writes(session, entry->bound);
     if (status != STATUS_OK) return status;
     note_triggers(session, entry->bound);
-    struct plan_input plan = {.arena = &entry->arena,
-                              .sets = &entry->sets,
-                              .waiter = session->waiter,
-                              .diagnostics = session->frame->diagnostics,
-                              .bound = entry->bound,
-                              .statistics =
-                                  entry->bound->table_count > 1 ? statistics_first : statistics_of,
-                              .statistics_request = statistics_of,
-                              .statistics_await = statistics_first,
-                              .is_serializable = transaction_is_serializable(session),
-                              .statistics_context = session,
-                              .counter = counter,
-                              .rules_off = rules_off_of(session)};
+    struct plan_input plan = {
+        .arena = &entry->arena,
+        .sets = &entry->sets,
+        .waiter = session->waiter,
+        .diagnostics = session->frame->diagnostics,
+        .bound = entry->bound,
+        .statistics = entry->bound->table_count > 1 ? statistics_first : statistics_current,
+        .statistics_request = statistics_of,
+        .statistics_await = statistics_first,
+        .is_serializable = transaction_is_serializable(session),
+        .statistics_context = session,
+        .counter = given->counter,
+        .feedback = given->feedback,
+        .reads_view_tables = privilege_reads_view_tables(session, entry->bound),
+        .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);
     status = plan_statement(&plan, &entry->plan);
     arena_close(&entry->sets);
@@ -400,35 +416,103 @@ static enum status entry_compile(struct session *session, const struct query *qu
     return status;
 }
 
-/* Returns `entry` if it suits the statement's literals and parameters, that is, if they have the
- * classes that it was planned for. Otherwise releases it, appends their classes to *key, and tries
- * the plan that is cached under that key, which may depend on other ranges. Returns NULL if no plan
- * suits. *key is then the key for a new plan, or empty if that is not to be cached. */
+/* Does the same into a new entry, which is in *entry_out even after a failure. */
+static enum status entry_compile_new(struct session *session, const struct query *query,
+                                     const struct plan_input *given, struct plan_entry **entry_out,
+                                     bool *is_cacheable_out) {
+    struct plan_entry *outer = session->frame->entry;
+    /* The session's statement frame points to the new entry during planning, so that session_close
+     * frees it if the fiber is discarded meanwhile. */
+    *entry_out = session->frame->entry = plan_entry_new(session_source(session));
+    const enum status status = entry_compile(session, query, given, *entry_out, is_cacheable_out);
+    session->frame->entry = outer;
+    /* The plan of an EXPLAIN must not decide how others run. Nor is one cached that lacks a count
+     * (QUERY-ENTRY-4). */
+    *is_cacheable_out = status == STATUS_OK && *is_cacheable_out && !query->is_explained &&
+                        !query->is_analyzed && given->counter->pending_count == 0;
+    return status;
+}
+
+enum status entry_plan_again(struct session *session, const struct query *query,
+                             const struct plan_feedback *feedback, struct plan_entry **entry_out,
+                             bool *is_cacheable_out) {
+    struct range_counter counter = {.cluster = session_cluster(session)};
+    const struct plan_input given = {.counter = &counter, .feedback = *feedback};
+    const enum status status =
+        entry_compile_new(session, query, &given, entry_out, is_cacheable_out);
+    if (status != STATUS_OK) plan_cache_release(session->server->plans, *entry_out);
+    return status;
+}
+
+/* Returns whether the statement's values have the classes that the entry was planned for. Their
+ * classes are in *classes_out. */
+static bool entry_suits(struct session *session, const struct query *query,
+                        struct range_counter *counter, const struct plan_entry *entry,
+                        struct slice *classes_out) {
+    if (entry->plan->class_count == 0) return true;
+    struct plan_input input = {.arena = session->frame->arena,
+                               .statistics = statistics_of,
+                               .statistics_context = session,
+                               .counter = counter,
+                               .reads_view_tables =
+                                   privilege_reads_view_tables(session, entry->bound)};
+    planning_values(session, query, &input);
+    plan_classify(entry->plan, &input, classes_out);
+    return memcmp(classes_out->data, entry->plan->classes, classes_out->size) == 0;
+}
+
+/* Returns `entry` if it suits the statement's literals and parameters. Otherwise releases it,
+ * appends their classes to *key, and tries the plan that is cached under that key, which may depend
+ * on other ranges. Returns NULL if no plan suits. *key is then the key for a new plan, or empty if
+ * that is not to be cached. */
 static struct plan_entry *entry_for_values(struct session *session, const struct query *query,
                                            struct range_counter *counter, struct plan_entry *entry,
                                            struct slice *key) {
-    struct arena *arena = session->frame->arena;
-    struct plan_input input = {.arena = arena,
-                               .statistics = statistics_of,
-                               .statistics_context = session,
-                               .counter = counter};
-    planning_values(session, query, &input);
-    for (uint32_t tried = 1; entry != NULL && entry->plan->class_count > 0; tried++) {
-        struct slice classes;
-        plan_classify(entry->plan, &input, &classes);
-        if (memcmp(classes.data, entry->plan->classes, classes.size) == 0) break;
+    struct slice classes;
+    for (uint32_t tried = 1;
+         entry != NULL && !entry_suits(session, query, counter, entry, &classes); tried++) {
         plan_cache_release(session->server->plans, entry);
         if (tried == PLANS_TRIED_MAX) {
             *key = SLICE_EMPTY;
             return NULL;
         }
-        struct buffer other = buffer_of(arena);
+        struct buffer other = buffer_of(session->frame->arena);
         buffer_append(&other, *key);
         buffer_append(&other, classes);
         *key = buffer_slice(&other);
         entry = entry_find(session, *key);
     }
     return entry;
+}
+
+struct slice entry_exception_key(struct session *session, const struct query *query,
+                                 const struct plan_entry *entry) {
+    struct buffer key = buffer_of(session->frame->arena);
+    buffer_append(&key, entry->key);
+    /* No class has this value, so the key differs from those that entry_for_values builds. */
+    buffer_append_byte(&key, UINT8_MAX);
+    for (uint32_t i = 0; i < query->literal_count + query->parameter_count; i++) {
+        if (key.size + query->parameters[i].size > entry->key.size + EXCEPTION_KEY_BYTES_MAX)
+            return SLICE_EMPTY;
+        value_encode(&query->parameters[i], &key);
+    }
+    return buffer_slice(&key);
+}
+
+/* Returns the plan that has replaced `entry` for the statement's values (REPLAN-4), and releases
+ * `entry`. Returns `entry` if there is none. */
+static struct plan_entry *entry_or_exception(struct session *session, const struct query *query,
+                                             struct range_counter *counter,
+                                             struct plan_entry *entry) {
+    struct slice key = entry_exception_key(session, query, entry), classes;
+    struct plan_entry *exception = key.size > 0 ? entry_find(session, key) : NULL;
+    if (exception == NULL) return entry;
+    if (!entry_suits(session, query, counter, exception, &classes)) {
+        plan_cache_drop(session->server->plans, exception);
+        return entry;
+    }
+    plan_cache_release(session->server->plans, entry);
+    return exception;
 }
 
 /* Gives the record of a client's text the digest of its parsed entry (STATEMENT-RECORD-3). */
@@ -477,19 +561,17 @@ static enum status entry_find_or_compile(struct session *session, const struct q
         }
         if (*entry_out != NULL && (*entry_out)->plan->class_count > 0)
             *entry_out = entry_for_values(session, query, counter, *entry_out, &key);
+        if (*entry_out != NULL && (*entry_out)->has_exceptions)
+            *entry_out = entry_or_exception(session, query, counter, *entry_out);
         if (*entry_out != NULL && query->is_explained && is_plain_key_range((*entry_out)->plan))
             plan_cache_release(cache, *entry_out);
         else if (*entry_out != NULL)
             return STATUS_OK;
     }
-    struct plan_entry *entry = plan_entry_new(session_source(session)),
-                      *outer = session->frame->entry;
-    bool is_cacheable = false;
-    /* The session's statement frame points to the new entry during planning, so that session_close
-     * frees it if the fiber is discarded meanwhile. */
-    session->frame->entry = entry;
-    enum status status = entry_compile(session, query, counter, entry, &is_cacheable);
-    session->frame->entry = outer;
+    struct plan_entry *entry;
+    bool is_cacheable;
+    const enum status status = entry_compile_new(
+        session, query, &(struct plan_input){.counter = counter}, &entry, &is_cacheable);
     if (status != STATUS_OK) {
         entry_identify(session, query, entry);
         plan_cache_release(cache, entry);
@@ -497,10 +579,6 @@ static enum status entry_find_or_compile(struct session *session, const struct q
     }
     if (entry->bound->temporary_count > 0 && key.size > 0 && !is_own)
         key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
-    /* A plan that depends on a variable's value, or raised a warning, is not cached
-     * (QUERY-ENTRY-2). Nor is that of an EXPLAIN, which must not decide how others run, or one that
-     * lacks a count (QUERY-ENTRY-4). */
-    is_cacheable &= !query->is_explained && !query->is_analyzed && counter->pending_count == 0;
     if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key);
     *entry_out = entry;
     return STATUS_OK;
@@ -592,7 +670,8 @@ enum status entry_open(struct session *session, const struct query *query,
 static enum status entry_compile_only(struct session *session, const struct query *query,
                                       struct plan_entry *entry) {
     bool is_cacheable;
-    enum status status = entry_compile(session, query, NULL, entry, &is_cacheable);
+    enum status status =
+        entry_compile(session, query, &(struct plan_input){0}, entry, &is_cacheable);
     if (status != STATUS_OK) return status;
     const struct bound_statement *bound = entry->bound;
     /* A view cannot use a temporary table (TEMPORARY-1). */

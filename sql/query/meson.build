@@ -12,6 +12,7 @@ sources = files(
     'query.c',
     'read_group.c',
     'read_only.c',
+    'replan.c',
     'set_var.c',
     'setup_update.c',
     'table_lock.c',

@@ -3,6 +3,7 @@
 #define SQL_QUERY_PRIVATE_H
 
 #include "sql/catalog/catalog.h"
+#include "sql/exec/exec.h"
 #include "sql/query/query.h"
 #include "sql/session/plan_cache.h"
 
@@ -12,6 +13,17 @@
  * run it. If *entry_out is set, the caller must release it. */
 bool entry_plan_ahead(struct session *session, const struct query *query,
                       struct plan_entry **entry_out);
+/* Plans the statement without the cache, and without the checks of entry_open. On success the
+ * caller must release the entry, and may cache it if *is_cacheable_out is set. */
+MUST_USE enum status entry_plan_again(struct session *session, const struct query *query,
+                                      const struct plan_feedback *feedback,
+                                      struct plan_entry **entry_out, bool *is_cacheable_out);
+/* Returns whether the current statistics differ much from those that the plan was made with. */
+bool entry_has_old_sizes(struct session *session, const struct plan_entry *entry);
+/* Returns the cache key of a plan that replaces `entry` for the query's values only (REPLAN-4). It
+ * is in the frame's arena, and empty if the values are too long. */
+struct slice entry_exception_key(struct session *session, const struct query *query,
+                                 const struct plan_entry *entry);
 struct bind_input query_bind_input(const struct query *query, struct arena *arena,
                                    const struct catalog *catalog);
 
@@ -20,6 +32,23 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
 struct queued_read;
 /* Opens the first scan of a queued read in `txn`, with the memory of the current frame. */
 void query_start_early(struct session *session, struct queued_read *read, struct txn *txn);
+
+/* ---- replan.c ---- */
+
+/* The state of a query that may be planned again while it runs. */
+struct replan {
+    struct exec_budget budget;
+    struct session *session;
+    const struct query *query;
+    struct plan_feedback feedback;
+    bool has_new_statistics; /* The statement has fetched those of its small tables. */
+};
+/* Returns the budget for an execution of session->frame->entry, or NULL if it has none. The caller
+ * has set `session` and `query`, and zeroed the other fields before the first execution. */
+struct exec_budget *replan_begin(struct replan *replan);
+/* Replaces session->frame->entry after an execution has exhausted its budget, and clears the
+ * diagnostics. On failure the old entry stays. */
+MUST_USE enum status replan_switch(struct replan *replan);
 
 /* ---- tool_lock.c ---- */
 

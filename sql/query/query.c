@@ -20,6 +20,7 @@
 #include "sql/query/private.h"
 
 #include "binlog/format/session_state.h"
+#include "cluster/statistics.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/privilege.h"
@@ -51,6 +52,7 @@ struct attempt {
     /* The statement may lock rows in batches, because it can be undone and restarted row by row if
      * it meets another transaction's lock (SQL-QUERY-5). */
     bool may_restart;
+    struct exec_budget *budget; /* NULL unless the statement may get another plan (replan.c) */
 };
 
 /* The state that lasts across all attempts of a statement. */
@@ -137,6 +139,8 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .clock_ns = session->server->options.clock_ns,
         .spill_files = session->memory.spill_files,
         .counts = &session->counts.executed,
+        .budget = attempt->budget,
+        .replaced_work = attempt->entry->replaced_work,
         .keep_bytes = memory_keep_bytes(session),
     };
 }
@@ -192,6 +196,11 @@ static void result_keep(struct attempt *attempt, const struct eval_context *eval
     session->frame->answer->last_insert_id = result->last_insert_id;
     session->frame->answer->info = result->info;
     insert_id_keep(attempt, eval);
+    const struct bound_statement *bound = attempt->entry->bound;
+    if (bound->kind == BOUND_INSERT &&
+        cluster_statistics_count_inserts(session_cluster(session), bound->insert->table->base,
+                                         result->affected_rows))
+        session->server->grown_us = session->server->wall_us;
     if (sets_found_rows(attempt->query, attempt->entry->plan))
         session->frame->recall->found_rows = result->found_rows;
 }
@@ -358,7 +367,24 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
     return STATUS_LOCK_TIMEOUT;
 }
 
+/* Runs a query, and runs it again with another plan if it exhausts its budget (REPLAN-1). */
+static enum status attempt_exec_budgeted(struct attempt *attempt) {
+    struct replan replan = {.session = attempt->session, .query = attempt->query};
+    for (;;) {
+        attempt->budget = replan_begin(&replan);
+        enum status status = attempt_exec(attempt);
+        const bool is_exhausted = attempt->budget != NULL && attempt->budget->is_exhausted;
+        attempt->budget = NULL;
+        if (status == STATUS_OK || !is_exhausted || attempt->result.has_rows) return status;
+        if ((status = replan_switch(&replan)) != STATUS_OK) return status;
+        attempt->entry = attempt->session->frame->entry;
+    }
+}
+
 static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
+    if (attempt->entry->plan->estimate.has_budget &&
+        !txn_reads_lock(attempt->session->transaction->txn))
+        return attempt_exec_budgeted(attempt);
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
                       attempt->query->replay == NULL && attempt->query->purge == NULL &&
                       attempt->query->stored == NULL && !runs_once(attempt->session->frame);
@@ -411,8 +437,8 @@ static enum status query_attempt(struct session *session, const struct query *qu
          * tables. */
         table_lock_end_uses(session, use_count);
     }
+    plan_cache_release(session->server->plans, session->frame->entry); /* It may be a new plan. */
     session->frame->entry = NULL;
-    plan_cache_release(session->server->plans, entry);
     return status;
 }
 

@@ -19,6 +19,13 @@ struct plan_entry {
     uint8_t is_cached;
     uint64_t cached_bytes; /* The bytes that are charged to the cache until the entry is freed. */
     uint64_t sized_us;     /* The time at which the sizes of its tables were last checked. */
+    /* The work up to which a review has found no better plan, or 0 (REPLAN-3). */
+    uint64_t reviewed_work;
+    /* If the plan has replaced another, the work after which that was given up. Otherwise 0. */
+    uint64_t replaced_work;
+    /* If not 0, the plan serves only one list of values, until this time (REPLAN-4). */
+    uint64_t expires_us;
+    bool has_exceptions; /* Such plans exist for some values that this plan would serve. */
     const struct ast_statement *ast;
     struct bound_statement *bound;
     struct plan *plan;

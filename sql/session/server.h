@@ -76,6 +76,7 @@ struct sql_server {
     /* Only for shared data. A session allocates from session_source. */
     struct chunk_source *source;
     struct arena arena;
+    uint64_t grown_us; /* When this daemon last made a table much larger, in wall_us. */
     uint64_t wall_us;
     struct sql_counters counters;
     struct random random;

@@ -7,6 +7,7 @@ them.
     rules    queries with and without the planner's rules
     nested   deeply nested queries and changes, with and without the planner's rules
     large    queries over thousands of rows, without each rule that shaped their plan
+    applications  lists and counts on skewed data, compared with a plain plan and with the work of forced plans
     joins    joins in the shards, compared with the same joins in the SQL daemon
     probes   joins of thousands of rows with keys of all types, with and without the shards' help
     windows  window functions, compared with SQLite
@@ -37,7 +38,7 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import findings  # noqa: E402
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
+from generators import against_sqlite, applications, arrays, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from generators.timed import cases_for  # noqa: E402
@@ -46,7 +47,7 @@ from live import CRASH, EMBEDDED, Cluster, tmp_table_size, variant_of  # noqa: E
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
                                            windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters,
-                                           nested.Nested, oracles.Partitioning, oracles.NoRec)}
+                                           nested.Nested, applications.Applications, oracles.Partitioning, oracles.NoRec)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.

@@ -198,6 +198,7 @@ live_tests = {
     'sql/pipelining': [],
     'sql/plan_cost': [],
     'sql/estimates': [],
+    'sql/replanning': [],
     'sql/replicated_tables': [],
     'sql/routing': [],
     'sql/one_key': [],

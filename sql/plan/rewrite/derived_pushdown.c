@@ -154,7 +154,9 @@ static struct expr *condition_for(const struct pushing *pushing, const struct bo
     bool merges_equal_rows = pushing->merges_equal_rows || select->is_grouped ||
                              select->is_distinct || select->window_call_count > 0;
     if (merges_equal_rows && distinguishes_equal_values(condition, NULL)) return NULL;
-    if (select->is_barrier && !plan_is_leakproof(pushing->planner, condition)) return NULL;
+    if (plan_is_barrier(pushing->planner, select) &&
+        !plan_is_leakproof(pushing->planner, condition))
+        return NULL;
     return condition_below(pushing->planner, select, condition);
 }
 

@@ -252,15 +252,35 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     return join_relation_add(planner, side->relations, &relation);
 }
 
+/* Decides whether an uncorrelated NOT IN should look its values up instead of reading all. */
+static enum status consider_not_in(struct planner *planner, const struct join_outer_side *side,
+                                   struct candidate *candidate) {
+    const struct bound_subquery *subquery = candidate->subquery;
+    if (subquery == NULL || !candidate->is_negated || subquery->kind != SUBQUERY_IN ||
+        subquery->is_correlated || !has_no_null(subquery) || !plan_may_batch_freely(planner) ||
+        !subquery_is_pending(planner, subquery) || !plan_may_try_alternative(planner))
+        return STATUS_OK;
+    const struct bound_select *select = join_semijoin_block(planner, subquery);
+    if (select == NULL || select->from->kind != FROM_TABLE ||
+        select->from->table->kind != BOUND_BASE || select->row_subquery_count > 0 ||
+        !join_compares_as_they_are(subquery))
+        return STATUS_OK;
+    struct plan_query *whole;
+    const enum status status = plan_query_make(planner, subquery->query, side->known, &whole);
+    if (status != STATUS_OK) return status;
+    return join_consider_probe(planner, side, subquery, whole, &candidate->is_probed);
+}
+
 enum status join_add_semijoins(struct planner *planner, struct conditions *where,
                                const uint64_t *known, struct join_relations *relations) {
     const struct join_outer_side side = {where, known, relations};
     if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
     for (uint32_t i = 0; i < where->count && relations->count < JOIN_RELATIONS_MAX; i++) {
-        const struct candidate candidate = candidate_of(&where->items[i]);
+        struct candidate candidate = candidate_of(&where->items[i]);
+        enum status status = consider_not_in(planner, &side, &candidate);
+        if (status != STATUS_OK) return status;
         if (!may_join(planner, &candidate)) continue;
         bool is_joined = false;
-        enum status status = STATUS_OK;
         if (!candidate.is_probed)
             status = join_materialized(planner, &side, candidate.subquery,
                                        candidate.is_negated ? JOIN_ANTI : JOIN_SEMI, &is_joined);

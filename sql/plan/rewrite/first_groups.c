@@ -4,18 +4,15 @@
  *   GROUP BY p.id ORDER BY p.id LIMIT 20
  *
  * If an index of the first table has the order of the leading sort keys, the first groups consist
- * of the first rows of that index. The plan uses the growing row limit of rewrite/first_rows.c: the
- * scan returns a few rows, and the sort runs its input again with a higher limit while too few
- * groups come out.
+ * of the first rows of that index. The scan is then streamed (plan/presorted.c), and the sort stops
+ * it when enough groups have come out:
  *
- *     LIMIT > SORT, retrying > HAVING > GROUP or DISTINCT > joins > SCAN p, limited
- *
- * So neither the joins nor the grouping need to preserve an order.
+ *     LIMIT > SORT, presorted > HAVING > GROUP or DISTINCT > joins > SCAN p, in order
  *
  * A join whose WHERE has subqueries gets the same plan, because these too remove rows above FROM.
  *
- *   (FIRST-GROUPS-1) All rows of a group are equal in those sort keys. Then only the groups with
- *       the scan's last value can be incomplete, and the sort does not count them (SORT-2).
+ *   (FIRST-GROUPS-1) All rows of a group are equal in those sort keys, so a group is complete when
+ *       they change (PRESORTED-2).
  *   (FIRST-GROUPS-2) The rule never chooses an order, because another page of the same query may
  *       get another plan. A query without ORDER BY gets its order from implicit_order.c.
  */
@@ -35,10 +32,8 @@ static bool any_varies(struct expr *const *exprs, uint32_t count) {
     return false;
 }
 
-/* Returns whether the block has no side effects or random values. That is required because
- * everything above FROM runs again when the limited scan is retried with more rows (FIRST-ROWS-4).
- */
-static bool is_repeatable(const struct bound_select *select) {
+/* Returns whether the block has no side effects or random values (FIRST-ROWS-4). */
+static bool is_pure(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
         if (any_varies(&select->items[i].expr, 1)) return false;
     for (uint32_t i = 0; i < select->aggregate_count; i++)
@@ -68,7 +63,7 @@ struct first_groups *plan_first_groups_begin(struct planner *planner,
     if (query->limit == NULL || select == NULL || select->from == NULL) return NULL;
     if (!has_shape(planner, select)) return NULL;
     bool is_fit = select->window_call_count == 0 && !plan_counts_found_rows(planner, query) &&
-                  is_repeatable(select) && !planner->input->bound->has_routine &&
+                  is_pure(select) && !planner->input->bound->has_routine &&
                   planner->modify == NULL && rule_is_on(planner, RULE_EARLY_LIMIT);
     if (!is_fit || plan_limit_rows(planner, query) == INFINITY) return NULL;
     struct first_groups *groups = arena_new(planner->arena, struct first_groups);
@@ -93,6 +88,9 @@ static bool is_group_key(struct planner *planner, const struct bound_table *tabl
 /* Returns whether all rows of a group have the same value in the column (FIRST-GROUPS-1). */
 static bool is_equal_in_group(struct planner *planner, const struct expr *column) {
     if (!planner->first_groups->select->is_grouped) return true;
+    /* When the clocks go back, two stretches of the index have the same local times. */
+    if (column->type.kind == COLUMN_TIMESTAMP && !rule_is_on(planner, RULE_TIMESTAMP_KEYS))
+        return false;
     if (is_group_key(planner, column->table, column->column)) return true;
     const struct index_definition *primary = table_primary(column->table->base->definition);
     for (uint32_t i = 0; i < primary->part_count; i++)
@@ -135,29 +133,10 @@ bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
 }
 
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from) {
-    struct first_groups *groups = planner->first_groups;
     const struct plan_node *first = plan_leading_scan(from);
-    struct bound_query query = *groups->query;
+    struct bound_query query = *planner->first_groups->query;
     if (first == NULL || scan_path_is_final(first->scan) || first->scan->path->skips) return;
     query.order_count = keys_in_index(planner, first->scan->want, first->scan->path, query);
     if (query.order_count == 0) return; /* no index has the order (FIRST-GROUPS-2) */
-    groups->trial = plan_trial_scan(planner, from, &query);
-    groups->key_count = query.order_count;
-}
-
-struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
-                                        struct plan_node *root) {
-    if (groups->trial == NULL) return NULL;
-    const struct bound_select *select = groups->select;
-    struct bound_query sorted = *groups->query;
-    struct plan_node *sort = node_new(planner, PLAN_SORT, root);
-    sort->sort.order = sorted.order;
-    sort->sort.order_count = sorted.order_count;
-    sort->sort.limit = sorted.limit;
-    sort->sort.offset = sorted.offset;
-    sort->sort.trial = groups->trial;
-    sort->sort.trial_key_count = groups->key_count;
-    rule_fired(planner, RULE_EARLY_LIMIT);
-    sorted.order_count = 0;
-    return plan_order_and_limit(planner, sort, &sorted, select);
+    plan_stream_scan(planner, from, &query);
 }

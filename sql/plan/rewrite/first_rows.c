@@ -9,9 +9,9 @@
  *     LIMIT > SORT > APPLY > LEFT JOIN u > SORT, top-N > SCAN p
  *
  * An inner join removes an unknown number of rows. If an index of one table has the order, that
- * table becomes the driving table ("leader") and returns only a few rows. If too few of them
- * survive the join, the sort runs the join again with a higher limit (exec/sort.c). Each such run
- * is called a trial. Without ORDER BY it is enough to choose join methods that suit few rows.
+ * table becomes the driving table ("leader"). Its rows stream through the joins until the LIMIT is
+ * filled (plan/presorted.c). Without ORDER BY it is enough to choose join methods that suit few
+ * rows.
  *
  * These are the conservative and aggressive strategies of Carey and Kossmann, "On Saying 'Enough
  * Already!' in SQL", SIGMOD 1997.
@@ -19,31 +19,37 @@
  *   (FIRST-ROWS-1) All conditions are evaluated below the early limit, and ORDER BY reads nothing
  *       that is computed above it.
  *   (FIRST-ROWS-2) The early limit passes at least as many rows as the query needs. The final sort
- *       and limit stay, because a join may reorder its rows.
- *   (FIRST-ROWS-3) A plan is made either for few rows or for many, so the LIMIT has a size class
- *       like a key range (plan/range.c).
- *   (FIRST-ROWS-4) A trial has no side effects: it locks no row, calls no stored routine and draws
- *       no random number. Trials are used only if the whole join would be expensive.
+ *       and limit stay, because a join may multiply or reorder its rows.
+ *   (FIRST-ROWS-3) The number of rows decides between lookups and a hash join, so the LIMIT has a
+ *       size class like a key range (plan/range.c).
+ *   (FIRST-ROWS-4) A streamed join reads rows in batches, and thus more than it needs. So it must
+ *       call no stored routine and draw no random number. It is used only if the whole join would
+ *       be expensive.
  *   (FIRST-ROWS-5) A join that locks rows begins with the ordered table whatever that costs,
- *       because it must lock nothing beyond its last row. It runs no trials, and its lookup joins
- *       keep the order instead.
+ *       because it must lock nothing beyond its last row. Its batches follow the rows that the
+ *       LIMIT still needs (exec_demand).
  *   (FIRST-ROWS-6) A fenced view (BARRIER-3) can drive the join if one of its tables can drive the
  *       view. It gets a second plan for that case. That plan has no limit of its own, because the
- *       joins above it remove rows too. The trials limit its first scan.
+ *       joins above it remove rows too. Its first scan is streamed.
  */
 #include <math.h>
 
 #include "sql/parse/ast_query.h"
 #include "sql/plan/join.h"
 
-#define FIRST_ROWS_MAX 4096 /* a LIMIT of this size or more is not applied early */
+#define FIRST_ROWS_MAX (1u << 20) /* a LIMIT of this size or more is not applied early */
 
 /* The size classes of LIMIT plus OFFSET, and the row count that the planner assumes for each
  * (FIRST-ROWS-3). */
 static const struct limit_class {
     uint64_t below;
     double typical;
-} limit_classes[] = {{128, 32}, {FIRST_ROWS_MAX, 512}, {UINT64_MAX, INFINITY}};
+} limit_classes[] = {{128, 32},
+                     {2048, 512},
+                     {16384, 4096},
+                     {131072, 32768},
+                     {FIRST_ROWS_MAX, 262144},
+                     {UINT64_MAX, INFINITY}};
 
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval) {
@@ -61,13 +67,17 @@ uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
     return class;
 }
 
+double plan_limit_typical(const struct expr *limit, const struct expr *offset,
+                          struct eval_context *eval) {
+    return limit_classes[plan_limit_class(limit, offset, eval)].typical;
+}
+
 double plan_limit_rows(struct planner *planner, const struct bound_query *query) {
     if (planner->limit == NULL && query->limit->kind != EXPR_CONSTANT) {
         planner->limit = query->limit;
         planner->offset = query->offset;
     }
-    uint8_t class = plan_limit_class(query->limit, query->offset, planner->input->eval);
-    return limit_classes[class].typical;
+    return plan_limit_typical(query->limit, query->offset, planner->input->eval);
 }
 
 /* Returns whether each row of FROM and WHERE gives exactly one result row, and whether the select
@@ -163,11 +173,10 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
 
 /* ---- inner joins ---- */
 
-/* Returns whether the conditions allow the join to be run several times, each time on more rows of
- * its first table. None may call a stored function or wait, and all must be evaluated below the
- * sort that counts the rows. `later` has the flags of expressions that would be evaluated above
- * that sort. */
-static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
+/* Returns whether the conditions allow a streamed join (FIRST-ROWS-4). None may call a stored
+ * function or wait, and all must be evaluated below the sort that counts the rows. `later` has the
+ * flags of expressions that would be evaluated above that sort. */
+static bool allow_streaming(const struct conditions *conditions, uint8_t later) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
         bool is_later = (item->expr->flags & (later | EXPR_NOT_DETERMINISTIC)) != 0;
@@ -176,16 +185,16 @@ static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     return true;
 }
 
-bool plan_may_run_trials(const struct planner *planner, const struct conditions *where,
-                         const struct join_relations *relations) {
+bool plan_may_stream(const struct planner *planner, const struct conditions *where,
+                     const struct join_relations *relations) {
     const uint8_t later = plan_wants_first_groups(planner, where) ? 0 : EXPR_HAS_SUBQUERY;
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct bound_table *table = join_relation_table(&relations->items[i]);
         bool is_locked = table != NULL && table->lock_mode != LOCK_NONE;
         bool may_call = table == NULL && planner->input->bound->has_routine;
-        if (is_locked || may_call || !is_repeatable(relations->items[i].on, later)) return false;
+        if (is_locked || may_call || !allow_streaming(relations->items[i].on, later)) return false;
     }
-    return is_repeatable(where, later);
+    return allow_streaming(where, later);
 }
 
 static bool gives_order(struct planner *planner, const struct conditions *where,
@@ -215,12 +224,17 @@ static uint64_t relations_in_order(struct planner *planner, const struct conditi
     return leaders;
 }
 
+double plan_first_rows_count(struct planner *planner, const struct conditions *where) {
+    if (feeds_limited(planner, where)) return plan_limit_rows(planner, planner->limited);
+    if (!plan_wants_first_groups(planner, where)) return INFINITY;
+    return plan_limit_rows(planner, planner->first_groups->query);
+}
+
 double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known) {
-    bool is_limited = feeds_limited(planner, where) || plan_wants_first_groups(planner, where);
-    if (!is_limited || relations_in_order(planner, where, known, relations) == 0) return INFINITY;
-    return plan_limit_rows(planner, feeds_limited(planner, where) ? planner->limited
-                                                                  : planner->first_groups->query);
+    const double count = plan_first_rows_count(planner, where);
+    if (count == INFINITY || !plan_expects_early_stop(planner)) return INFINITY;
+    return relations_in_order(planner, where, known, relations) != 0 ? count : INFINITY;
 }
 
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
@@ -234,9 +248,9 @@ bool plan_locks_first_rows(const struct planner *planner, const struct condition
 
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_relations *relations) {
-    bool is_limited = feeds_limited(planner, where) || plan_wants_first_groups(planner, where);
-    if (!is_limited) return 0;
-    if (!plan_may_run_trials(planner, where, relations) &&
+    if (plan_first_rows_count(planner, where) == INFINITY || !plan_expects_early_stop(planner))
+        return 0;
+    if (!plan_may_stream(planner, where, relations) &&
         !plan_locks_first_rows(planner, where, relations))
         return 0;
     return relations_in_order(planner, where, known, relations);
@@ -263,25 +277,6 @@ enum status plan_first_rows_view(struct planner *planner, const struct condition
 
 void plan_first_rows_note_leader(struct planner *planner, const struct conditions *where) {
     if (is_of_leading_view(planner, where)) planner->leading_view->has_leader = where->has_leader;
-}
-
-struct plan_node *plan_leading_scan(struct plan_node *node) {
-    while (node->kind == PLAN_FILTER || node->kind == PLAN_PROJECT || node->kind == PLAN_APPLY ||
-           node->inner != NULL)
-        node = node->input;
-    return node->kind == PLAN_SCAN && !node->scan->is_gathered ? node : NULL;
-}
-
-const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
-                                           const struct bound_query *query) {
-    struct plan_node *first = plan_leading_scan(node);
-    if (first == NULL) return NULL;
-    const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
-    const struct bound_column *count = plan_slot_new(planner, first->scan->bound, &type);
-    if (count == NULL || !plan_scan_in_order(planner, first->scan, query, query->arms[0].select))
-        return NULL;
-    first->may_stop_early = 1;
-    return first->scan->trial = count;
 }
 
 /* ---- placing the early limit ---- */
@@ -313,6 +308,7 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *no
     sort->sort.order_count = query->order_count;
     sort->sort.limit = query->limit;
     sort->sort.offset = query->offset;
+    sort->sort.presorted_count = plan_presort(node, query);
     plan_push_top(planner, sort, select);
     return sort;
 }
@@ -348,10 +344,14 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
                       (node->kind == PLAN_SCAN &&
                        plan_scan_in_order(planner, node->scan, query, query->arms[0].select));
     if (!is_ordered && planner->locks_rows) is_ordered = joins_keep_order(planner, node, query);
+    if (!is_ordered && where->has_leader && !planner->locks_rows)
+        plan_stream_scan(planner, node, query);
     struct plan_node *first =
         is_ordered ? limit_make(planner, node, query) : sort_make(planner, node, query);
-    if (!is_ordered && where->has_leader && !planner->locks_rows)
-        first->sort.trial = plan_trial_scan(planner, node, query);
+    if (!planner->locks_rows) {
+        first->sorted_by = query->order;
+        first->sorted_count = query->order_count;
+    }
     first->rows = MIN(first->rows, plan_limit_rows(planner, query));
     return first;
 }

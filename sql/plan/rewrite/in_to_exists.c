@@ -106,9 +106,8 @@ static double values_of(struct planner *planner, const struct plan_query *whole)
 }
 
 enum status join_consider_probe(struct planner *planner, const struct join_outer_side *side,
-                                const struct plan_query *whole,
-                                struct condition_pending *condition) {
-    const struct bound_subquery *subquery = condition->expr->subquery;
+                                const struct bound_subquery *subquery,
+                                const struct plan_query *whole, bool *is_probed_out) {
     if (!is_large(whole, 1) || !may_narrow(planner, side->where, subquery, TRUE_OR_NOT) ||
         keeps_locks(planner, side->where, side->where->block->from))
         return STATUS_OK;
@@ -135,8 +134,8 @@ enum status join_consider_probe(struct planner *planner, const struct join_outer
         cost =
             COST_KEY + (is_decided ? MIN(scan->path->rows, FIRST_MATCH_ROWS) : cost - COST_REQUEST);
     }
-    condition->is_probed = runs * cost * COST_MARGIN < whole->root->cost;
-    if (condition->is_probed) rule_fired(planner, RULE_IN_TO_EXISTS);
+    *is_probed_out = runs * cost * COST_MARGIN < whole->root->cost;
+    if (*is_probed_out) rule_fired(planner, RULE_IN_TO_EXISTS);
     return STATUS_OK;
 }
 

@@ -39,7 +39,7 @@ bool join_equals_one(const struct expr *comparison, const struct expr *inner,
     return inner->type.kind != COLUMN_ENUM && inner->type.kind != COLUMN_SET;
 }
 
-static bool compares_as_they_are(const struct bound_subquery *subquery) {
+bool join_compares_as_they_are(const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->column_count; i++) {
         const struct expr *comparison = subquery->comparisons[i], *inner = comparison->args[1];
         if (comparison->kind != EXPR_COMPARE || comparison->operation != PROGRAM_EQ) return false;
@@ -79,7 +79,7 @@ static const struct bound_subquery *subquery_of(struct planner *planner,
     if (select != NULL && (select->semijoins_off & SEMIJOIN_MATERIALIZATION) != 0) return NULL;
     bool is_member = subquery->kind == SUBQUERY_IN && !subquery->is_correlated &&
                      subquery->query->limit == NULL &&
-                     (compares_as_they_are(subquery) || may_convert(planner, subquery));
+                     (join_compares_as_they_are(subquery) || may_convert(planner, subquery));
     return is_member ? subquery : NULL;
 }
 
@@ -133,7 +133,7 @@ struct plan_node *join_converted_values(struct planner *planner, struct plan_nod
 static struct plan_node *values_of(struct planner *planner, const struct bound_subquery *subquery,
                                    const struct plan_query *plan, struct conditions *where) {
     const uint32_t count = subquery->column_count;
-    if (compares_as_they_are(subquery)) {
+    if (join_compares_as_they_are(subquery)) {
         for (uint32_t i = 0; i < count; i++)
             conditions_add(planner, where, subquery->comparisons[i]);
         return join_distinct_values(planner, plan->root, plan->items, count);
@@ -166,8 +166,9 @@ enum status join_add_in_subqueries(struct planner *planner, struct conditions *w
         const struct bound_query *query = plan_without_order(planner, subquery->query);
         enum status status = plan_query_make(planner, query, known, &plan);
         const struct join_outer_side side = {where, known, relations};
-        if (status == STATUS_OK && compares_as_they_are(subquery))
-            status = join_consider_probe(planner, &side, plan, &where->items[i]);
+        if (status == STATUS_OK && join_compares_as_they_are(subquery))
+            status =
+                join_consider_probe(planner, &side, subquery, plan, &where->items[i].is_probed);
         if (status != STATUS_OK) return status;
         if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
         struct join_relation relation = {.node = values_of(planner, subquery, plan, where)};

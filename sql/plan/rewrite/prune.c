@@ -86,6 +86,7 @@ static void note_scan(struct pruning *pruning, const struct plan_scan *scan) {
 
 static void note_group(struct pruning *pruning, const struct plan_group *group) {
     note_exprs(pruning, group->keys, group->key_count);
+    note_exprs(pruning, group->run_keys, group->run_key_count);
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
         const struct bound_aggregate *aggregate = &group->aggregates[i];
         note_exprs(pruning, aggregate->args, aggregate->arg_count);

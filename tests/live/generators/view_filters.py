@@ -146,6 +146,7 @@ class ViewFilters:
         trap, parts = rng.choice(traps), {"key": rng.choice(KEYS), "hint": rng.choice(HINTS)}
         text = rng.choice(CHANGEABLE if is_change else CHANGEABLE + READ_ONLY)
         off = [f"SET {switch} = '{rule}=off'" for switch, rule in rng.sample(self.rules, rng.choice((0, 0, 4, 24)))]
+        off.append("SET tessera_switch = 'barrier_removal=off'")  # The account may read all tables (BARRIER-4).
         setup = [*DEFAULT, *views(rng, text, trap)]
         for statement in setup:
             cursor.execute(statement)

@@ -54,7 +54,7 @@ def test_one_statement_has_a_plan_for_rare_values_and_one_for_frequent_ones(clus
 
 def test_the_switch_leaves_only_the_histogram(cluster):
     cursor = connect(cluster)
-    cursor.execute("SET tessera_switch = 'index_dives=off'")
+    cursor.execute("SET tessera_switch = 'index_dives=off,replanning=off'")
     assert value(cursor, OLDEST.format(table="ticket", state="open")) == ROW_COUNT - 4
     assert examined(cursor) > ROW_COUNT // 2
 

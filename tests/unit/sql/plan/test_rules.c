@@ -56,7 +56,7 @@ static const struct rule_case cases[] = {
     {RULE_EARLY_LIMIT,
      "SELECT a.id FROM many a JOIN many b ON b.id = a.w WHERE b.id + a.v = 714 ORDER BY a.id DESC "
      "LIMIT 2",
-     {"retried with a growing scan limit", "Batched key lookup"},
+     {"in growing batches", "Batched key lookup"},
      "Hash",
      "707\n357"},
     {RULE_AUTOMATIC_INDEX,
