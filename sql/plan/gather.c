@@ -99,7 +99,8 @@ static bool request_is_known(struct planner *planner, const struct plan_scan *sc
 
 static bool may_gather(struct planner *planner, const struct plan_scan *scan) {
     const struct gathering *gathering = planner->gathering;
-    return gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
+    return gathering != NULL && gathering->rows != NULL &&
+           (planner->modify == NULL || planner->batches_set_subqueries) &&
            scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
            slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
            request_is_known(planner, scan) && rule_is_on(planner, RULE_GATHERED_KEYS);

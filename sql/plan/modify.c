@@ -264,16 +264,61 @@ static struct plan_node *source_order(struct planner *planner, const struct boun
     return plan_order_and_limit(planner, node, &query, bound->source);
 }
 
+/* Returns whether each run of the subquery reads, and thus locks, all rows of its key. */
+static bool reads_whole_key(struct planner *planner, const struct bound_subquery *subquery) {
+    const struct bound_query *query = subquery->query;
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (subquery->kind != SUBQUERY_SCALAR || select == NULL || query->limit != NULL ||
+        select->from == NULL || select->from->kind != FROM_TABLE ||
+        select->from->table->kind != BOUND_BASE || select->row_subquery_count > 0)
+        return false;
+    uint64_t *own = slots_new(planner);
+    slots_of_table(select->from->table, own);
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if (!slots_are_read_by(planner, select->where[i], own)) return false;
+    return true;
+}
+
+/* Runs the subqueries of SET above the source, where their lookups can be batched (plan/gather.c).
+ * That requires that no assignment, trigger or foreign key action changes what they read. A batch
+ * then locks the same rows as single runs would, and X16 restores their order if that matters. */
+static enum status batch_set_subqueries(struct planner *planner, struct plan_modify *plan) {
+    const struct bound_statement *statement = planner->input->bound;
+    const struct bound_modify *bound = plan->bound;
+    const struct bound_target *target = &bound->targets[0];
+    bool may_batch = bound->set_subquery_count > 0 && bound->source->table_count == 1 &&
+                     bound->source->tables[0] == target->table && !plan->takes_keys &&
+                     target->table->base->child_key_count == 0 && !statement->has_routine &&
+                     !statement->has_volatile_call && !statement->assigns_variables &&
+                     rule_is_on(planner, RULE_GATHERED_KEYS);
+    for (uint32_t i = 0; i < bound->set_subquery_count && may_batch; i++)
+        may_batch = reads_whole_key(planner, bound->set_subqueries[i]);
+    if (!may_batch) return STATUS_OK;
+    uint64_t *unchanged = slots_new(planner);
+    for (uint32_t i = 0; i < target->table->column_count; i++)
+        if (target->table->columns[i] != NULL && !target_may_set(target, i))
+            slots_set(unchanged, target->table->columns[i]->slot);
+    struct conditions values = {0};
+    for (uint32_t i = 0; i < target->assignment_count; i++)
+        conditions_add(planner, &values, target->assignments[i].value);
+    const struct apply_want want = {
+        .place = APPLY_ROWS, .input = plan->source, .have = unchanged, .conditions = &values};
+    planner->batches_set_subqueries = true;
+    const enum status status = plan_apply_make(planner, &want, &plan->source);
+    planner->batches_set_subqueries = false;
+    return status;
+}
+
 static enum status plan_set_values(struct planner *planner, const struct bound_modify *bound,
                                    struct plan_modify *plan) {
     struct subqueries_pending pending;
     subqueries_open(&pending, bound->set_subqueries, bound->set_subquery_count, planner->arena);
     planner->subqueries = &pending;
+    enum status status = batch_set_subqueries(planner, plan);
     struct gathering gathering;
     plan_repeat_begin(planner, &gathering, plan->source);
     plan->applies = arena_array(planner->arena, struct plan_node **, bound->target_count + 1);
     plan->view_applies = arena_array(planner->arena, struct plan_node **, bound->target_count + 1);
-    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < bound->target_count && status == STATUS_OK; i++) {
         const struct bound_target *target = &bound->targets[i];
         status = plan_assignments(planner, target->assignments, target->assignment_count,

@@ -58,6 +58,7 @@ struct planner {
      * slot row_slots + n of the execution's array of values. */
     uint32_t row_slots;
     const struct bound_modify *modify;
+    bool batches_set_subqueries;       /* The subqueries that are being planned may be gathered. */
     const struct merged_table *merged; /* the views and derived tables merged by rewrite/merge.c */
     struct plan_size *sizes;           /* the sizes of the tables whose statistics were read */
     uint32_t size_count;

@@ -113,3 +113,22 @@ def test_a_plan_for_the_first_row_serves_other_limits(cursor):
         cursor.execute(f"SET @limit = {limit}")
         expected = sum(n for p in range(9) for n in range(max(p - limit, 0), p))
         assert (rows(cursor, "EXECUTE last USING @limit")[0][0] or 0) == expected
+
+
+@pytest.mark.parametrize("assignments, is_batched", (
+    ("at = (SELECT SUM(n.at) FROM note n WHERE n.post = p.id)", True),
+    ("at = at + (SELECT MAX(n.at) FROM note n WHERE n.post = p.id AND n.kind = 'vote') - (SELECT at FROM note n WHERE n.id = p.id + 1)", True),
+    ("at = id + 5, at = (SELECT COUNT(*) + p.at FROM note n WHERE n.post = p.at)", False),  # The subquery reads the new value.
+    ("at = (SELECT SUM(n.at) FROM note n WHERE n.post = p.id AND p.id % 2)", False),  # A batch would lock the notes of all posts.
+))
+def test_an_update_from_a_subquery_changes_and_locks_the_same_rows_with_few_requests(cursor, assignments, is_batched):
+    other = pymysql.connect(host="127.0.0.1", port=cursor.connection.port, user="root", database="d", autocommit=True).cursor()
+    outcomes = []
+    for switch in ("off", "on"):
+        rows(cursor, f"SET tessera_switch = 'gathered_keys={switch}'")
+        rows(cursor, "BEGIN")
+        _, requests = counted(cursor, f"UPDATE post p SET {assignments} WHERE p.id < 100")
+        outcomes.append((rows(cursor, "SELECT * FROM post"), rows(other, "SELECT COUNT(*), SUM(id) FROM note FOR UPDATE SKIP LOCKED")))
+        rows(cursor, "ROLLBACK")
+    assert outcomes[0] == outcomes[1]
+    assert (requests < 150) == is_batched, requests
