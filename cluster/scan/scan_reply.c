@@ -121,6 +121,12 @@ static enum status part_meet_lock(struct scan_part *part) {
     return STATUS_OK;
 }
 
+/* Returns whether a growing request has got all the rows it asked for. The shard then says nothing
+ * about further ones (SCAN-15). */
+static bool part_is_at_limit(const struct scan_part *part, const struct rows *rows) {
+    return part->row_limit != 0 && rows->row_count >= part->row_limit;
+}
+
 enum status scan_part_take_rows(struct scan_part *part, const struct rows *rows) {
     struct scan *scan = part->scan;
     if (rows->rows.size > ARENA_CHUNK_BYTES) scan_part_charge(part);
@@ -138,8 +144,7 @@ enum status scan_part_take_rows(struct scan_part *part, const struct rows *rows)
     part->has_keys = part->requests_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
-    if (part->row_limit != 0 && !part->has_more && rows->row_count >= part->row_limit)
-        scan_part_resume_after_rows(part);
+    if (!part->has_more && part_is_at_limit(part, rows)) scan_part_resume_after_rows(part);
     if (part->until.size > 0 && !part->has_more) { /* It has reached another part (DIVIDE-4). */
         part->resume = part->until;
         part->has_more = true;
@@ -164,7 +169,8 @@ static enum status part_absorb(struct scan_part *part) {
     if (status != STATUS_OK) return part_refused(part, status);
     if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
     const struct rows *rows = &part->rpc.answer.rows;
-    if (scan->is_newest && rows->more) return scan_repeat_at_snapshot(scan);
+    if (scan->is_newest && (rows->more || part_is_at_limit(part, rows)))
+        return scan_repeat_at_snapshot(scan);
     if (scan_is_counted(scan)) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
         if (entry != NULL) entry->is_answered = true;

@@ -502,7 +502,8 @@ enum status privilege_check_explain(struct session *session, const struct bound_
 }
 
 bool privilege_reads_view_tables(struct session *session, const struct bound_statement *bound) {
-    if (bound->definer_view_count == 0 || principal_is_system(session_principal(session)))
+    if (bound->kind != BOUND_QUERY || bound->definer_view_count == 0 ||
+        session_principal(session)->kind != PRINCIPAL_CLIENT)
         return false;
     for (uint32_t i = 0; i < bound->call_count; i++)
         if (bound->calls[i].security != NULL) return false;

@@ -135,9 +135,10 @@ MUST_USE enum status privilege_check_unknown_columns(struct session *session,
  * ER_VIEW_NO_EXPLAIN (1345) unless it holds SHOW VIEW on the views and SELECT on their tables. */
 MUST_USE enum status privilege_check_explain(struct session *session,
                                              const struct bound_statement *bound);
-/* Returns whether the principal could compute the rows that the statement's views hide by itself.
+/* Returns whether the principal could compute the rows that a query's views hide by itself.
  * That needs SELECT on all their tables. It is false if a view calls a stored function or reads a
- * virtual table, whose results may depend on the account. */
+ * virtual table, whose results may depend on the account. It is also false for the definer of a
+ * stored program, because the warnings go to the caller. */
 bool privilege_reads_view_tables(struct session *session, const struct bound_statement *bound);
 /* These raise ER_TABLEACCESS_DENIED_ERROR (1142) and ER_ACCESS_DENIED_ERROR (1045). */
 MUST_USE enum status privilege_refuse_table(struct session *session, const char *command,

@@ -184,6 +184,7 @@ static inline void exec_observe(struct execution *execution, const struct plan_s
     struct access_observation *seen =
         &execution->context->budget->observations[scan->bound->number];
     seen->index = scan->path->index;
+    seen->part_count = scan->path->part_count;
     seen->key_count += key_count;
     seen->row_count += row_count;
 }

@@ -97,13 +97,29 @@ static void path_estimate_by_statistics(struct access_path *path,
         path->weight = rows * scale;
 }
 
-static void path_estimate(struct access_path *path, const struct access_input *input) {
+double access_observed_key_rows(const struct access_observation *seen, const struct table *table,
+                                uint32_t column) {
+    if (seen == NULL || seen->key_count == 0 || seen->part_count != 1 ||
+        table->definition->indexes[seen->index].parts[0].column != column)
+        return 0;
+    return (double)seen->row_count / (double)seen->key_count;
+}
+
+/* Returns the rows that an earlier execution has read through this path or an equal one, or 0. */
+static double rows_observed(const struct access_path *path, const struct access_input *input) {
     const struct access_observation *seen = input->observed;
+    if (access_reads_no_slot(path, input) != (seen->key_count == 0)) return 0;
+    if (seen->index == path->index && seen->part_count == path->part_count)
+        return (double)seen->row_count / (double)MAX(seen->key_count, (uint64_t)1);
+    const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
+    return path->part_count == 1 ? access_observed_key_rows(seen, path->table, column) : 0;
+}
+
+static void path_estimate(struct access_path *path, const struct access_input *input) {
     path_estimate_by_statistics(path, input);
-    if (seen == NULL || seen->index != path->index || path->kind == ACCESS_POINT ||
-        access_reads_no_slot(path, input) != (seen->key_count == 0))
+    if (input->observed == NULL || input->base != input->table->base || path->kind == ACCESS_POINT)
         return;
-    const double rows = (double)seen->row_count / (double)MAX(seen->key_count, (uint64_t)1);
+    const double rows = rows_observed(path, input);
     path->rows = MAX(path->rows, rows);
     path->weight = MAX(path->weight, rows);
 }

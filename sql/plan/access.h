@@ -165,9 +165,9 @@ struct access_ranges {
 /* What an unfinished execution has read from one table, which is a lower bound for the next plan.
  */
 struct access_observation {
-    uint32_t index;
-    uint64_t key_count; /* the keys that a join has looked up, or 0 for a scan */
-    uint64_t row_count; /* the rows that have satisfied the pushed-down conditions */
+    uint32_t index, part_count; /* those of the access path */
+    uint64_t key_count;         /* the keys that a join has looked up, or 0 for a scan */
+    uint64_t row_count;         /* the rows that have satisfied the pushed-down conditions */
 };
 
 struct access_input {
@@ -221,6 +221,10 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
                                      uint32_t first);
 /* Returns whether the index is fully built, is not INVISIBLE, and is not excluded by a hint. */
 bool access_allows_index(const struct access_input *input, uint32_t index);
+/* Returns the rows that a join has found for each value of the column, or 0 if `seen` is NULL or
+ * about other columns. */
+double access_observed_key_rows(const struct access_observation *seen, const struct table *table,
+                                uint32_t column);
 /* Returns the rows that the path reads for average values. The table must have statistics. */
 double access_average_rows(const struct access_path *path,
                            const struct table_statistics *statistics);

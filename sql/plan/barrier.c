@@ -22,9 +22,9 @@
  * A view that is not merged takes only leakproof conditions too (rewrite/derived_pushdown.c).
  * In `v.id = f(7)`, the right side is computed first there as well.
  *
- *   (BARRIER-4) No view is a barrier for a reader who may read all tables of the statement's views,
- *       because it hides nothing from that reader. Accounts share plans, so this property is one of
- *       the plan's classes (plan/range.c).
+ *   (BARRIER-4) A view of base tables hides nothing from an account that may read all tables of a
+ *       query's views. Such a query keeps only the guards of BARRIER-1, which cost no lookups.
+ *       Accounts share plans, so this property is one of the plan's classes (plan/range.c).
  */
 #include "sql/expr/node.h"
 #include "sql/plan/join.h"
@@ -41,9 +41,26 @@ static const struct bound_select *view_of(const struct planner *planner,
     return from->kind == FROM_TABLE ? plan_merged_select(planner, from->table) : NULL;
 }
 
-static bool hides_rows(const struct planner *planner, const struct bound_select *view) {
-    return plan_is_barrier(planner, view) &&
-           (view->where_count > 0 || view->from->kind == FROM_JOIN);
+/* Returns whether all rows of the block come from base tables, and none from its own text. */
+static bool reads_only_tables(const struct bound_select *select) {
+    for (uint32_t i = 0; select != NULL && i < select->table_count; i++) {
+        const struct bound_table *table = select->tables[i];
+        if (table->kind == BOUND_BASE) continue;
+        if (table->kind != BOUND_DERIVED && table->kind != BOUND_VIEW) return false;
+        for (uint32_t k = 0; k < table->query->arm_count; k++)
+            if (!reads_only_tables(table->query->arms[k].select)) return false;
+    }
+    return select != NULL && select->from != NULL;
+}
+
+bool plan_is_barrier(const struct planner *planner, const struct bound_select *view) {
+    return view->is_barrier &&
+           !(planner->input->reads_view_tables && rule_is_on(planner, RULE_BARRIER_REMOVAL) &&
+             reads_only_tables(view));
+}
+
+static bool hides_rows(const struct bound_select *view) {
+    return view->is_barrier && (view->where_count > 0 || view->from->kind == FROM_JOIN);
 }
 
 /* Returns the table whose scan evaluates all conditions of the view and of the views below it.
@@ -67,9 +84,9 @@ static const struct bound_table *filtering_table(struct planner *planner,
 
 bool plan_barrier_admits(struct planner *planner, const struct bound_select *view,
                          const struct conditions *conditions) {
-    if (!hides_rows(planner, view)) return true;
+    if (!hides_rows(view)) return true;
     const struct bound_table *table = filtering_table(planner, view);
-    if (table == NULL) return conditions->merges_barriers;
+    if (table == NULL) return conditions->merges_barriers || !plan_is_barrier(planner, view);
     for (const struct scan_barrier *known = planner->barriers; known != NULL; known = known->next)
         if (known->view == view) return true;
     struct scan_barrier *barrier = arena_new(planner->arena, struct scan_barrier);
@@ -118,7 +135,8 @@ struct expr *plan_guarded(struct planner *planner, const struct bound_table *tab
 /* ---- filters that are complete only above FROM (BARRIER-2) ---- */
 
 static bool filters_late(struct planner *planner, const struct bound_select *view) {
-    return hides_rows(planner, view) && filtering_table(planner, view) == NULL;
+    return hides_rows(view) && filtering_table(planner, view) == NULL &&
+           plan_is_barrier(planner, view);
 }
 
 static uint32_t count_late_filters(struct planner *planner, const struct bound_from *from) {
@@ -134,7 +152,7 @@ static bool all_are_leakproof(struct planner *planner, struct expr **conditions,
     return true;
 }
 
-static bool is_indexed(const struct expr *expr) {
+bool plan_leads_index(const struct expr *expr) {
     if (expr->kind != EXPR_COLUMN || expr->table == NULL || expr->table->kind != BOUND_BASE)
         return false;
     const struct table_definition *definition = expr->table->base->definition;
@@ -157,12 +175,12 @@ static bool bounds_index(struct planner *planner, const struct bound_select *blo
     if (!may_have_computed_sides(condition) || (condition->flags & EXPR_IS_NEGATED) != 0 ||
         (condition->kind == EXPR_COMPARE && condition->operation == PROGRAM_NE))
         return false;
-    const uint32_t key = condition->kind == EXPR_COMPARE && !is_indexed(condition->args[0]);
+    const uint32_t key = condition->kind == EXPR_COMPARE && !plan_leads_index(condition->args[0]);
     uint64_t *own = slots_new(planner), *read = slots_new(planner);
     join_slots_of_from(planner, block->from, own);
     for (uint32_t i = 0; i < condition->arg_count; i++)
         if (i != key) expr_slots(condition->args[i], read);
-    return is_indexed(condition->args[key]) && !slots_intersect(planner, own, read);
+    return plan_leads_index(condition->args[key]) && !slots_intersect(planner, own, read);
 }
 
 /* Returns whether a condition can wait until FROM is complete. The rewrites would move a subquery

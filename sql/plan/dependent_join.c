@@ -35,7 +35,8 @@ static bool may_depend(const struct planner *planner, const struct join_relation
 /* A plan of a relation's rows, which has taken its conditions from a copy of the pending ones. */
 struct attempt {
     struct conditions conditions;
-    struct plan_node *node;
+    const struct plan_node *outer; /* the rows over which lookups may be batched, or NULL */
+    struct dependent_plan plan;
     double cost; /* of one run */
 };
 
@@ -46,22 +47,27 @@ static enum status attempt_plan(struct planner *planner, const struct bound_from
     *own = conditions_clone(planner, conditions);
     const uint32_t scan_count = planner->scan_count;
     struct gathering gathering;
-    /* The NULL input makes the planner count one run and not one per outer row. That keeps it from
-     * building an automatic index, a temporary hash table, for the inner tables. */
-    plan_repeat_begin(planner, &gathering, NULL);
+    struct dependent_plan *plan = &attempt->plan;
+    const double runs = planner->gathering != NULL ? planner->gathering->runs : 1;
+    plan_gather_begin(planner, &gathering, attempt->outer, have);
+    /* The planner must count one run and not one per outer row. That keeps it from building an
+     * automatic index, a temporary hash table, for the inner tables. */
+    gathering.runs = runs;
     enum status status = from->kind == FROM_JOIN
-                             ? plan_from(planner, from, own, have, &attempt->node)
-                             : plan_table(planner, from->table, own, have, &attempt->node);
-    plan_repeat_end(planner);
+                             ? plan_from(planner, from, own, have, &plan->node)
+                             : plan_table(planner, from->table, own, have, &plan->node);
+    plan_gather_end(planner, &plan->gathered, &plan->gathered_count);
     if (status != STATUS_OK) return status;
-    attempt->cost = (planner->scan_count - scan_count) * COST_REQUEST + attempt->node->cost;
+    const uint32_t request_count = planner->scan_count - scan_count - plan->gathered_count;
+    attempt->cost = request_count * COST_REQUEST + plan->gathered_count * (COST_KEY + COST_RUN) +
+                    plan->node->cost;
     return STATUS_OK;
 }
 
 enum status join_dependent(struct planner *planner, const struct join_relation *relation,
                            const struct plan_node *outer, const uint64_t *known,
-                           struct plan_node **out) {
-    *out = NULL;
+                           struct dependent_plan *out) {
+    *out = (struct dependent_plan){0};
     if (!may_depend(planner, relation)) return STATUS_OK;
     const double whole = join_table_rows(planner, relation->from), runs = MAX(1.0, outer->rows);
     if (runs * COST_REQUEST * COST_MARGIN >= whole || !plan_may_try_alternative(planner))
@@ -69,7 +75,7 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     uint64_t *have = node_slots(planner, outer);
     slots_add(planner, have, known);
     const uint64_t rules_used = planner->rules_used;
-    struct attempt each;
+    struct attempt each = {.outer = plan_may_batch_freely(planner) ? outer : NULL};
     enum status status = attempt_plan(planner, relation->from, relation->on, have, &each);
     if (status != STATUS_OK) return status;
     if (runs * each.cost * COST_MARGIN >= whole) {
@@ -78,7 +84,7 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     }
     rule_fired(planner, RULE_DEPENDENT_JOINS);
     *relation->on = each.conditions;
-    *out = each.node;
+    *out = each.plan;
     return STATUS_OK;
 }
 
@@ -120,13 +126,14 @@ enum status join_consider_dependent_view(struct planner *planner,
     }
     const double runs = MAX(1.0, join_estimate(planner, &outer, side->where, side->known).rows);
     const uint64_t rules_used = planner->rules_used;
-    struct attempt once, each;
+    struct attempt once = {0}, each = {0};
     enum status status = attempt_plan(planner, view->from, side->where, side->known, &once);
     if (status == STATUS_OK) status = attempt_plan(planner, view->from, side->where, have, &each);
     planner->rules_used = rules_used;
     if (status != STATUS_OK) return status;
     /* Rows that the keys would skip cost more if reading them locks them (JOIN-ORDER-3). */
-    if (plan_locks_rows(planner, view->from) && each.node->cost * COST_MARGIN < once.node->cost)
+    if (plan_locks_rows(planner, view->from) &&
+        each.plan.node->cost * COST_MARGIN < once.plan.node->cost)
         once.cost *= COST_LOCKED;
     if (runs * each.cost * COST_MARGIN >= once.cost) return STATUS_OK;
     view->reads_outer_row = true;

@@ -38,7 +38,7 @@ void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
 
 void plan_repeat_end(struct planner *planner) { planner->gathering = planner->gathering->outer; }
 
-static bool is_one_row(const struct plan_node *node) {
+bool plan_is_one_row(const struct plan_node *node) {
     for (; node != NULL; node = node->input) {
         const struct plan_node *table = node->input == NULL ? node : node->inner;
         if (table != NULL && (table->kind != PLAN_SCAN || table->scan->path->kind != ACCESS_POINT ||
@@ -54,7 +54,7 @@ void plan_gather_begin(struct planner *planner, struct gathering *gathering,
     gathering->known = known;
     gathering->results = planner->apply_results;
     planner->apply_results = NULL;
-    gathering->has_one_row = input != NULL && is_one_row(input);
+    gathering->has_one_row = input != NULL && plan_is_one_row(input);
     if (input != NULL) gathering->rows = node_slots(planner, input);
 }
 

@@ -397,7 +397,9 @@ static enum status relation_rows(const struct joining *joining,
     uint64_t *have = node_slots(planner, joining->node);
     slots_add(planner, have, joining->known);
     struct gathering gathering;
-    const bool gathers = relation->from->kind == FROM_TABLE && relation->from->table->is_lateral &&
+    const bool gathers = relation->from->kind == FROM_TABLE &&
+                         (relation->from->table->is_lateral ||
+                          plan_merged_select(planner, relation->from->table) != NULL) &&
                          plan_may_batch_freely(planner);
     if (gathers)
         plan_gather_begin(planner, &gathering, joining->node, have);
@@ -431,10 +433,14 @@ static void join_conditions(const struct joining *joining, const struct plan_nod
 static enum status join_read(struct joining *joining, const struct join_relation *relation,
                              struct conditions *conditions) {
     struct planner *planner = joining->planner;
-    struct plan_node *inner;
-    enum status status = join_dependent(planner, relation, joining->node, joining->known, &inner);
+    struct dependent_plan dependent;
+    enum status status =
+        join_dependent(planner, relation, joining->node, joining->known, &dependent);
+    struct plan_node *inner = dependent.node;
     const bool reads_outer_row = relation->reads_outer_row || inner != NULL;
     struct plan_join *join = join_new(planner, JOIN_INNER);
+    join->gathered = dependent.gathered;
+    join->gathered_count = dependent.gathered_count;
     if (status == STATUS_OK && inner == NULL)
         status = relation_rows(joining, relation, conditions, join, &inner);
     if (status != STATUS_OK) return status;
@@ -606,6 +612,23 @@ static enum status join_tree(struct joining *joining, const struct join_relation
     return STATUS_OK;
 }
 
+/* Runs the subqueries that read the relation and give the keys of later ones. */
+static enum status join_key_subqueries(struct joining *joining,
+                                       const struct join_relation *relation) {
+    struct planner *planner = joining->planner;
+    if (relation->key_conditions == NULL) return STATUS_OK;
+    uint64_t *have = node_slots(planner, joining->node);
+    slots_add(planner, have, joining->known);
+    const struct apply_want want = {.place = APPLY_ROWS,
+                                    .input = joining->node,
+                                    .have = have,
+                                    .conditions = relation->key_conditions};
+    const enum status status = plan_apply_make(planner, &want, &joining->node);
+    if (status == STATUS_OK)
+        joining->node = filter_above(planner, joining->node, joining->where, joining->known);
+    return status;
+}
+
 static enum status join_steps(struct joining *joining, const struct join_relations *relations,
                               const struct join_step *steps, uint32_t count) {
     for (uint32_t i = 0, next; i < count; i = next) {
@@ -625,6 +648,8 @@ static enum status join_steps(struct joining *joining, const struct join_relatio
             filter_above(joining->planner, joining->node, joining->where, joining->known);
         bool is_counted = step->rows > 0 && (is_tree || step->inner_count == 0);
         if (is_counted) joining->node->rows = step->rows;
+        if (!is_tree) status = join_key_subqueries(joining, &relations->items[step->relation]);
+        if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }
@@ -687,13 +712,14 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     if (status == STATUS_OK && conditions->block != NULL)
         status = join_add_semijoins(planner, conditions, known, &relations);
     if (status == STATUS_OK) status = relations_plan(planner, &relations, conditions, known);
+    const struct join_outer_side side = {conditions, known, &relations};
+    if (status == STATUS_OK && conditions->block != NULL) join_add_subquery_keys(planner, &side);
     if (status == STATUS_OK && conditions->block != NULL)
         status = join_decorrelate_aggregates(planner, conditions, known, &relations);
     if (status != STATUS_OK) return status;
     if (conditions->block != NULL && conditions->block->is_distinct)
         join_for_distinct(planner, conditions, known, &relations);
     if (conditions->block != NULL) join_apply_order_hints(planner, conditions->block, &relations);
-    const struct join_outer_side side = {conditions, known, &relations};
     struct plan_node *node;
     status = join_constant_tables(planner, &side, &node);
     if (status == STATUS_OK && node == NULL)

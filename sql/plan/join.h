@@ -24,6 +24,9 @@ struct join_relation {
     enum plan_join_kind kind;
     struct conditions *on; /* the join conditions; NULL for an inner join */
     uint64_t *slots;
+    /* The conditions whose subqueries run as soon as this relation is joined, because their results
+     * are keys of later ones (rewrite/subquery_key.c). It may be NULL. */
+    struct conditions *key_conditions;
     /* The relations that must be joined before this one, because of ON, LATERAL or a hint. */
     uint64_t after;
     /* Its rows are computed anew for each row of the relations in `after`, as for JSON_TABLE and
@@ -71,11 +74,16 @@ double join_table_rows(struct planner *planner, const struct bound_from *from);
 
 /* Orders the relations as statements that assign user variables expect (plan/user_variable.c). */
 void join_order_for_variables(const struct bound_select *select, struct join_relations *relations);
+/* The plan of an inner side that runs for each outer row, and its scans that are batched. */
+struct dependent_plan {
+    struct plan_node *node, **gathered;
+    uint32_t gathered_count;
+};
 /* Plans the nested join of a LEFT JOIN to run for each row of `outer` (plan/dependent_join.c). If
- * reading it once costs less, sets *out to NULL and leaves the relation unchanged. */
+ * reading it once costs less, zeroes *out and leaves the relation unchanged. */
 MUST_USE enum status join_dependent(struct planner *planner, const struct join_relation *relation,
                                     const struct plan_node *outer, const uint64_t *known,
-                                    struct plan_node **out);
+                                    struct dependent_plan *out);
 
 /* The join of a query block's tables, to which its subqueries are added as further relations. */
 struct join_outer_side {
@@ -103,15 +111,20 @@ MUST_USE enum status join_consider_dependent_view(struct planner *planner,
 MUST_USE enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                                        const struct bound_subquery *subquery,
                                        enum plan_join_kind kind, bool *is_joined_out);
+/* Lets the results of correlated subqueries be the keys of joins (rewrite/subquery_key.c). */
+void join_add_subquery_keys(struct planner *planner, const struct join_outer_side *side);
+/* Returns whether that rule has made the subquery's result a column of one of the relations. */
+bool join_is_subquery_key(const struct join_relations *relations,
+                          const struct bound_subquery *subquery);
 /* Returns whether the IN compares the subquery's columns without a conversion
  * (rewrite/in_to_semijoin.c). */
 bool join_compares_as_they_are(const struct bound_subquery *subquery);
-/* Sets *is_probed_out if running the IN subquery once for each outer row costs less than `whole`,
- * the plan that computes all of its values once (rewrite/in_to_exists.c). */
+/* Sets condition->is_probed if running its IN or NOT IN subquery once for each outer row costs less
+ * than `whole`, the plan that computes all of its values once (rewrite/in_to_exists.c). */
 MUST_USE enum status join_consider_probe(struct planner *planner,
                                          const struct join_outer_side *side,
-                                         const struct bound_subquery *subquery,
-                                         const struct plan_query *whole, bool *is_probed_out);
+                                         const struct plan_query *whole,
+                                         struct condition_pending *condition);
 /* Returns the subquery's block if it is simple enough to become a join (EXISTS-TO-SEMIJOIN-1), or
  * else NULL. */
 const struct bound_select *join_semijoin_block(struct planner *planner,
@@ -158,7 +171,7 @@ uint64_t plan_first_rows_leaders(struct planner *planner, const struct condition
                                  const uint64_t *known, const struct join_relations *relations);
 /* Returns whether the rows of a driving table may stream through the join in growing batches
  * (FIRST-ROWS-4). */
-bool plan_may_stream(const struct planner *planner, const struct conditions *where,
+bool plan_may_stream(struct planner *planner, const struct conditions *where,
                      const struct join_relations *relations);
 /* Adds the slots of all tables in `from` to `set`. A merged view contributes the slots of its
  * underlying tables. */

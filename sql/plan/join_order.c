@@ -162,7 +162,14 @@ static double side_values(const struct search *search, const struct expr *side) 
         relations == 0 ? NULL : search->relations->items[__builtin_ctzll(relations)].node;
     if (node != NULL) return cardinality_in(search->planner, node, side);
     const struct expr *origin = cardinality_origin(side);
-    return origin != NULL ? cardinality_of_column(search->planner, origin) : VALUES_OF_UNKNOWN;
+    if (origin == NULL) return VALUES_OF_UNKNOWN;
+    const double values = cardinality_of_column(search->planner, origin);
+    const struct table *table = origin->table->base;
+    const double key_rows = access_observed_key_rows(plan_observed(search->planner, origin->table),
+                                                     table, origin->column);
+    const struct table_statistics *statistics = plan_statistics(search->planner, table);
+    if (key_rows == 0 || statistics == NULL) return values;
+    return MIN(values, MAX(1.0, (double)statistics->rows / key_rows));
 }
 
 /* Returns whether `side` is assumed to be a foreign key to the unique column `key`, because its own
@@ -509,12 +516,15 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     bool is_late = (search->relations->late & BIT(relation)) != 0;
     double outer_rows = is_late ? MIN(search->first_rows, join_path->rows) : join_path->rows;
     next.rows = MAX(1.0, outer_rows * facts->rows * pairing.selectivity);
+    const struct found_lookup *lookup = lookup_find(search, relation, set);
+    /* The guess for a range of an index is better than that for an arbitrary condition. */
+    if (lookup->is_possible && lookup->is_range)
+        next.rows = MIN(next.rows, MAX(1.0, outer_rows * lookup->rows));
     next.rows = rows_left(search->relations->items[relation].kind, outer_rows, next.rows);
     pairing.has_key &= rule_is_on(search->planner, RULE_HASH_TABLES) &&
                        !join_relation_forbids_hash(&search->relations->items[relation]);
     double cost = pairing.has_key ? cost_hash(outer_rows, facts->rows, facts->cost)
                                   : cost_loop(outer_rows, facts->rows, facts->cost);
-    const struct found_lookup *lookup = lookup_find(search, relation, set);
     bool follows_one_row =
         lookup->is_constant && join_path->rows <= 1 && is_locked(search, relation);
     const bool is_kept = lookup->is_kept && pairing.has_key && outer_rows * COST_KEY < COST_REQUEST;

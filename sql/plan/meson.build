@@ -45,6 +45,7 @@ sources = files(
     'rewrite/merge.c',
     'rewrite/redundant_sort.c',
     'rewrite/prune.c',
+    'rewrite/subquery_key.c',
     'rule.c',
     'sample.c',
     'scan.c',

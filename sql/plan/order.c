@@ -155,11 +155,22 @@ static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
         rule_fired(planner, RULE_ORDERING_INDEX);
 }
 
-#define SORTED_LOCKS_FEW 10 /* so few rows may be locked only to be sorted */
+#define SORTED_LOCKS_FEW       10 /* so few rows may be locked only to be sorted */
+#define ORDERED_LOCKS_GAIN_MIN 8
+
+/* Returns whether reading `other` up to the LIMIT should lock far fewer rows than the scan's path.
+ */
+static bool locks_far_fewer(struct planner *planner, const struct plan_scan *scan,
+                            const struct access_path *other, const struct bound_query *query) {
+    if (scan->path->rows <= ASSUMED_TABLE_ROWS || !scan->path->is_sampled) return false;
+    const double share = plan_limit_rows(planner, query) / scan->matching_rows;
+    return other->rows * share * ORDERED_LOCKS_GAIN_MIN < scan->path->rows;
+}
 
 /* A sort would lock all rows of the scan, although LIMIT needs only the first ones. So a locking
  * scan prefers an index range in the right order, provided that the range enforces every condition
- * that the chosen path enforces. A path that may read most rows yields to any ordered one. */
+ * that the chosen path enforces. A path that may read most rows yields to any ordered one. A long
+ * path also yields to one that should reach the LIMIT much sooner, as in MySQL. */
 static void prefer_ordered_locking_path(struct planner *planner, struct plan_scan *scan,
                                         const struct bound_query *query,
                                         const struct bound_select *select) {
@@ -173,12 +184,14 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
     if (plan_path_has_order(planner, scan, query, select, &goes_back)) return;
     const struct access_input input = plan_access_input(planner, scan->want);
     struct access_path *best = NULL;
+    planner->depends_on_ranges = true;
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
         if (!access_allows_index(&input, i)) continue;
         const struct plan_scan other = {.bound = scan->bound, .path = access_of_index(&input, i)};
         bool is_as_narrow = other.path->kind == ACCESS_RANGE &&
                             (other.path->covered & chosen->covered) == chosen->covered;
-        bool is_usable = (is_as_narrow || (chosen->is_broad && chosen->rows > SORTED_LOCKS_FEW)) &&
+        bool is_usable = (is_as_narrow || (chosen->is_broad && chosen->rows > SORTED_LOCKS_FEW) ||
+                          locks_far_fewer(planner, scan, other.path, query)) &&
                          plan_path_has_order(planner, &other, query, select, &goes_back);
         if (is_usable && (best == NULL || other.path->rows < best->rows)) best = other.path;
     }

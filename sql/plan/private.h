@@ -112,10 +112,7 @@ static inline const struct access_observation *plan_observed(const struct planne
 }
 /* Returns whether the block is a view that must keep the reader's expressions from the rows that it
  * hides (plan/barrier.c). */
-static inline bool plan_is_barrier(const struct planner *planner, const struct bound_select *view) {
-    return view->is_barrier &&
-           !(planner->input->reads_view_tables && rule_is_on(planner, RULE_BARRIER_REMOVAL));
-}
+bool plan_is_barrier(const struct planner *planner, const struct bound_select *view);
 /* Returns whether one more part of the statement may be planned only to learn its cost. The number
  * is bounded because nested parts would otherwise be planned exponentially often. */
 #define PLAN_ALTERNATIVES_MAX 32
@@ -466,6 +463,8 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
                         struct plan_query *query);
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan);
 
+/* Returns whether the expression is a column with which an index of its table begins. */
+bool plan_leads_index(const struct expr *expr);
 /* Returns the column of a base table that the expression selects through any views, or NULL. */
 const struct expr *plan_base_column(const struct expr *expr);
 /* Returns the query with the ORDER BY that grouping by an index implies in MySQL, or the query
@@ -540,6 +539,8 @@ void plan_repeat_end(struct planner *planner);
 void plan_gather_end(struct planner *planner, struct plan_node ***scans_out, uint32_t *count_out);
 /* Returns whether the statement has neither locks nor side effects (PLAN-GATHER-4). */
 bool plan_may_batch_freely(const struct planner *planner);
+/* Returns whether the node reads each of its tables by one whole unique key. */
+bool plan_is_one_row(const struct plan_node *node);
 /* Returns how many outer rows may share a request through a path that is more than one key. */
 uint32_t plan_range_batch_rows(const struct planner *planner, const struct access_path *path);
 bool plan_path_is_gathered(const struct planner *planner, const struct access_path *path);

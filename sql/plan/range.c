@@ -269,7 +269,7 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     plan->counts_ranges = rule_is_on(planner, RULE_INDEX_DIVES);
     plan->guards = planner->dependencies.guards;
     plan->guards.eval = NULL; /* Each execution evaluates the guards with its own parameters. */
-    plan->has_views = plan->bound->definer_view_count > 0;
+    plan->has_views = plan->kind == BOUND_QUERY && plan->bound->definer_view_count > 0;
     plan->limit = planner->limit;
     plan->offset = planner->offset;
     plan->filters = planner->dependencies.filters;

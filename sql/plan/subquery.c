@@ -112,13 +112,16 @@ static bool may_be_first(const struct bound_subquery *subquery) {
     return is_value && !subquery->is_correlated;
 }
 
-/* Adds LIMIT 1 to the join in an EXISTS, so that it is planned to find its first row quickly. */
+/* Adds LIMIT 1 to an EXISTS. A join is then planned to find its first row quickly, and the shards
+ * return only the first row of a single table (PLAN-GATHER-5). */
 static const struct bound_query *first_row_of(struct planner *planner,
                                               const struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    bool is_join = select != NULL && select->table_count > 1 && query->limit == NULL &&
-                   !plan_locks_rows(planner, select->from) && rule_is_on(planner, RULE_EARLY_LIMIT);
-    if (!is_join) return query;
+    if (select == NULL || select->from == NULL || query->limit != NULL ||
+        plan_locks_rows(planner, select->from) || !rule_is_on(planner, RULE_EARLY_LIMIT))
+        return query;
+    if (select->table_count == 1 && (select->is_grouped || !plan_may_batch_freely(planner)))
+        return query;
     const struct column_type type = column_type_bigint(0);
     struct bound_query *first = arena_new(planner->arena, struct bound_query);
     *first = *query;

@@ -41,13 +41,14 @@ struct replan {
     struct session *session;
     const struct query *query;
     struct plan_feedback feedback;
+    struct diagnostics diagnostics_before; /* The execution only appends to these. */
     bool has_new_statistics; /* The statement has fetched those of its small tables. */
 };
 /* Returns the budget for an execution of session->frame->entry, or NULL if it has none. The caller
  * has set `session` and `query`, and zeroed the other fields before the first execution. */
 struct exec_budget *replan_begin(struct replan *replan);
-/* Replaces session->frame->entry after an execution has exhausted its budget, and clears the
- * diagnostics. On failure the old entry stays. */
+/* Replaces session->frame->entry after an execution has exhausted its budget, and removes its
+ * conditions from the diagnostics. On failure the old entry stays. */
 MUST_USE enum status replan_switch(struct replan *replan);
 
 /* ---- tool_lock.c ---- */

@@ -90,6 +90,7 @@ struct exec_budget *replan_begin(struct replan *replan) {
         MAX(entry->reviewed_work, entry->bound->table_count * (uint64_t)TABLE_WORK_MIN);
     struct access_observation *observations =
         arena_alloc_zeroed(session->frame->arena, entry->bound->table_count * sizeof *observations);
+    replan->diagnostics_before = *session->frame->diagnostics;
     replan->feedback.observations = observations;
     replan->feedback.observation_count = entry->bound->table_count;
     replan->budget = (struct exec_budget){.shard_work = session->work,
@@ -105,11 +106,16 @@ enum status replan_switch(struct replan *replan) {
     struct plan_cache *cache = session->server->plans;
     struct plan_entry *old = session->frame->entry, *entry;
     bool is_cacheable;
-    diagnostics_clear(session->frame->diagnostics);
-    frame_push(session); /* The lower frame keeps the old entry (FRAME-2). */
+    /* The first binding has already raised the statement's warnings. */
+    struct diagnostics repeated;
+    diagnostics_open(&repeated, session->frame->arena, 1);
+    *session->frame->diagnostics = replan->diagnostics_before;
+    /* The lower frame keeps the old entry (FRAME-2). */
+    frame_push(session)->diagnostics = &repeated;
     const enum status status =
         entry_plan_again(session, replan->query, &replan->feedback, &entry, &is_cacheable);
     frame_pop(session);
+    if (repeated.error.number != 0) diagnostics_raise(session->frame->diagnostics, &repeated.error);
     if (status != STATUS_OK) return status;
     entry->replaced_work = exec_budget_work(&replan->budget);
     session->counts.executed.replans++;

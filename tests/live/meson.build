@@ -204,6 +204,7 @@ live_tests = {
     'sql/one_key': [],
     'sql/shard_joins': [],
     'sql/shard_key': [],
+    'sql/skewed_plans': [],
     'sql/skip_scans': [],
     'sql/spatial': [],
     'sql/spatial_workers': [],

@@ -19,9 +19,9 @@
  *
  *   (CONSTANT-TABLE-1) Exactly one filter is true, whatever the sample was. The exception is NULL,
  *       which equals no row. All plans fill the same slots, so the choice copies no values.
- *   (CONSTANT-TABLE-2) The rule does not apply to a join that may lock rows, so that the sample
- *       does not decide what is locked. Nor does it apply to the tables of a definer's view,
- *       because EXPLAIN shows the frequent values.
+ *   (CONSTANT-TABLE-2) A join that may lock rows gets this plan only for frequent values, and not
+ *       under a LIMIT, which must stop its locks. The rule does not apply to the tables of a
+ *       security barrier, because EXPLAIN shows the frequent values.
  *   (CONSTANT-TABLE-3) The shards cannot aggregate through the choice or the lateral join. So the
  *       rule applies only if it can save many rows. A lookup join is as good otherwise.
  */
@@ -53,6 +53,12 @@ struct constant_key {
 
 /* ---- constant tables ---- */
 
+/* Returns whether the relation stands for an IN or EXISTS whose subquery has at most one row. */
+static bool is_one_value(const struct join_relation *relation) {
+    return relation->from == NULL && relation->on == NULL && relation->after == 0 &&
+           plan_is_one_row(relation->node);
+}
+
 /* Returns whether each relation and each pending condition can be planned several times. */
 static bool may_plan_again(struct planner *planner, const struct join_outer_side *side) {
     const struct conditions *where = side->where;
@@ -60,7 +66,9 @@ static bool may_plan_again(struct planner *planner, const struct join_outer_side
     slots_add(planner, have, side->known);
     for (uint32_t i = 0; i < side->relations->count; i++) {
         const struct join_relation *relation = &side->relations->items[i];
-        if (join_relation_table(relation) == NULL || relation->node != NULL) return false;
+        const bool is_table = join_relation_table(relation) != NULL && relation->node == NULL;
+        if ((!is_table && !is_one_value(relation)) || relation->key_conditions != NULL)
+            return false;
         for (uint32_t k = 0; relation->on != NULL && k < relation->on->count; k++)
             if ((relation->on->items[k].expr->flags & EXPR_HAS_SUBQUERY) != 0) return false;
         slots_add(planner, have, relation->slots);
@@ -80,8 +88,9 @@ static bool may_apply(struct planner *planner, const struct join_outer_side *sid
     if (side->relations->count > RELATIONS_MAX || side->where->count > CONDITIONS_MAX) return false;
     if (side->relations->count == 1 && block->row_subquery_count == 0) return false;
     if (side->relations->is_straight || block->join_order_count > 0) return false;
-    if (bound->definer_view_count > 0 || plan_from_may_lock(planner, block->from))
+    if (bound->definer_view_count > 0 && !planner->input->reads_view_tables)
         return false; /* CONSTANT-TABLE-2 */
+    if (planner->has_limit && plan_from_may_lock(planner, block->from)) return false;
     if (bound->assigns_variables || bound->match_count > 0 || planner->gathering != NULL)
         return false;
     /* A LIMIT that cannot be applied early may still stop a scan in index order. */
@@ -93,6 +102,7 @@ static bool may_apply(struct planner *planner, const struct join_outer_side *sid
 static bool is_constant(struct planner *planner, const struct conditions *where,
                         const struct join_relation *relation, const uint64_t *have) {
     struct bound_table *table = join_relation_table(relation);
+    if (table == NULL) return true; /* is_one_value */
     if (relation->on != NULL || table_shares_shard_keys(table->base)) return false;
     const struct plan_mark mark = plan_mark(planner);
     struct scan_goal want;
@@ -355,7 +365,9 @@ enum status join_constant_tables(struct planner *planner, const struct join_oute
     if (!has_first_relation(&others)) return STATUS_OK;
     const struct join_outer_side rest = {side->where, have, &others};
     const struct constant_key key = key_find(planner, &rest, values);
-    if (key.equality == NULL || (constants == 0 && key.frequent_count == 0)) return STATUS_OK;
+    const bool needs_choice =
+        constants == 0 || plan_from_may_lock(planner, side->where->block->from);
+    if (key.equality == NULL || (needs_choice && key.frequent_count == 0)) return STATUS_OK;
     if (!plan_may_try_alternative(planner)) return STATUS_OK;
     rule_fired(planner, RULE_CONSTANT_TABLES);
     struct join_relations first = relations_of(planner, side->relations, constants);

@@ -229,7 +229,9 @@ enum status join_decorrelate_aggregates(struct planner *planner, struct conditio
     for (uint32_t i = 0; is_on && i < pending->count && relations->count < JOIN_RELATIONS_MAX;
          i++) {
         struct grouping grouping;
-        bool may_join = !pending->is_placed[i] && rejects_null(planner, where, pending->items[i]) &&
+        bool may_join = !pending->is_placed[i] &&
+                        !join_is_subquery_key(relations, pending->items[i]) &&
+                        rejects_null(planner, where, pending->items[i]) &&
                         grouping_find(planner, pending->items[i], &grouping);
         if (!may_join) continue;
         enum status status = grouping_join(planner, &grouping, where, known, relations);

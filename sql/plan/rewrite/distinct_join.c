@@ -57,8 +57,10 @@ static void semijoin_try(struct planner *planner, struct conditions *where, cons
     relation->kind = JOIN_SEMI;
     relation->on = on;
     relation->after = join_relations_read(planner, relations, on) & ~BIT(place);
+    /* Under a LIMIT only the first rows are joined, and these may have very many matches each. */
+    const double margin = plan_wants_first_groups(planner, where) ? 1.0 / COST_MARGIN : COST_MARGIN;
     bool is_better = cost > COST_REQUEST + ASSUMED_TABLE_ROWS && join_has_order(relations) &&
-                     join_estimate(planner, relations, &rest, known).cost * COST_MARGIN < cost;
+                     join_estimate(planner, relations, &rest, known).cost * margin < cost;
     if (!is_better) {
         *relation = before;
         return;

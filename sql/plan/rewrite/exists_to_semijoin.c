@@ -254,11 +254,13 @@ static enum status join_first_match(struct planner *planner, const struct join_o
 
 /* Decides whether an uncorrelated NOT IN should look its values up instead of reading all. */
 static enum status consider_not_in(struct planner *planner, const struct join_outer_side *side,
-                                   struct candidate *candidate) {
-    const struct bound_subquery *subquery = candidate->subquery;
-    if (subquery == NULL || !candidate->is_negated || subquery->kind != SUBQUERY_IN ||
-        subquery->is_correlated || !has_no_null(subquery) || !plan_may_batch_freely(planner) ||
-        !subquery_is_pending(planner, subquery) || !plan_may_try_alternative(planner))
+                                   struct condition_pending *condition) {
+    const struct bound_subquery *subquery = candidate_of(condition).subquery;
+    const struct bound_statement *bound = planner->input->bound;
+    if (subquery == NULL || condition->expr->kind != EXPR_NOT || subquery->kind != SUBQUERY_IN ||
+        subquery->is_correlated || !has_no_null(subquery) || bound->has_routine ||
+        bound->has_volatile_call || !subquery_is_pending(planner, subquery) ||
+        !plan_may_try_alternative(planner))
         return STATUS_OK;
     const struct bound_select *select = join_semijoin_block(planner, subquery);
     if (select == NULL || select->from->kind != FROM_TABLE ||
@@ -268,7 +270,7 @@ static enum status consider_not_in(struct planner *planner, const struct join_ou
     struct plan_query *whole;
     const enum status status = plan_query_make(planner, subquery->query, side->known, &whole);
     if (status != STATUS_OK) return status;
-    return join_consider_probe(planner, side, subquery, whole, &candidate->is_probed);
+    return join_consider_probe(planner, side, whole, condition);
 }
 
 enum status join_add_semijoins(struct planner *planner, struct conditions *where,
@@ -276,9 +278,9 @@ enum status join_add_semijoins(struct planner *planner, struct conditions *where
     const struct join_outer_side side = {where, known, relations};
     if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
     for (uint32_t i = 0; i < where->count && relations->count < JOIN_RELATIONS_MAX; i++) {
-        struct candidate candidate = candidate_of(&where->items[i]);
-        enum status status = consider_not_in(planner, &side, &candidate);
+        enum status status = consider_not_in(planner, &side, &where->items[i]);
         if (status != STATUS_OK) return status;
+        const struct candidate candidate = candidate_of(&where->items[i]);
         if (!may_join(planner, &candidate)) continue;
         bool is_joined = false;
         if (!candidate.is_probed)

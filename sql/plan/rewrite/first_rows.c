@@ -174,27 +174,34 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
 /* ---- inner joins ---- */
 
 /* Returns whether the conditions allow a streamed join (FIRST-ROWS-4). None may call a stored
- * function or wait, and all must be evaluated below the sort that counts the rows. `later` has the
- * flags of expressions that would be evaluated above that sort. */
-static bool allow_streaming(const struct conditions *conditions, uint8_t later) {
+ * function or wait, and all must be evaluated below the sort that counts the rows. A subquery runs
+ * above an early sort, unless its result is among the slots `joined`. NULL stands for all slots. */
+static bool allow_streaming(const struct planner *planner, const struct conditions *conditions,
+                            const uint64_t *joined) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
-        bool is_later = (item->expr->flags & (later | EXPR_NOT_DETERMINISTIC)) != 0;
-        if ((!item->is_used && is_later) || (item->expr->flags & EXPR_WAITS) != 0) return false;
+        const uint8_t flags = item->expr->flags;
+        const bool is_later = (flags & EXPR_NOT_DETERMINISTIC) != 0 ||
+                              ((flags & EXPR_HAS_SUBQUERY) != 0 && joined != NULL &&
+                               !slots_contain(planner, joined, item->slots));
+        if ((!item->is_used && is_later) || (flags & EXPR_WAITS) != 0) return false;
     }
     return true;
 }
 
-bool plan_may_stream(const struct planner *planner, const struct conditions *where,
+bool plan_may_stream(struct planner *planner, const struct conditions *where,
                      const struct join_relations *relations) {
-    const uint8_t later = plan_wants_first_groups(planner, where) ? 0 : EXPR_HAS_SUBQUERY;
+    uint64_t *joined = plan_wants_first_groups(planner, where) ? NULL : slots_new(planner);
+    for (uint32_t i = 0; joined != NULL && i < relations->count; i++)
+        slots_add(planner, joined, relations->items[i].slots);
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct bound_table *table = join_relation_table(&relations->items[i]);
         bool is_locked = table != NULL && table->lock_mode != LOCK_NONE;
         bool may_call = table == NULL && planner->input->bound->has_routine;
-        if (is_locked || may_call || !allow_streaming(relations->items[i].on, later)) return false;
+        if (is_locked || may_call || !allow_streaming(planner, relations->items[i].on, joined))
+            return false;
     }
-    return allow_streaming(where, later);
+    return allow_streaming(planner, where, joined);
 }
 
 static bool gives_order(struct planner *planner, const struct conditions *where,

@@ -23,8 +23,8 @@ static bool keeps_locks(const struct planner *planner, const struct conditions *
     return plan_locks_rows(planner, from) && !(planner->modify != NULL && where->block->is_barrier);
 }
 
-static bool may_narrow(const struct planner *planner, const struct conditions *where,
-                       const struct bound_subquery *subquery, enum truth_use use) {
+static bool may_narrow(const struct planner *planner, const struct bound_subquery *subquery,
+                       enum truth_use use) {
     const struct bound_query *query = subquery->query;
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->from == NULL || query->limit != NULL || query->offset != NULL)
@@ -39,8 +39,7 @@ static bool may_narrow(const struct planner *planner, const struct conditions *w
     bool has_value =
         subquery->column_count == 1 && (subquery->operands[0]->flags & EXPR_NULLABLE) == 0;
     return (use == TRUE_OR_NOT || has_value) && rule_is_on(planner, RULE_IN_TO_EXISTS) &&
-           (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0 &&
-           !keeps_locks(planner, where, select->from);
+           (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0;
 }
 
 static struct expr *condition_of(struct planner *planner, const struct bound_subquery *subquery,
@@ -106,10 +105,19 @@ static double values_of(struct planner *planner, const struct plan_query *whole)
 }
 
 enum status join_consider_probe(struct planner *planner, const struct join_outer_side *side,
-                                const struct bound_subquery *subquery,
-                                const struct plan_query *whole, bool *is_probed_out) {
-    if (!is_large(whole, 1) || !may_narrow(planner, side->where, subquery, TRUE_OR_NOT) ||
-        keeps_locks(planner, side->where, side->where->block->from))
+                                const struct plan_query *whole,
+                                struct condition_pending *condition) {
+    const bool is_positive = condition->expr->kind == EXPR_SLOT;
+    const struct bound_subquery *subquery =
+        (is_positive ? condition->expr : condition->expr->args[0])->subquery;
+    if (!is_large(whole, 1) || !may_narrow(planner, subquery, TRUE_OR_NOT)) return STATUS_OK;
+    const struct bound_select *select = subquery->query->arms[0].select;
+    const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0 &&
+                            select->from->table->kind == BOUND_BASE;
+    /* A subquery that may lead the join locks only the matching outer rows. NOT IN never leads. */
+    if ((is_positive || !is_batched) &&
+        (keeps_locks(planner, side->where, select->from) ||
+         keeps_locks(planner, side->where, side->where->block->from)))
         return STATUS_OK;
     double runs = join_estimate(planner, side->relations, side->where, side->known).rows;
     double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
@@ -125,17 +133,14 @@ enum status join_consider_probe(struct planner *planner, const struct join_outer
     enum status status = probe_plan(planner, NULL, known, &probe, &cost);
     planner->rules_used = rules_used;
     if (status != STATUS_OK) return status;
-    const struct bound_select *select = subquery->query->arms[0].select;
-    bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0 &&
-                      select->from->table->kind == BOUND_BASE;
     if (is_batched) { /* The subquery becomes a semi-join, which needs one row per key. */
         const struct plan_scan *scan = plan_ordering_scan(probe.plan->root, select);
         bool is_decided = scan != NULL && scan->pushed_count + scan->filter_count == 0;
         cost =
             COST_KEY + (is_decided ? MIN(scan->path->rows, FIRST_MATCH_ROWS) : cost - COST_REQUEST);
     }
-    *is_probed_out = runs * cost * COST_MARGIN < whole->root->cost;
-    if (*is_probed_out) rule_fired(planner, RULE_IN_TO_EXISTS);
+    condition->is_probed = runs * cost * COST_MARGIN < whole->root->cost;
+    if (condition->is_probed) rule_fired(planner, RULE_IN_TO_EXISTS);
     return STATUS_OK;
 }
 
@@ -153,7 +158,9 @@ enum status plan_in_item(struct planner *planner, const struct apply_want *want,
                          const uint64_t *known, struct plan_apply *item) {
     const struct condition_pending *alone = condition_alone(want->where, item->subquery);
     const enum truth_use use = alone != NULL ? TRUE_OR_NOT : THREE_VALUED;
-    const bool is_possible = may_narrow(planner, want->where, item->subquery, use);
+    const bool is_possible =
+        may_narrow(planner, item->subquery, use) &&
+        !keeps_locks(planner, want->where, item->subquery->query->arms[0].select->from);
     if (is_possible && alone != NULL && (alone->is_probed || item->subquery->is_correlated)) {
         item->subquery = narrowed(planner, item->subquery, use);
         rule_fired(planner, RULE_IN_TO_EXISTS);

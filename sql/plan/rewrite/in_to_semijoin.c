@@ -167,8 +167,7 @@ enum status join_add_in_subqueries(struct planner *planner, struct conditions *w
         enum status status = plan_query_make(planner, query, known, &plan);
         const struct join_outer_side side = {where, known, relations};
         if (status == STATUS_OK && join_compares_as_they_are(subquery))
-            status =
-                join_consider_probe(planner, &side, subquery, plan, &where->items[i].is_probed);
+            status = join_consider_probe(planner, &side, plan, &where->items[i]);
         if (status != STATUS_OK) return status;
         if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
         struct join_relation relation = {.node = values_of(planner, subquery, plan, where)};

@@ -9,8 +9,8 @@
  *       it, or it is declared NOT NULL and no outer join inside the inner side extends its table.
  *   (OUTER-TO-ANTI-2) The query may still read the inner columns. So this anti-join lists them
  *       among its slots, which it fills with NULL.
- *   (OUTER-TO-ANTI-3) The rule does not apply if the join may lock rows, because another join order
- *       would lock other rows.
+ *   (OUTER-TO-ANTI-3) The rule does not apply if a join of more than two tables may lock rows,
+ *       because another join order would lock other rows.
  */
 #include "sql/plan/join.h"
 
@@ -42,7 +42,11 @@ static bool has_value_in_matches(struct planner *planner, const struct join_rela
 void join_outer_to_anti(struct planner *planner, struct conditions *where,
                         struct join_relation *relation) {
     if (!rule_is_on(planner, RULE_OUTER_TO_ANTI)) return;
-    if (plan_from_may_lock(planner, where->block != NULL ? where->block->from : relation->from))
+    const bool has_one_order = where->block != NULL && where->block->table_count == 2 &&
+                               where->block->row_subquery_count == 0 &&
+                               join_relation_table(relation) != NULL;
+    if (!has_one_order &&
+        plan_from_may_lock(planner, where->block != NULL ? where->block->from : relation->from))
         return; /* OUTER-TO-ANTI-3 */
     uint64_t *inner = slots_new(planner);
     join_slots_of_from(planner, relation->from, inner);

@@ -1,7 +1,8 @@
 """A test of the planner with an application's statements on skewed data: lists, pages, counts and existence checks.
 
-Each statement must give the answer of a plain plan, which uses none of Tessera's own rules. It must also do at most FACTOR times
-the work of the best plan that hints can force. Work is counted in examined rows and requests, because these repeat and times do not.
+Each statement must give the answer of a plain plan, which uses none of Tessera's own rules. Its work is compared with that of the
+best plan that hints can force. Work is counted in examined rows and requests, because these repeat and times do not. A plan may do four
+times its estimated work before it is reviewed, so one statement of a case may exceed the best plan by more than FACTOR.
 """
 import random
 import re
@@ -132,11 +133,13 @@ class Applications:
             for statement in SCHEMA:
                 cursor.execute(statement)
         rng = random.Random(f"{self.seed} applications {number}")
-        for _ in range(QUERIES):
-            self.asked += 1
-            self.check(cursor, Statement(rng))
+        self.asked += QUERIES
+        expensive = [found for _ in range(QUERIES) if (found := self.check(cursor, Statement(rng)))]
+        if len(expensive) > 1:
+            raise Difference([*SCHEMA, *expensive], f"{len(expensive)} expensive statements", "at most 1")
 
     def check(self, cursor, statement):
+        """Raises Difference for a wrong answer. Returns a description of the statement if it is expensive, or else None."""
         text = statement.text()
         for setting in self.plain:
             cursor.execute(setting)
@@ -154,4 +157,5 @@ class Applications:
             if rows != expected:
                 raise Difference([*SCHEMA, rival, "the same with a plain plan"], str(rows)[:500], str(expected)[:500])
             if work > FACTOR * other + SLACK:
-                raise Difference([*SCHEMA, text, f"compared with {rival}"], f"the work {work}", f"at most {FACTOR} times {other}")
+                return f"{text} has the work {work}, but {rival} has {other}"
+        return None

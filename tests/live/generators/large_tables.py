@@ -62,6 +62,8 @@ SELECT DISTINCT big.a, few.s FROM big LEFT JOIN few ON few.id = big.c AND few.a 
 SELECT id FROM big WHERE a > {n} AND {x} ORDER BY b DESC, id DESC LIMIT 3
 SELECT k, MIN(c), MAX(c) FROM kinds WHERE c > {m} OR c IS NULL AND id > {m} GROUP BY k ORDER BY k
 SELECT k, MIN(c), MAX(c) FROM kinds WHERE id % 9 < {n} GROUP BY k ORDER BY k
+SELECT few.id, big.c FROM few JOIN big ON big.id = (SELECT MAX(y.id) FROM big y WHERE y.a = few.a AND y.c < {m}) WHERE few.id < 8 + {n} DIV 4 ORDER BY few.id
+UPDATE big SET c = (SELECT SUM(few.c) FROM few WHERE few.a = big.a) WHERE b < {n}
 UPDATE big SET id = id + 100000, a = a + 1 WHERE {x} AND id < {m}
 UPDATE big SET c = c + 1 WHERE {or}
 UPDATE big SET s = 'x' WHERE {x} AND id < {m}

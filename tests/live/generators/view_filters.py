@@ -9,6 +9,7 @@ from generators.indexes import Difference, run_sql
 from generators.planner_rules import DEFAULT, rules_of
 
 QUERIES = 40  # in each case
+KEEP_BARRIERS = "SET tessera_switch = 'barrier_removal=off'"  # The account may read all tables (BARRIER-4).
 COLUMNS = "c.id, c.k, c.n, c.s"
 MINE = f"SELECT {COLUMNS} FROM card c WHERE c.owner = 1"
 
@@ -146,12 +147,15 @@ class ViewFilters:
         trap, parts = rng.choice(traps), {"key": rng.choice(KEYS), "hint": rng.choice(HINTS)}
         text = rng.choice(CHANGEABLE if is_change else CHANGEABLE + READ_ONLY)
         off = [f"SET {switch} = '{rule}=off'" for switch, rule in rng.sample(self.rules, rng.choice((0, 0, 4, 24)))]
-        off.append("SET tessera_switch = 'barrier_removal=off'")  # The account may read all tables (BARRIER-4).
-        setup = [*DEFAULT, *views(rng, text, trap)]
+        setup = [*DEFAULT, KEEP_BARRIERS, *views(rng, text, trap)]
         for statement in setup:
             cursor.execute(statement)
         expected = effects(cursor, form.format(trap="TRUE", **parts))
-        for statement in off:
+        # Without the barriers, a key may fail on a hidden row. Otherwise the rows must be the same.
+        unguarded = effects(cursor, form.format(trap="TRUE", **parts), "SET tessera_switch = 'barrier_removal=on'")[0]
+        if unguarded != expected[0] and not isinstance(unguarded, int):
+            raise Difference([*tables, *setup, form.format(trap="TRUE", **parts), "the same with barrier_removal"], unguarded, expected[0])
+        for statement in (KEEP_BARRIERS, *off):
             cursor.execute(statement)
         statement = form.format(trap=trap.format(v="v"), **parts)
         got = effects(cursor, statement)

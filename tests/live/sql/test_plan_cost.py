@@ -324,7 +324,9 @@ def test_explain_shows_the_cached_plan(one_shard):
     "SELECT * FROM vu WHERE id IN (same(7), 9)",
 ))
 def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement):
-    assert rows_examined(one_shard, statement) < 50
+    for switch in ("off", "on"):  # The account may read all tables (BARRIER-4).
+        one_shard.execute(f"SET tessera_switch = 'barrier_removal={switch}'")
+        assert rows_examined(one_shard, statement) < 50, switch
 
 
 @pytest.mark.parametrize("group", STATEMENTS)

@@ -105,7 +105,7 @@ def test_the_warnings_are_those_of_one_run(cluster):
     cursor = connect(cluster.port)
     warning_counts = []
     for _ in range(2):
-        assert rows(cursor, "SELECT id + CAST(CONCAT(id % 1, 'x') AS SIGNED) FROM sale WHERE day < 6004 ORDER BY id DESC LIMIT 20") == late_rows(6004)
+        assert rows(cursor, "SELECT /*+ SET_VAR(nonsense=1) */ id + CAST(CONCAT(id % 1, 'x') AS SIGNED) FROM sale WHERE day < 6004 ORDER BY id DESC LIMIT 20") == late_rows(6004)
         warning_counts += rows(cursor, "SHOW COUNT(*) WARNINGS")
     assert warning_counts[0] == warning_counts[1] >= 20
     assert replans(cursor) == 1
@@ -156,14 +156,20 @@ def test_a_view_is_a_barrier_only_for_an_account_that_cannot_read_its_tables(clu
     trap = "SELECT COUNT(*) FROM shown WHERE id = 7 AND name + 0 = 0"  # The view hides that row.
     outsider, insider = connect(cluster.port, "outsider"), connect(cluster.port, "insider")
 
-    def leaks(cursor):
-        assert rows(cursor, trap) == [0]
+    def leaks(cursor, statement=trap):
+        assert rows(cursor, statement) == [0]
         return rows(cursor, "SHOW COUNT(*) WARNINGS") != [0]
 
     assert [leaks(cursor) for cursor in (insider, outsider, insider, outsider)] == [True, False, True, False]
     assert rows(root, "SELECT COUNT(*) FROM JSON_TABLE('[9000, 9001]', '$[*]' COLUMNS (id INT PATH '$')) j "
                       "JOIN shown ON shown.id = j.id + 0") == [2]
     assert examined(root) < 10
+    root.execute("CREATE PROCEDURE count_shown() " + trap)
+    root.execute("CREATE VIEW listed AS SELECT * FROM (SELECT 1 id, 'hidden' name UNION ALL SELECT 2, '5') t WHERE id + 0 = 2")
+    root.execute("GRANT EXECUTE ON PROCEDURE count_shown TO outsider")
+    root.execute("GRANT SELECT ON listed TO outsider")
+    assert not leaks(outsider, "CALL count_shown()")
+    assert not leaks(outsider, "SELECT COUNT(*) FROM listed WHERE name + 0 = 6")
     root.execute("REVOKE SELECT ON d.* FROM insider")
     root.execute("GRANT SELECT ON shown TO insider")
     assert not leaks(insider)

@@ -1,0 +1,97 @@
+"""Tests the rows that statements examine and lock on skewed data, for forms that generators/applications.py does not draw."""
+import threading
+
+import pymysql
+import pytest
+
+from generators.applications import SCHEMA, measured
+from live import Cluster
+
+LATEST = "(SELECT MAX(id) FROM ticket WHERE member = m.id)"
+FIRST_SHOP = "(SELECT id FROM shop WHERE name = 'shop 1')"
+
+
+def connect(cluster):
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--shards", "4", "--sql", "1", "--replicas", "1") as cluster:
+        cluster.mysql(";".join(("CREATE DATABASE d", "USE d", *SCHEMA)))
+        yield cluster
+
+
+def outcome(cursor, statement, switch):
+    """Returns the statement's rows, the state of the tables afterwards, and its work."""
+    cursor.execute(f"SET tessera_switch = '{switch}'")
+    cursor.execute("BEGIN")
+    rows, work = measured(cursor, statement)
+    assert not isinstance(rows, int), rows
+    cursor.execute("SELECT COUNT(*), SUM(price), (SELECT COUNT(*) + SUM(is_staff) FROM member) FROM ticket")
+    state = cursor.fetchall()
+    cursor.execute("ROLLBACK")
+    return (sorted(rows, key=repr), state), work
+
+
+CHEAP = (
+    (f"SELECT m.id, t.price FROM member m JOIN ticket t ON t.id = {LATEST} WHERE m.id BETWEEN 3000 AND 3009", "dependent_joins"),
+    (f"SELECT m.id, t.price FROM member m LEFT JOIN ticket t ON t.id = {LATEST} WHERE m.shop = 200", "dependent_joins"),
+    (f"SELECT m.id, t.price FROM member m JOIN ticket t ON t.id = {LATEST} ORDER BY m.id DESC LIMIT 5", "dependent_joins"),
+    ("SELECT t.id, m.name FROM ticket t LEFT JOIN (reply r JOIN member m ON m.id = r.author) ON r.ticket = t.id WHERE t.id < 90", "dependent_joins"),
+    (f"SELECT id FROM ticket WHERE shop IN {FIRST_SHOP} ORDER BY day DESC, id DESC LIMIT 9", "constant_tables"),
+    ("SELECT id, EXISTS (SELECT 1 FROM ticket t WHERE t.shop = s.id) FROM shop s ORDER BY id LIMIT 50", "early_limit"),
+    ("SELECT DISTINCT s.id FROM shop s JOIN ticket t ON t.shop = s.id WHERE t.price > 9 ORDER BY s.id LIMIT 5", "early_limit"),
+    (f"UPDATE ticket SET price = 0 WHERE shop = {FIRST_SHOP} AND day > 995", "constant_tables"),
+    ("DELETE t FROM ticket t JOIN shop s ON s.id = t.shop WHERE s.name = 'shop 1' AND t.day > 995", "constant_tables"),
+    ("UPDATE member SET is_staff = 2 WHERE id > 5970 AND id NOT IN (SELECT member FROM ticket)", "early_limit"),
+    ("DELETE m FROM member m LEFT JOIN ticket t ON t.member = m.id WHERE t.id IS NULL AND (m.id < 4 OR m.id > 5970)", "outer_to_anti"),
+)
+
+
+def test_each_statement_does_little_work_and_has_the_effect_of_a_plainer_plan(cluster):
+    """The statements run in turn, because they lock the same rows."""
+    cursor = connect(cluster)
+    for statement, rule in CHEAP:
+        got, work = outcome(cursor, statement, "default")
+        assert work < 6000, statement
+        plain = statement.replace(LATEST, f"{LATEST} AND t.member = m.id")  # Without the rule, this avoids a Cartesian product.
+        assert got == outcome(cursor, plain, f"{rule}=off")[0], statement
+
+
+def test_two_workers_take_different_rows_of_a_frequent_state_after_a_rare_one():
+    with Cluster("--shards", "4", "--sql", "1", "--replicas", "1") as cluster:
+        cluster.mysql(";".join(("CREATE DATABASE d", "USE d", *(each for each in SCHEMA if "reply" not in each), "ANALYZE TABLE ticket")))
+        take = "SELECT id FROM ticket WHERE state = '{}' ORDER BY day LIMIT 2 FOR UPDATE SKIP LOCKED"
+        connect(cluster).execute(take.format("open"))
+        workers = [connect(cluster) for _ in range(2)]
+        for worker, expected in zip(workers, ([1, 2], [4, 5])):
+            worker.execute("BEGIN")
+            worker.execute(take.format("closed"))
+            assert [row[0] for row in worker.fetchall()] == expected
+
+
+def test_a_streamed_scan_of_one_shard_reads_one_snapshot():
+    """The first request of an autocommit statement has no snapshot, which suffices only if it is also the last (SCAN-1)."""
+    with Cluster("--shards", "1", "--replicas", "1") as cluster:
+        cluster.mysql("CREATE DATABASE d; USE d; CREATE TABLE entry (id INT PRIMARY KEY, day INT NOT NULL, amount INT NOT NULL, KEY (day));"
+                      "SET cte_max_recursion_depth = 5000; INSERT INTO entry WITH RECURSIVE n (i) AS "
+                      "(SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000) SELECT i, i DIV 3, 0 FROM n; ANALYZE TABLE entry")
+        is_done = threading.Event()
+
+        def transfer(cursor):
+            while not is_done.is_set():
+                cursor.execute("UPDATE entry SET amount = amount + IF(id = 1, 1, -1) WHERE id IN (1, 4999)")
+
+        writer, reader = threading.Thread(target=transfer, args=(connect(cluster),)), connect(cluster)
+        sums = "SELECT day, SUM(amount) FROM entry GROUP BY day HAVING SUM(amount) <> 0 ORDER BY day LIMIT 20"
+        reader.execute(f"EXPLAIN FORMAT=TREE {sums}")
+        assert "in growing batches" in reader.fetchone()[0]
+        writer.start()
+        try:
+            for _ in range(100):
+                reader.execute(sums)
+                assert sum(row[1] for row in reader.fetchall()) == 0
+        finally:
+            is_done.set()
+            writer.join()
