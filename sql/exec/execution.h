@@ -77,8 +77,9 @@ struct stage {
     uint32_t demand;
     /* The rows after which the consumer will probably stop (exec_expect_rows), or 0. */
     uint32_t expected_rows;
-    /* A consumer with enough rows for a batch allows a lookup join to pause instead of sending its
-     * next request. The join then returns STATUS_END, and goes on at the next call. */
+    /* A consumer with enough rows for a batch allows a lookup join or a streamed scan to pause
+     * instead of sending its next request. That input then returns STATUS_END, and goes on at the
+     * next call. */
     enum { PAUSE_FORBIDDEN, PAUSE_ALLOWED, PAUSE_TAKEN } pause;
 };
 

@@ -24,7 +24,7 @@ struct scan_stage {
     uint32_t at;            /* next row of the batch */
     uint64_t fetched_count; /* the rows of all batches since the last rewind */
     struct scan_source source;
-    bool is_open, is_done;
+    bool is_open, is_done, has_paused;
 };
 
 /* Evaluates and encodes the parameters of the program that is pushed down to the shards. Returns
@@ -311,6 +311,17 @@ enum status exec_load_row(struct execution *execution, const struct plan_scan *p
     return exec_conditions(execution, plan->filter, plan->filter_count, passes_out);
 }
 
+/* Returns whether the consumer should first try the rows that it has. With a small LIMIT and a rare
+ * filter, the spare rows of its first batch would cost many times the wanted ones. */
+static bool scan_pauses(struct scan_stage *self) {
+    if (self->stage.pause != PAUSE_ALLOWED || self->has_paused || first_rows(self) == 0 ||
+        self->stage.expected_rows > EXPECTED_ROWS_MORE)
+        return false;
+    self->has_paused = true;
+    self->stage.pause = PAUSE_TAKEN;
+    return true;
+}
+
 static enum status scan_stage_next(struct stage *stage, struct execution *execution) {
     struct scan_stage *self = (struct scan_stage *)stage;
     const struct plan_scan *plan = stage->node->scan;
@@ -320,6 +331,7 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
         if (status != STATUS_OK) return status;
         if (self->is_done && self->at >= self->batch.count) return STATUS_END;
         if (self->at >= self->batch.count) {
+            if (scan_pauses(self)) return STATUS_END;
             status = scan_fetch(self, execution);
             if (status != STATUS_OK) return status;
         }
@@ -352,7 +364,7 @@ static void scan_stage_rewind(struct stage *stage, struct execution *execution) 
         self->arena = exec_arena_open(execution);
     else
         arena_reset(self->arena);
-    self->is_done = false;
+    self->is_done = self->has_paused = false;
     self->at = self->batch.count = 0;
     self->fetched_count = 0;
 }

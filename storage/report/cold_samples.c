@@ -8,7 +8,7 @@
 
 #include "storage/rows/fragment_persist.h"
 
-#define MEMORY_SHARE    256 /* The samples of all shards take this fraction of a daemon's memory. */
+#define MEMORY_SHARE    128 /* The samples of all shards take this fraction of a daemon's memory. */
 #define SHARD_BYTES_MIN ((uint64_t)128 * KIB)
 #define UNUSED_US       10000000
 /* Updates can change all values but not their number, so any change counts after this time. */
@@ -130,7 +130,10 @@ void cold_samples_work(struct cold_samples *samples) {
         store_want_turn_end(shard->store);
     if (status != STATUS_END) return;
     samples_give(samples, table->complete.sample, table->complete.bytes);
-    table->complete = table->next;
+    const size_t bytes = cold_sample_used_bytes(table->next.sample);
+    table->complete = (struct held_sample){samples_take(samples, bytes), bytes};
+    memcpy(table->complete.sample, table->next.sample, bytes);
+    samples_give(samples, table->next.sample, table->next.bytes);
     table->next = (struct held_sample){0};
     list_remove(&table->running_link);
 }

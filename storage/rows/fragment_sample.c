@@ -40,9 +40,9 @@
 
 struct cold_key {
     uint64_t row_hash;
-    uint16_t row_offset, row_size; /* The size is 0 unless cold_sample.rows has the row. */
-    uint8_t size;                  /* It is 0 if no live entry was found. */
-    uint8_t bytes[SAMPLE_KEY_BYTES_MAX];
+    uint32_t offset;   /* of the key in the sample's data. The row follows the key. */
+    uint16_t row_size; /* It is 0 unless the sample has the row. */
+    uint8_t size;      /* It is 0 if no live entry was found. */
 };
 
 struct cold_index {
@@ -51,12 +51,25 @@ struct cold_index {
     struct cold_key keys[COLD_KEYS_MAX];
 };
 
+/* The data, which are the bytes of the keys and rows, follow the indexes. */
 struct cold_sample {
     uint32_t index_count, taken_count, shift;
-    uint16_t rows_size;
-    uint8_t rows[SAMPLE_ROWS_BYTES];
+    uint32_t data_size, rows_size;
     struct cold_index indexes[];
 };
+
+static size_t data_offset(uint32_t index_count) {
+    return sizeof(struct cold_sample) + index_count * sizeof(struct cold_index);
+}
+
+static struct slice data_at(const struct cold_sample *sample, uint32_t offset, size_t size) {
+    return slice_of((const uint8_t *)sample + data_offset(sample->index_count) + offset, size);
+}
+
+static void data_append(struct cold_sample *sample, const uint8_t *bytes, size_t size) {
+    memcpy((uint8_t *)sample + cold_sample_used_bytes(sample), bytes, size);
+    sample->data_size += (uint32_t)size;
+}
 
 static uint32_t place_of(uint32_t number) {
     uint32_t place = 0;
@@ -73,12 +86,17 @@ bool fragment_needs_cold_sample(const struct fragment *fragment) {
 }
 
 size_t cold_sample_bytes(const struct fragment *fragment) {
-    return sizeof(struct cold_sample) + fragment->index_count * sizeof(struct cold_index);
+    return data_offset(fragment->index_count) + SAMPLE_ROWS_BYTES +
+           (size_t)fragment->index_count * COLD_KEYS_MAX * SAMPLE_KEY_BYTES_MAX;
+}
+
+size_t cold_sample_used_bytes(const struct cold_sample *sample) {
+    return data_offset(sample->index_count) + sample->data_size;
 }
 
 void cold_sample_begin(struct cold_sample *sample, const struct fragment *fragment,
                        uint32_t shard) {
-    memset(sample, 0, cold_sample_bytes(fragment));
+    memset(sample, 0, data_offset(fragment->index_count));
     sample->index_count = fragment->index_count;
     sample->shift = shard % SHIFTS;
     for (uint32_t i = 0; i < fragment->index_count; i++) {
@@ -110,17 +128,17 @@ static void cold_entry_keep(struct cold_sample *sample, const struct lsm_history
     const uint32_t index = sample->taken_count / COLD_KEYS_MAX;
     struct cold_key *kept = &sample->indexes[index].keys[sample->taken_count % COLD_KEYS_MAX];
     const struct slice key = history->key.bytes, row = history->versions[0].value;
-    kept->size = (uint8_t)MIN(key.size, sizeof kept->bytes);
-    memcpy(kept->bytes, key.data, kept->size);
+    kept->offset = sample->data_size;
+    kept->size = (uint8_t)MIN(key.size, (size_t)SAMPLE_KEY_BYTES_MAX);
+    data_append(sample, key.data, kept->size);
     kept->row_hash =
         key_hash(index == 0 ? key : entry_primary_key(&history->key, &history->versions[0]));
     if (index > 0 || row_is_part(row) || row_is_stub(row) ||
-        row.size > sizeof sample->rows - sample->rows_size)
+        row.size > SAMPLE_ROWS_BYTES - sample->rows_size)
         return;
-    kept->row_offset = sample->rows_size;
     kept->row_size = (uint16_t)row.size;
-    memcpy(sample->rows + kept->row_offset, row.data, row.size);
-    sample->rows_size = (uint16_t)(kept->row_offset + row.size);
+    sample->rows_size += kept->row_size;
+    data_append(sample, row.data, row.size);
 }
 
 enum status cold_sample_advance(struct cold_sample *sample, const struct fragments *fragments) {
@@ -221,12 +239,12 @@ static void keys_add_resident(struct weighted_keys *keys, const struct fragment 
 }
 
 static void keys_add_cold(struct weighted_keys *keys, const struct fragment *fragment,
-                          const struct cold_index *cold) {
+                          const struct cold_sample *sample, const struct cold_index *cold) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < SAMPLE_ROWS_MAX; i++) count += key_is_cold(fragment, &cold->keys[i]);
     for (uint32_t i = 0; i < COLD_KEYS_MAX; i++)
         if (key_is_cold(fragment, &cold->keys[i]))
-            keys_add(keys, slice_of(cold->keys[i].bytes, cold->keys[i].size),
+            keys_add(keys, data_at(sample, cold->keys[i].offset, cold->keys[i].size),
                      i < SAMPLE_ROWS_MAX ? (double)fragment->cold_count / count : 0);
 }
 
@@ -236,7 +254,7 @@ static void sample_strata(const struct fragment *fragment, uint32_t index,
     struct weighted_keys keys = {0};
     if (cold != NULL) {
         keys_add_resident(&keys, fragment, index, out->arena);
-        keys_add_cold(&keys, fragment, cold);
+        keys_add_cold(&keys, fragment, sample, cold);
     }
     qsort(keys.items, keys.count, sizeof *keys.items, keys_compare);
     const uint32_t count = (uint32_t)MIN(fragment->row_count + 1,
@@ -292,7 +310,7 @@ static struct slice cold_row_next(const struct fragment *fragment, const struct 
     while (*number_io < SAMPLE_ROWS_MAX) {
         const struct cold_key *key = &cold->indexes[0].keys[(*number_io)++];
         if (key->row_size > 0 && key_is_cold(fragment, key))
-            return slice_of(cold->rows + key->row_offset, key->row_size);
+            return data_at(cold, key->offset + key->size, key->row_size);
     }
     return SLICE_EMPTY;
 }

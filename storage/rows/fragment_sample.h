@@ -10,13 +10,15 @@ struct cold_sample;
 
 /* Returns whether so many rows are cold that the resident ones do not represent the fragment. */
 bool fragment_needs_cold_sample(const struct fragment *fragment);
-/* Returns the memory that a sample of this fragment takes. */
+/* Returns the most memory that a sample of this fragment can take. */
 size_t cold_sample_bytes(const struct fragment *fragment);
 /* Begins a sample in that much memory, which the caller owns. */
 void cold_sample_begin(struct cold_sample *sample, const struct fragment *fragment, uint32_t shard);
 /* Takes more entries, and skips damaged ones. Returns END after the last, OK or NOT_CACHED. */
 MUST_USE enum status cold_sample_advance(struct cold_sample *sample,
                                          const struct fragments *fragments);
+/* Returns how many of a sample's first bytes are in use. A copy of these is an equal sample. */
+size_t cold_sample_used_bytes(const struct cold_sample *sample);
 /* How much the files have changed since a sample began. */
 enum sample_drift { SAMPLE_DRIFT_NONE, SAMPLE_DRIFT_SOME, SAMPLE_DRIFT_MUCH };
 enum sample_drift cold_sample_drift(const struct cold_sample *sample,
