@@ -11,6 +11,7 @@ cluster_sources = files(
     'txn/change.c',
     'txn/deferred_write.c',
     'txn/row_cache.c',
+    'txn/settled.c',
     'cluster.c',
     'expiry/filter.c',
     'expiry/insert_limit.c',

@@ -45,7 +45,7 @@ MUST_USE enum status txn_fail_statement(struct txn *txn);
  * one, whose scans stay open meanwhile. A nested statement sees all earlier writes of the
  * transaction, and its failure undoes only its own writes. */
 struct txn_outer {
-    uint32_t statement_first;
+    uint32_t statement_first, nesting_depth;
     bool reads_lock;
 };
 struct txn_outer txn_enter_statement(struct txn *txn);
@@ -74,6 +74,9 @@ uint32_t cluster_snapshot_holders(const struct cluster *cluster, uint64_t timest
 bool txn_may_have_committed(const struct txn *txn);
 /* Returns a savepoint. Passing it to txn_rollback_to undoes all later statements. */
 uint32_t txn_savepoint(struct txn *txn);
+/* Gives up the savepoints after `newest_kept`, or all for 0. The shards then keep fewer versions.
+ */
+void txn_release_savepoints(struct txn *txn, uint32_t newest_kept);
 MUST_USE enum status txn_rollback_to(struct txn *txn, uint32_t savepoint);
 /* Returns whether the transaction has neither a snapshot nor a lock yet. */
 bool txn_is_untouched(const struct txn *txn);

@@ -7,6 +7,8 @@
  *                       so that the shard detects lost and repeated requests (X2). A non-locking
  *                       READ is not counted. It carries the number of the last counted request.
  *     statement_number  Orders the transaction's statements, so that ROLL_BACK can undo some (X9).
+ *     settled_from      No rollback and no read separates the statements from this number to before
+ *     settled_below     that one, so the shard may drop their overwritten versions (X9).
  *     weight            The work that the transaction has done in all shards. The lightest
  *                       transaction in a deadlock is the victim (X10).
  *     lock_round        If it is not 0, the request takes tentative locks and does not wait for a
@@ -176,6 +178,9 @@ enum commit_mode {
     COMMIT_BY_PREPARE = 4,
 };
 
+#define SETTLED_FIELDS(F)                                                                          \
+    F(u32, settled_from, FORMAT_LEVEL_0_11) F(u32, settled_below, FORMAT_LEVEL_0_11)
+
 /* WRITE: SQL daemon -> primary. The shard takes exclusive locks and applies the operations in
  * order, either all or none of them.
  *
@@ -204,7 +209,8 @@ enum commit_mode {
     F(u8, is_deferred)                                                                             \
     F(u8, restates)                                                                                \
     F(u8, upsert_mode)                                                                             \
-    F(bytes, carried) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F) F(u8, resend, FORMAT_LEVEL_0_10)
+    F(bytes, carried)                                                                              \
+    CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F) F(u8, resend, FORMAT_LEVEL_0_10) SETTLED_FIELDS(F)
 
 /* Whether a WRITE that has to wait may lose its operations (M3). */
 enum write_resend {
@@ -238,7 +244,8 @@ enum write_resend {
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
     F(bytes, positions)                                                                            \
-    F(bytes, resume) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F)
+    F(bytes, resume)                                                                               \
+    F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F) SETTLED_FIELDS(F)
 
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
  * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the

@@ -507,6 +507,8 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->part_count = scan->part_capacity = split_count;
     scan->rows_given = scan->rows_in_use = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
+    scan->opened_batch = txn_coming_batch(txn);
+    list_push_last(&txn->scans, &scan->txn_link);
     scan->keeps_program =
         spec->parameters.size > MIN(PARAMETER_BYTES_MAX, cluster->options.row_bytes_max);
     scan->failed = STATUS_OK;
@@ -644,6 +646,7 @@ void scan_close(struct scan *scan) {
     if (scan->map != NULL) route_map_release(scan->map);
     arena_reset(&scan->scan_arena);
     if (scan->row_arena.used_bytes > 0) arena_close(&scan->row_arena);
+    if (list_holds(&scan->txn_link)) list_remove(&scan->txn_link);
     list_remove(&scan->link);
     list_push_first(&cluster->free_scans, &scan->link);
 }

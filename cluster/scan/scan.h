@@ -147,7 +147,9 @@ struct scan_program {
 };
 
 struct scan {
-    struct list_link link; /* In cluster->open_scans or cluster->free_scans. */
+    struct list_link link;     /* In cluster->open_scans or cluster->free_scans. */
+    struct list_link txn_link; /* In txn->scans, if it reads shards. */
+    uint32_t opened_batch;     /* The transaction's coming batch when the scan was opened. */
     /* The state of a scan of rows in this daemon's memory, or NULL if the scan asks shards. */
     struct temp_scan *temp;
     struct copy_rows *copy; /* The copy of a fully replicated table that it reads, or NULL. */

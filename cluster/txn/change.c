@@ -123,6 +123,8 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .txn_number = txn->watermark_entry.number,
         .request_number = entry->request_count,
         .statement_number = change->statement,
+        .settled_from = txn->settled_from,
+        .settled_below = txn->settled_below,
         .weight = txn_weight(txn),
         .account = txn_account(txn),
         .table_id = scan_table_id(spec->table, part->split.partition),
@@ -458,6 +460,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     if (status == STATUS_OK) status = change_check_expiry(txn, spec, arena);
     if (status != STATUS_OK) return status;
     txn_note_expressions(txn, spec->table);
+    txn_settle_statements(txn);
     const struct split_spec search = change_split_spec(spec);
     if (row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) &&
         deferred_change_try(txn, spec, arena, result_out))

@@ -126,6 +126,8 @@ static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint3
                                     .txn_number = txn->watermark_entry.number,
                                     .request_number = entry->request_count,
                                     .statement_number = statement,
+                                    .settled_from = txn->settled_from,
+                                    .settled_below = txn->settled_below,
                                     .table_id = scan_table_id(batch->table, partition),
                                     .lock_round = entry->lock_round,
                                     .op_count = op_count,

@@ -58,6 +58,7 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
                         .txn_arena = arena};
     txn->shards = txn->shards_inline;
     txn->pending_snapshot.txn = txn;
+    list_open(&txn->scans);
     cluster->timestamp_seen = MAX(cluster->timestamp_seen, options->session_floor);
     list_push_last(&cluster->txns, &txn->link);
     return txn;
@@ -78,6 +79,7 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     snapshot_drop(cluster, txn);
     *session_floor_out = cluster->timestamp_seen;
     if (txn->has_seen_newest) txn_raise_read_floor(txn, cluster->timestamp_seen);
+    LIST_EACH(link, &txn->scans) list_remove(link);
     list_remove(&txn->link);
     if (txn->shards != txn->shards_inline || txn->branch.size > 0 ||
         !annotation_is_empty(&txn->annotation))
@@ -328,7 +330,10 @@ void txn_end_statement(struct txn *txn) {
 }
 
 struct txn_outer txn_enter_statement(struct txn *txn) {
-    const struct txn_outer outer = {txn->statement_first, txn->reads_lock};
+    const struct txn_outer outer = {txn->statement_first, txn->nesting_depth, txn->reads_lock};
+    if (txn->nesting_depth < TXN_OUTER_STATEMENTS_MAX)
+        txn->outer_statements[txn->nesting_depth] = txn->statement_first;
+    txn->nesting_depth++;
     txn_count_lock_steps(txn, 1);
     txn->statement_first = txn_next_number(txn);
     txn->has_batch = txn->reads_lock = false;
@@ -341,6 +346,7 @@ struct txn_outer txn_enter_statement(struct txn *txn) {
  * statement. */
 void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
     txn->statement_first = outer->statement_first;
+    txn->nesting_depth = outer->nesting_depth;
     txn->reads_lock = outer->reads_lock;
     txn->has_batch = true;
 }
@@ -463,6 +469,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement);
     if (txn->phase != TXN_PHASE_OPEN) return;
+    CHECK(statement <= txn->settled_from || statement >= txn->settled_below);
     if (!PLANTED(CACHE_UNDONE)) row_cache_clear(txn);
     if (txn->charges != NULL) quota_undo_from(txn, statement);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
@@ -528,7 +535,11 @@ bool txn_may_have_committed(const struct txn *txn) {
     return txn->phase == TXN_PHASE_COMMITTED || txn->phase == TXN_PHASE_UNKNOWN;
 }
 
-uint32_t txn_savepoint(struct txn *txn) { return txn->statement + 1; }
+uint32_t txn_savepoint(struct txn *txn) {
+    txn->previous_savepoint = txn->newest_savepoint;
+    txn->newest_savepoint = txn->statement + 1;
+    return txn->newest_savepoint;
+}
 
 enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
@@ -566,7 +577,7 @@ void txn_begin_attempt(struct txn *txn) {
     CHECK(!txn_is_in_attempt(txn));
     txn->attempt_round = txn_next_lock_round(txn);
     txn->has_batch = true; /* The attempt's writes get statement numbers of their own. */
-    txn->attempt_savepoint = txn_savepoint(txn);
+    txn->attempt_savepoint = txn->statement + 1;
 }
 
 void txn_end_attempt(struct txn *txn) { txn->attempt_round = 0; }

@@ -75,6 +75,8 @@ struct txn_shard {
     bool is_waiting;
 };
 
+#define TXN_OUTER_STATEMENTS_MAX 8 /* A statement at a greater depth settles nothing. */
+
 struct txn {
     struct list_link link;      /* In cluster->txns or cluster->free_txns. */
     struct list_link live_link; /* In snapshots->live while the transaction has a snapshot. */
@@ -108,6 +110,11 @@ struct txn {
     struct pending_snapshot pending_snapshot;
     /* The last internal statement number used, and the first of the current statement (TXN-3). */
     uint32_t statement, statement_first;
+    /* The first numbers of the statements in which the current one is nested, outermost first. */
+    uint32_t outer_statements[TXN_OUTER_STATEMENTS_MAX], nesting_depth;
+    uint32_t newest_savepoint, previous_savepoint; /* 0 if there is none */
+    uint32_t settled_from, settled_below; /* The range of statements that settled.c has found. */
+    struct list scans;                    /* Its open scans of shards. */
     /* A batch of writes has already used the number statement_first, so the next batch needs a new
      * internal statement number. */
     bool has_batch;
@@ -274,6 +281,8 @@ uint32_t txn_next_batch(struct txn *txn);
 static inline uint32_t txn_coming_batch(const struct txn *txn) {
     return txn->has_batch ? txn->statement + 1 : txn->statement_first;
 }
+/* Updates the range of settled statements, which the next writes tell their shards (SETTLED-2). */
+void txn_settle_statements(struct txn *txn);
 /* Undoes all writes from this internal statement number on. It does not wait for the shards. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
 /* Returns the number that tags the locks of an ordinary request. It is normally 0, which means no

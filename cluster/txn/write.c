@@ -85,6 +85,8 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
         .txn_number = txn->watermark_entry.number,
         .request_number = entry->request_count,
         .statement_number = batch->statement,
+        .settled_from = txn->settled_from,
+        .settled_below = txn->settled_below,
         .weight = txn_weight(txn),
         .account = txn_account(txn),
         .table_id = group->target->table_id,
@@ -651,6 +653,7 @@ static enum status write_admitted(struct txn *txn, const struct write_spec *spec
 }
 
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    txn_settle_statements(txn);
     return txn->cluster->quotas.by_name.count == 0 ? write_admitted(txn, spec, arena)
                                                    : quota_write(txn, spec, write_admitted, arena);
 }

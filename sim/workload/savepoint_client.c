@@ -15,6 +15,7 @@ struct long_transaction {
     struct sql_client *client;
     struct sql_client_answer answer;
     struct known_rows now, saved;
+    uint32_t hot_id;
 };
 
 static uint32_t draw(struct sql_client *client, uint32_t count) {
@@ -72,8 +73,17 @@ static bool own_writes_check(struct long_transaction *txn) {
     return true;
 }
 
+/* Gives a row so many versions that its shard drops some (X9). */
+static bool row_add_often(struct long_transaction *txn, uint32_t id) {
+    bool is_open = true;
+    for (uint32_t left = 2 + draw(txn->client, 4); is_open && left > 0; left--)
+        is_open = row_add(txn, id, 1 + draw(txn->client, 9));
+    return is_open;
+}
+
 static bool transaction_step(struct long_transaction *txn, uint32_t id) {
-    const uint32_t choice = draw(txn->client, 12);
+    const uint32_t choice = draw(txn->client, 15);
+    if (choice >= 12) return row_add_often(txn, txn->hot_id);
     if (choice < 4) return row_add(txn, id, 1 + draw(txn->client, 9));
     if (choice < 6)
         return row_lock(txn, id) &&
@@ -98,6 +108,7 @@ static void transaction_run(struct sql_client *client) {
     enum { NEARBY = 6 };
     struct long_transaction txn = {.client = client, .answer = sql_answer_new(client)};
     const uint32_t first = draw(client, ROW_COUNT - NEARBY);
+    txn.hot_id = first;
     /* As in InnoDB, a savepoint before the first use of a table would keep no locks. */
     bool is_open = sql_run(&txn.answer, "SET TRANSACTION ISOLATION LEVEL %s",
                            draw(client, 2) == 0 ? "READ COMMITTED" : "REPEATABLE READ") &&

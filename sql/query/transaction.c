@@ -756,10 +756,18 @@ static struct savepoint **savepoint_find(struct transaction *transaction, struct
     return NULL;
 }
 
+/* A stored function may run inside a span, whose savepoint is not in the list. */
+static void savepoints_release_removed(const struct transaction *transaction) {
+    const struct savepoint *newest = transaction->savepoints;
+    if (transaction->savepoint_level == 0 && transaction->txn != NULL)
+        txn_release_savepoints(transaction->txn, newest == NULL ? 0 : newest->number);
+}
+
 static void savepoint_set(struct session *session, struct slice name) {
     struct transaction *transaction = transaction_of(session);
     struct savepoint **old = savepoint_find(transaction, name);
     if (old != NULL) savepoint_remove(session, old);
+    savepoints_release_removed(transaction);
     struct chunk_source *source = session_source(session);
     struct savepoint *savepoint = source->take(source, sizeof *savepoint + name.size);
     if (name.size > 0) memcpy(savepoint + 1, name.data, name.size);
@@ -800,6 +808,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     const struct savepoint *found = *link;
     if (statement->kind == AST_RELEASE_SAVEPOINT) {
         savepoints_remove_after(session, found->next);
+        savepoints_release_removed(transaction);
         return STATUS_OK;
     }
     savepoints_remove_after(session, found);

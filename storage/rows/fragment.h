@@ -249,6 +249,16 @@ struct fragment_write {
  * cannot be stored. After an error nothing has changed. */
 MUST_USE enum status fragment_write(struct fragment *fragment, const struct fragment_write *write);
 
+/* The statements of an ACTIVE writer that are only seen or undone together (X9). */
+struct fragment_settled {
+    uint32_t writer;
+    uint32_t from, below;
+    uint32_t statement; /* the newest one, which is not among them */
+};
+/* Frees a version that those statements have overwritten, for each row that the newest statement
+ * has written. No cursor over the indexes or the write set may be open. */
+void fragment_drop_overwritten(struct fragments *fragments, const struct fragment_settled *settled);
+
 /* The final state of one row that a transaction has written, for its log record. Rows are reported
  * in the order of their last write. A row that the transaction inserted and deleted again is
  * omitted. */

@@ -13,6 +13,9 @@
  *       calls.
  *   (FRAGMENT-COMMIT-2) Rollback processes the entries from newest to oldest, so it always removes
  *       the newest version of a row.
+ *   (FRAGMENT-COMMIT-3) A pending version is dropped early, with its entry, if nothing can separate
+ *       it from the one above it (X9). A row's oldest pending version stays, because it tells what
+ *       the transaction has replaced. So does a spilled one, which its intent would bring back.
  *   - Both run incrementally. Readers decide visibility from the transaction's state, so they
  *     cannot observe the progress.
  */
@@ -24,6 +27,8 @@
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/intent.h"
+
+#define UNSETTLED_VERSIONS_MAX 8 /* The search for a settled version of a row passes so many. */
 
 static struct fragment *entry_fragment(const struct fragments *fragments,
                                        const struct writer_entry *entry) {
@@ -309,6 +314,66 @@ bool fragment_has_undecided(const struct fragment *fragment) {
     return fragment->pending_count > 0 && fragment->owner->writers.undecided_count > 0;
 }
 
+/* ---- overwritten versions (FRAGMENT-COMMIT-3) ---- */
+
+/* Returns the version beneath a pending one if that is pending too, and otherwise MEMORY_NONE. */
+static uint32_t pending_below(const struct memory *memory, uint32_t version) {
+    if (version == MEMORY_NONE) return MEMORY_NONE;
+    const uint32_t older = version_older(version_at(memory, version));
+    return older != MEMORY_NONE && version_is_pending(version_at(memory, older)) ? older
+                                                                                 : MEMORY_NONE;
+}
+
+/* Drops the version beneath the row's newest settled one, if that is settled too. Returns false if
+ * its entry is too far back, as in a large table that is updated several times. */
+static bool row_drop_overwritten(struct fragments *fragments, const struct writer_entry *newest,
+                                 const struct fragment_settled *settled) {
+    const struct memory *memory = fragments->memory;
+    uint32_t above = row_at(memory, newest->row)->newest;
+    for (uint32_t i = 0;
+         above != MEMORY_NONE && version_statement(version_at(memory, above)) >= settled->below;
+         i++)
+        above = i < UNSETTLED_VERSIONS_MAX ? pending_below(memory, above) : MEMORY_NONE;
+    const uint32_t handle = pending_below(memory, above);
+    if (pending_below(memory, handle) == MEMORY_NONE) return true;
+    const struct version *version = version_at(memory, handle);
+    if (version_statement(version) < settled->from || version_mark(version) != MARK_NONE)
+        return true;
+    struct writer_entry entry = {.row = newest->row, .statement = version_statement(version)};
+    if (writer_remove_entry(&fragments->writers, settled->writer, &entry) != STATUS_OK)
+        return false;
+    struct writer_slot *writer = writer_at(&fragments->writers, settled->writer);
+    writer->bytes -= MIN(writer->bytes, (uint64_t)version_bytes(version));
+    writer->replaced_bytes -= MIN(writer->replaced_bytes, (uint64_t)version_bytes(version));
+    struct fragment *fragment = entry_fragment(fragments, &entry);
+    if (entry.garbage != MEMORY_NONE) garbage_give(fragments, entry.garbage);
+    fragment->pending_count--;
+    version_drop(fragment, entry.row, above, handle);
+    return true;
+}
+
+void fragment_drop_overwritten(struct fragments *fragments,
+                               const struct fragment_settled *settled) {
+    const struct writer_slot *writer = writer_at(&fragments->writers, settled->writer);
+    CHECK(writer->state == WRITER_ACTIVE && settled->below <= settled->statement);
+    /* The batch has a cursor in the write set. */
+    if (writer->spill != MEMORY_NONE &&
+        writer_spill_of(fragments, settled->writer)->state == SPILL_APPENDING)
+        return;
+    /* Only older entries are removed, so the entries keep their distance from the chunk's end. */
+    for (uint32_t handle = writer->chunk_last; handle != MEMORY_NONE;) {
+        const struct writer_chunk *chunk = memory_at(fragments->memory, handle);
+        const uint32_t first = handle == writer->chunk_first ? writer->taken_count : 0;
+        for (uint32_t back = 1; first + back <= chunk->count; back++) {
+            const struct writer_entry entry = chunk->entries[chunk->count - back];
+            if (entry.statement != settled->statement ||
+                !row_drop_overwritten(fragments, &entry, settled))
+                return;
+        }
+        handle = chunk->older;
+    }
+}
+
 /* ---- undo ---- */
 
 static void undo_entry(struct fragments *fragments, uint32_t writer,
@@ -320,6 +385,8 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
     fragment->pending_count--;
     struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     int32_t live = row_live(fragment, entry->row);
+    if (version_mark(newest) == MARK_KEPT)
+        writer_spill_of(fragments, writer)->kept_bytes -= version_bytes(newest);
     version_drop(fragment, entry->row, MEMORY_NONE, anchor->newest);
     fragment_count_row(fragment, entry->row, row_live(fragment, entry->row) - live);
     if (anchor->newest == MEMORY_NONE) {

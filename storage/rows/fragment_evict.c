@@ -144,12 +144,21 @@ void fragment_unpin_all(struct fragment_pins *pins) {
     pins->names.size = 0;
 }
 
-bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor) {
+/* Returns whether an open transaction has inserted the part and deleted it again. A transaction can
+ * fill the memory with such parts of one row, and its next write of that row needs none of them. */
+static bool part_is_discarded(const struct memory *memory, const struct row_anchor *anchor) {
+    const struct version *newest = version_at(memory, anchor->newest);
+    return version_is_tombstone(newest) && version_older(newest) != MEMORY_NONE &&
+           version_is_pending(version_at(memory, version_older(newest)));
+}
+
+static bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor) {
     const struct map *counts = &fragment->owner->pin_counts;
     if (counts->count == 0) return false;
     const struct slice key = row_key(anchor);
     if (anchor_is_part(anchor))
-        return map_find(counts, pin_name(fragment, stub_row_key(key))) != NULL;
+        return map_find(counts, pin_name(fragment, stub_row_key(key))) != NULL &&
+               !part_is_discarded(fragment_memory(fragment), anchor);
     const uint64_t name = pin_name(fragment, key);
     return map_find(counts, name) != NULL || map_find(counts, ~name) != NULL;
 }

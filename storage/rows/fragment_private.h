@@ -289,7 +289,6 @@ bool row_is_flushed(const struct fragment *fragment, struct row_anchor *anchor);
 uint32_t row_unload(struct fragment *fragment, uint32_t row);
 /* Takes the fragment towards PARTIAL, and returns whether it has arrived (FRAGMENT-EVICT-2). */
 bool fragment_prepare_eviction(struct fragment *fragment);
-bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor);
 /* Applies CLOCK to one row, and returns whether it was evicted. */
 bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction);
 

@@ -44,6 +44,11 @@ uint64_t writer_spilled_bytes(const struct fragments *fragments, uint32_t writer
     return writer_spill_of(fragments, writer)->appended_bytes;
 }
 
+uint64_t writer_kept_bytes(const struct fragments *fragments, uint32_t writer) {
+    if (!writer_has_spilled(fragments, writer)) return 0;
+    return writer_spill_of(fragments, writer)->kept_bytes;
+}
+
 /* ---- large writers ---- */
 
 void writer_spill_open(struct fragments *fragments, uint32_t writer) {

@@ -17,6 +17,8 @@ bool fragments_have_spilled(const struct fragments *fragments);
 bool writer_has_spilled(const struct fragments *fragments, uint32_t writer);
 /* Returns an upper bound for the keys and rows of the transaction that are on disk. */
 uint64_t writer_spilled_bytes(const struct fragments *fragments, uint32_t writer);
+/* Returns the bytes of its versions that a row has too many of to spill them. */
+uint64_t writer_kept_bytes(const struct fragments *fragments, uint32_t writer);
 /* Returns the row count that the fragment will have when the intents of all prepared and committed
  * transactions are stamped (INTENT-5). */
 uint64_t fragment_expected_row_count(const struct fragment *fragment);

@@ -117,7 +117,10 @@ void intent_append(struct table_intents *table, uint32_t row, const struct versi
         .value = version_row(version)};
     bounds_extend(table, row_key(anchor), version_statement(version));
     table->spill->appended_bytes += anchor->key_size + intent.value.size;
-    if (version_mark(version) == MARK_KEPT) return;
+    if (version_mark(version) == MARK_KEPT) {
+        table->spill->kept_bytes += version_bytes(version);
+        return;
+    }
     space_append(table, 0, row_key(anchor), intent);
     if (anchor_is_part(anchor)) return;
     for (uint32_t i = 1; i < fragment->index_count; i++)

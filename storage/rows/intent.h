@@ -76,6 +76,7 @@ struct writer_spill {
     uint32_t table_count, table_capacity;
     uint32_t first_statement, last_statement; /* of the appended versions that are not undone */
     uint64_t appended_bytes;
+    uint64_t kept_bytes; /* of the versions that are kept in memory (FRAGMENT-SPILL-4) */
     /* The present batch has the statements up to batch_statement. */
     uint32_t batch_statement;
     struct fragment_written_cursor cursor;

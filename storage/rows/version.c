@@ -410,6 +410,42 @@ enum status writer_take_oldest(struct writers *writers, uint32_t slot,
     return STATUS_OK;
 }
 
+/* Unlinks a chunk that has no entries left and is not the last one. */
+static void writer_unlink_chunk(struct writers *writers, struct writer_slot *writer,
+                                uint32_t handle) {
+    const struct writer_chunk *chunk = chunk_at(writers, handle);
+    chunk_at(writers, chunk->newer)->older = chunk->older;
+    if (chunk->older != MEMORY_NONE) {
+        chunk_at(writers, chunk->older)->newer = chunk->newer;
+    } else {
+        writer->chunk_first = chunk->newer;
+        writer->taken_count = 0;
+    }
+    memory_give(writers->memory, handle, writer_chunk_bytes(chunk->room));
+}
+
+enum status writer_remove_entry(struct writers *writers, uint32_t slot,
+                                struct writer_entry *entry_io) {
+    struct writer_slot *writer = writer_at(writers, slot);
+    uint32_t handle = writer->chunk_last;
+    for (uint32_t searched = 0; searched < WRITER_SEARCHED_CHUNKS_MAX; searched++) {
+        struct writer_chunk *chunk = chunk_at(writers, handle);
+        const uint32_t first = handle == writer->chunk_first ? writer->taken_count : 0;
+        const bool may_have = chunk->entries[first].statement <= entry_io->statement;
+        for (uint32_t i = chunk->count; may_have && i-- > first;) {
+            struct writer_entry *entry = &chunk->entries[i];
+            if (entry->row != entry_io->row || entry->statement != entry_io->statement) continue;
+            *entry_io = *entry;
+            memmove(entry, entry + 1, (--chunk->count - i) * sizeof *entry);
+            if (chunk->count == first) writer_unlink_chunk(writers, writer, handle);
+            writer->write_count--;
+            return STATUS_OK;
+        }
+        handle = chunk->older;
+    }
+    return STATUS_NOT_FOUND;
+}
+
 struct writer_entry writer_spill_oldest(struct writers *writers, uint32_t slot) {
     struct writer_slot *writer = writer_at(writers, slot);
     struct writer_entry entry;

@@ -14,7 +14,7 @@
  *       numbers decrease from newest to oldest.
  *   (VERSION-3) A version's bytes never change. A slice of them is valid until the current step
  *       (the handling of one event) ends, or until fragment_collect, fragment_compact,
- *       fragment_undo or fragment_commit runs, whichever comes first.
+ *       fragment_drop_overwritten, fragment_undo or fragment_commit runs, whichever comes first.
  *   (VERSION-4) The writer's state decides whether a pending version is visible. A transaction sees
  *       its own versions. Readers skip those of ACTIVE and ABORTED writers. They wait for a
  *       PREPARED writer if its timestamp is at or below their snapshot, or if they have no snapshot

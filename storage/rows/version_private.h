@@ -14,7 +14,11 @@ struct writer_chunk {
     struct writer_entry entries[];
 };
 
-enum { WRITER_CHUNK_ENTRIES_FIRST = 3, WRITER_CHUNK_ENTRIES = 63 };
+enum {
+    WRITER_CHUNK_ENTRIES_FIRST = 3,
+    WRITER_CHUNK_ENTRIES = 63,
+    WRITER_SEARCHED_CHUNKS_MAX = 256
+};
 
 static inline size_t writer_chunk_bytes(uint32_t room) {
     return sizeof(struct writer_chunk) + room * sizeof(struct writer_entry);
@@ -34,6 +38,10 @@ struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t s
  * set is empty. */
 MUST_USE enum status writer_take_oldest(struct writers *writers, uint32_t slot,
                                         struct writer_entry *entry_out);
+/* Removes the entry with this row and statement, which must exist and not be the newest, and fills
+ * in its other fields. Returns NOT_FOUND if it is too far from the end of the write set. */
+MUST_USE enum status writer_remove_entry(struct writers *writers, uint32_t slot,
+                                         struct writer_entry *entry_io);
 /* Removes the oldest entry of an undecided writer, whose version stays pending (L11). */
 struct writer_entry writer_spill_oldest(struct writers *writers, uint32_t slot);
 /* Frees the write sets of all writers without touching their rows. It is used when the whole shard

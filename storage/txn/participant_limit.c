@@ -5,6 +5,7 @@
  * share shrinks as more accounts become greedy, so some memory always stays free for the others.
  * It is checked before each request, so an account can exceed it by the work of one request.
  */
+#include "storage/rows/fragment_spill.h"
 #include "storage/txn/run.h"
 #include "wire/txn_limit.h"
 
@@ -32,6 +33,7 @@ static uint64_t txn_kept_bytes(const struct shard *shard, const struct shard_txn
     const uint64_t written_lock_bytes = MIN(writer->write_count * LOCK_BYTES, row_bytes);
     uint64_t bytes = sizeof *txn + lock_bytes - MIN(lock_bytes, written_lock_bytes) +
                      lock_range_bytes_of(shard->locks, txn->slot) +
+                     writer_kept_bytes(shard->fragments, txn->slot) +
                      MIN(row_bytes, memory_large_bytes(&shard->store->memory));
     /* Below format level 18, all clients share account 0, and no WRITE can drop its rows (M3). The
      * queue for one wide row would then use up the share of every client. */

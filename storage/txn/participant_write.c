@@ -86,12 +86,30 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     return run_done();
 }
 
+/* Frees versions that no rollback and no read of the transaction can need any more (X9). */
+static void write_drop_overwritten(const struct run *run) {
+    const struct message *message = run->message;
+    const bool is_write = message->header.kind == MESSAGE_WRITE;
+    const uint32_t from = is_write ? message->write.settled_from : message->change.settled_from;
+    const uint32_t below = is_write ? message->write.settled_below : message->change.settled_below;
+    const uint32_t request =
+        is_write ? message->write.request_number : message->change.request_number;
+    if (from >= below) return;
+    const struct fragment_settled settled = {
+        .writer = run->txn->slot,
+        .from = PLANTED(OVERWRITE_PAST_SAVEPOINT) ? 0 : txn_statement_first(run->txn, from),
+        .below = MIN(txn_statement_first(run->txn, below), request),
+        .statement = request};
+    fragment_drop_overwritten(run->shard->fragments, &settled);
+}
+
 /* Replies to a successful request, or starts the commit if the request carries COMMIT_AFTER. */
 static struct run_end write_done(struct run *run, const struct written *written,
                                  uint8_t commit_mode) {
     CHECK(written->status == STATUS_OK && run->txn != NULL);
     if (commit_mode != COMMIT_AFTER || written->more) {
         answer_written(run, written);
+        write_drop_overwritten(run);
         return run_done();
     }
     run->txn->reply_kind = MESSAGE_WRITTEN;
@@ -448,6 +466,8 @@ static struct run_end write_deferred(struct run *run, enum status entered) {
     if (end.result != RUN_DONE) return end;
     if (status != STATUS_OK || deferred_apply(run, table) != STATUS_OK)
         participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
+    else
+        write_drop_overwritten(run);
     return run_done();
 }
 

@@ -1,0 +1,119 @@
+"""Tests transactions that change the same rows very often. A shard drops the versions that nothing can go back to (X9), and
+charges the account for the others (M5)."""
+import pymysql
+import pytest
+
+from live import Cluster
+
+ER_SIGNAL_EXCEPTION, ER_RECORD_FILE_FULL = 1644, 1114
+NUMBERS = "(SELECT a.i * 1000 + b.i AS i FROM numbers a STRAIGHT_JOIN numbers b WHERE a.i < {}) s"
+
+
+class Session:
+    def __init__(self, cluster, user="root"):
+        self.cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, database="d", autocommit=True).cursor()
+
+    def __call__(self, *texts):
+        for text in texts:
+            self.cursor.execute(text)
+        return self.cursor.fetchall()
+
+    def error_of(self, text):
+        try:
+            self(text)
+        except pymysql.Error as error:
+            return error.args[0]
+        return 0
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--shards", "2", "--memory", "256M") as cluster:
+        cluster.mysql("CREATE DATABASE d; USE d; CREATE TABLE numbers (i INT PRIMARY KEY); INSERT INTO numbers VALUES " +
+                      ",".join(f"({i})" for i in range(1000)))
+        yield cluster
+
+
+@pytest.fixture
+def run(cluster):
+    """The table `counter` has one row of 7 kB, so that 10,000 versions do not fit into the memory."""
+    run = Session(cluster)
+    run("DROP TABLE IF EXISTS counter, event, sheet", "CREATE TABLE event (id INT PRIMARY KEY)",
+        "CREATE TABLE counter (id INT PRIMARY KEY, n INT, pad VARBINARY(7000), KEY (n))",
+        "INSERT INTO counter VALUES (1, 0, REPEAT('x', 7000))")
+    yield run
+    run("ROLLBACK")
+
+
+def count(run):
+    """Reads the counter by both indexes."""
+    (n,), = run("SELECT n FROM counter WHERE id = 1")
+    assert run("SELECT n FROM counter FORCE INDEX (n) WHERE n >= 0") == ((n,),)
+    return n
+
+
+def test_a_trigger_counts_in_one_row_and_a_failed_statement_is_undone(run):
+    run("CREATE TRIGGER counts AFTER INSERT ON event FOR EACH ROW BEGIN UPDATE counter SET n = n + 1 WHERE id = 1;"
+        "IF NEW.id = -500 THEN SIGNAL SQLSTATE '45000'; END IF; END",
+        "BEGIN", f"INSERT INTO event SELECT i FROM {NUMBERS.format(12)}")
+    assert run.error_of("INSERT INTO event SELECT -1 - i FROM numbers ORDER BY i") == ER_SIGNAL_EXCEPTION
+    assert count(run) == 12000
+    run("COMMIT")
+    assert count(run) == 12000
+
+
+def test_each_savepoint_keeps_its_version(run):
+    run("BEGIN")
+    for name in "abc":
+        run(*["UPDATE counter SET n = n + 1 WHERE id = 1"] * 10, f"SAVEPOINT {name}")
+    for _ in range(10):
+        run("SAVEPOINT passing", "UPDATE counter SET n = n + 1 WHERE id = 1", "RELEASE SAVEPOINT passing")
+    for name, n in ("c", 30), ("b", 20), ("a", 10):
+        run(*["UPDATE counter SET n = n + 1 WHERE id = 1"] * 10, f"ROLLBACK TO {name}")
+        assert count(run) == n
+    run("ROLLBACK")
+    assert count(run) == 0
+
+
+def test_a_handler_undoes_only_the_failed_statement_of_a_loop(run):
+    run("DROP FUNCTION IF EXISTS counted", "DROP PROCEDURE IF EXISTS count_in_loop",
+        "CREATE FUNCTION counted(i INT) RETURNS INT DETERMINISTIC BEGIN UPDATE counter SET n = n + 1 WHERE id = 1;"
+        "IF i = 9 THEN SIGNAL SQLSTATE '45000'; END IF; RETURN 0; END",
+        "CREATE PROCEDURE count_in_loop() BEGIN DECLARE k INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"
+        "WHILE k < 20 DO INSERT INTO event SELECT k * 10 + i + counted(i) FROM numbers WHERE i < 9 + k % 2; SET k = k + 1;"
+        "END WHILE; END", "BEGIN", "CALL count_in_loop()", "COMMIT")
+    assert count(run) == 90
+
+
+def test_a_wide_row_is_updated_in_many_statements(run):
+    run("CREATE TABLE sheet (id INT PRIMARY KEY, edits INT, " + ", ".join(f"c{i} TEXT" for i in range(100)) + ")",
+        "INSERT INTO sheet VALUES (1, 0" + ", REPEAT('x', 8000)" * 100 + ")", "BEGIN")
+    for _ in range(150):
+        run("SAVEPOINT s", "UPDATE sheet SET edits = edits + 1 WHERE id = 1", "RELEASE SAVEPOINT s")
+    assert run("COMMIT", "SELECT edits FROM sheet") == ((150,),)
+
+
+def test_one_statement_replaces_few_keys_many_times(run):
+    run(f"REPLACE INTO counter SELECT i % 50, i, REPEAT('y', 1000) FROM {NUMBERS.format(120)} ORDER BY i")
+    assert run("SELECT COUNT(*), MIN(n) FROM counter FORCE INDEX (n) WHERE n >= 0") == ((50, 119950),)
+
+
+def test_a_long_value_is_replaced_many_times(run):
+    run("CREATE TABLE sheet (id INT PRIMARY KEY, body MEDIUMBLOB)", "INSERT INTO sheet VALUES (1, '')", "BEGIN")
+    for i in range(400):
+        run(f"UPDATE sheet SET body = REPEAT(LPAD({i}, 4, '0'), 50000) WHERE id = 1")
+    assert run("COMMIT", "SELECT body = REPEAT('0399', 50000) FROM sheet") == ((1,),)
+
+
+def test_versions_that_savepoints_keep_leave_room_for_other_accounts(cluster, run):
+    run("CREATE USER tenant", "GRANT ALL ON d.* TO tenant", "CREATE TABLE sheet (id INT PRIMARY KEY, v INT, pad MEDIUMTEXT)",
+        f"INSERT INTO sheet SELECT i, 0, SHA2(i, 512) FROM {NUMBERS.format(5)}")
+    tenant, error = Session(cluster, "tenant"), 0
+    tenant("BEGIN")
+    for i in range(20000):
+        tenant(f"SAVEPOINT s{i}")
+        if error := tenant.error_of("UPDATE counter SET n = n + 1 WHERE id = 1"):
+            break
+    assert error == ER_RECORD_FILE_FULL
+    run("UPDATE sheet SET v = 1 WHERE id < 2000", "UPDATE sheet SET pad = REPEAT('y', 300000) WHERE id = 2")
+    tenant("ROLLBACK")
