@@ -15,8 +15,9 @@ void full_disk_explain(struct session *session, struct diagnostics *diagnostics)
     if (is_quota)
         (void)!diagnostics_error_text(diagnostics, ER_RECORD_FILE_FULL, "%s", quota.text);
     else
-        (void)!diagnostics_error_text(
-            diagnostics, ER_RECORD_FILE_FULL,
-            "The disk of %s is full; free space on it, or delete rows or drop tables", disk);
+        (void)!diagnostics_error_text(diagnostics, ER_RECORD_FILE_FULL,
+                                      "The disk of %s is full; free space on it, drop tables, or "
+                                      "delete rows in small transactions",
+                                      disk);
     diagnostics->cause = STATUS_DISK_FULL;
 }

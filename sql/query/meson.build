@@ -13,6 +13,7 @@ sources = files(
     'read_group.c',
     'read_only.c',
     'replan.c',
+    'savepoint.c',
     'set_var.c',
     'setup_update.c',
     'table_lock.c',

@@ -25,7 +25,7 @@ struct transaction_retry {
 enum branch_phase { BRANCH_IS_NONE, BRANCH_IS_ACTIVE, BRANCH_IS_IDLE, BRANCH_IS_ROLLED_BACK };
 #define BRANCH_NAME_MAX 137 /* An encoded XID: u64 format id, u8 size of the gtrid, gtrid, bqual. */
 
-/* The transaction state of a session. Only transaction.c writes it. */
+/* The transaction state of a session. Only transaction.c and savepoint.c write it. */
 struct transaction {
     /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
@@ -101,7 +101,7 @@ MUST_USE enum status transaction_enter_statement(struct session *session, enum t
 MUST_USE enum status transaction_leave_statement(struct session *session,
                                                  const struct txn_outer *outer, enum status status);
 /* These enclose each run of a stored function or trigger, which has savepoints of its own
- * (TRANSACTION-6). */
+ * (SAVEPOINT-1). */
 void transaction_enter_savepoint_level(struct session *session);
 void transaction_leave_savepoint_level(struct session *session);
 /* Returns whether the transaction has aborted because of an outage that has outlasted the wait of a

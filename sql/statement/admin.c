@@ -180,6 +180,7 @@ struct maintenance {
     bool recomputes;     /* CHECK .. FOR UPGRADE and REPAIR .. EXTENDED evaluate the expressions. */
     bool is_inapplicable; /* The table's engine lacks the operation in MySQL. */
     bool has_lost;        /* The table had some that could not be read. */
+    uint64_t lost_count;  /* How many rows fewer the shards count since then. */
 };
 
 /* Counts the table's rows through one of its indexes. */
@@ -363,9 +364,11 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     } else if (what->checks) {
         const char *damage = NULL;
         status = check_table(session, what, found, &damage);
-        const struct value note[] = {row[0], row[1], text_value("warning"),
-                                     text_value("Any rows that no replica could read were given "
-                                                "up. The binlog has no events for them.")};
+        const char *lost = arena_printf(arena,
+                                        "About %lu rows that no replica could read were given up. "
+                                        "The binlog has no events for them.",
+                                        (unsigned long)what->lost_count);
+        const struct value note[] = {row[0], row[1], text_value("warning"), text_value(lost)};
         if (status == STATUS_OK && what->has_lost)
             status = answer_row(session, note, ARRAY_COUNT(note));
         if (status != STATUS_OK) return status;
@@ -498,6 +501,17 @@ static enum status salvage_table(struct session *session, const struct ast_name 
     }
 }
 
+/* Returns the shards' count of a table's rows, which reads none and so includes the lost ones. */
+static uint64_t stored_row_count(struct session *session, struct slice database,
+                                 struct slice name) {
+    struct cluster *cluster = session_cluster(session);
+    const struct table *table = catalog_find(session, database, name);
+    if (table == NULL || cluster_statistics_recount(cluster, session->waiter, table) != STATUS_OK)
+        return 0;
+    const struct table_statistics *statistics = cluster_statistics(cluster, table);
+    return statistics == NULL ? 0 : statistics->rows;
+}
+
 /* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
  * REPAIR .. EXTENDED also does so if it has expressions, and OPTIMIZE if it has used row versions,
  * which a rebuild makes available again. Other tables have nothing to gain, because the shards
@@ -509,7 +523,14 @@ static enum status rebuild_table(struct session *session, struct maintenance *wh
     if (status != STATUS_OK) return status;
     const struct table *table = catalog_find(session, database, name->object);
     if (table == NULL) return STATUS_OK;
-    if (what->salvages) return salvage_table(session, name, table, &what->has_lost);
+    if (what->salvages) {
+        const uint64_t count = stored_row_count(session, database, name->object);
+        status = salvage_table(session, name, table, &what->has_lost);
+        if (status == STATUS_OK && what->has_lost)
+            what->lost_count =
+                count - MIN(count, stored_row_count(session, database, name->object));
+        return status;
+    }
     /* A REPAIR in a binlog comes from MySQL, where it has changed no value. */
     const bool recomputes =
         what->recomputes && !ddl_is_replicated(session) && table_has_expressions(table->definition);

@@ -18,7 +18,7 @@
  *   (PARTICIPANT-3) A request that meets a lock, a prepared row or a cold row after it has made
  *       progress returns a partial result with `more`. Only a request without progress waits, so no
  *       partial work is suspended, except that of a long read (T13) and of a CHANGE that waits
- *       for a quantum (PARTICIPANT-WRITE-9). A read that must be one
+ *       for a quantum (PARTICIPANT-CHANGE-2). A read that must be one
  *       step (T8) discards its progress and restarts.
  *   (PARTICIPANT-4) The statement number of a pending version is the number of the request that
  *       wrote it, so that a failed request can undo only itself. txn->statements maps each SQL

@@ -188,3 +188,13 @@ def test_idle_daemons_return_the_space_of_deleted_rows_and_dropped_tables():
         assert wait_until(lambda: sorted_mebibytes(cluster) < 64, 120)
         run(cluster, "DROP TABLE d.other")
         assert wait_until(lambda: sorted_mebibytes(cluster) < 10, 120)
+
+
+def test_a_large_delete_that_cannot_spill_names_the_disk():
+    disk = SmallDisk("tmpfs", 600)
+    with on_disks(Cluster("--shards", "1", "--memory", "256M"), {".": disk}) as cluster:
+        create_tables(cluster)
+        assert load(cluster, "big", 70) is None
+        fill_until_refused(cluster, disk)
+        assert refusal_of(cluster, "DELETE FROM d.big").startswith("The disk of store")
+        run(cluster, "DELETE FROM d.big LIMIT 5")

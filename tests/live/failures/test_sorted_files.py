@@ -184,10 +184,12 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         cluster.mysql("CREATE USER app; GRANT SELECT, INSERT, DELETE ON d.* TO app")
         with cluster.log_in("app") as connection, pytest.raises(pymysql.Error, match="1142.*ALTER"):
             run(connection, "REPAIR TABLE d.orders USE_FRM")
-        assert "given up" in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
+        report = cluster.mysql("REPAIR TABLE d.orders USE_FRM")
         assert "given up" not in cluster.mysql("REPAIR TABLE d.orders USE_FRM")
         lost = set(range(ROWS)) - {int(i) for i in cluster.mysql("SELECT id FROM d.orders", "-N").split()}
         assert {1000, 1001, 1500} < lost and 500 not in lost and len(lost) < 100
+        # The row 1001 had been deleted, and the replay may have counted the row 500 twice (R13).
+        assert int(re.search(r"About (\d+) rows .* given up", report)[1]) in (len(lost) - 1, len(lost))
         cluster.mysql("INSERT INTO d.orders VALUES " + ",".join(f"({ROWS + i}, {i}, {i}, '')" for i in lost))
         assert orders(cluster).count(f"\n{ROWS}\t") == 2 and orders(cluster).endswith("OK\n") and cluster.has_all_rows()
         assert wait_until(lambda: "all rows have 1 copy" in cluster.tool("status"))
