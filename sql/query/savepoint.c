@@ -63,11 +63,10 @@ static struct savepoint **savepoint_find(struct transaction *transaction, struct
     return NULL;
 }
 
-/* A stored function may run inside a span, whose savepoint is not in the list. */
-static void savepoints_release_removed(const struct transaction *transaction) {
-    const struct savepoint *newest = transaction->savepoints;
-    if (transaction->savepoint_level == 0 && transaction->txn != NULL)
-        txn_release_savepoints(transaction->txn, newest == NULL ? 0 : newest->number);
+void savepoints_release_removed(const struct transaction *transaction) {
+    const uint32_t newest = transaction->savepoints == NULL ? 0 : transaction->savepoints->number;
+    if (transaction->txn != NULL)
+        txn_release_savepoints(transaction->txn, MAX(newest, transaction->span_savepoint));
 }
 
 static void savepoint_set(struct session *session, struct slice name) {

@@ -111,7 +111,8 @@ void transaction_open(struct session *session, enum txn_kind kind, enum ast_acce
     transaction->is_explicit = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
     transaction->has_sent_rows = transaction->has_used_table = 0;
-    transaction->statement_count = 0;
+    transaction->statement_count = transaction->span_savepoint = 0;
+    transaction->opened_count++;
     transaction->started_us = session->server->wall_us;
 }
 
@@ -257,7 +258,9 @@ static void span_open(struct session *session, struct transaction_span *span) {
         transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
     }
-    span->savepoint = txn_savepoint(transaction->txn);
+    span->opened_count = transaction->opened_count;
+    span->outer_savepoint = transaction->span_savepoint;
+    transaction->span_savepoint = span->savepoint = txn_savepoint(transaction->txn);
 }
 
 /* With autocommit off, the first use of a table makes the transaction outlast its statement. */
@@ -499,11 +502,16 @@ enum status transaction_span_end(struct session *session, const struct transacti
     struct transaction *transaction = transaction_of(session);
     if (transaction->deferred_span == span) transaction->deferred_span = NULL;
     if (span->savepoint == 0 || transaction->txn == NULL) return status;
+    /* A client may end the transaction between two BINLOG statements. Only a span from the start
+     * goes on in the next transaction, which may be a retry (TRANSACTION-3). */
+    if (span->savepoint > 1 && span->opened_count != transaction->opened_count) return status;
     if (status == STATUS_OK && span->is_own) status = transaction_commit(session);
-    if (status == STATUS_OK || transaction->txn == NULL) return status;
-    bool is_undone =
-        !span->is_own && txn_rollback_to(transaction->txn, span->savepoint) == STATUS_OK;
-    if (!is_undone) transaction_roll_back(session);
+    if (status != STATUS_OK && transaction->txn != NULL &&
+        (span->is_own || txn_rollback_to(transaction->txn, span->savepoint) != STATUS_OK))
+        transaction_roll_back(session);
+    if (span->opened_count != transaction->opened_count) return status;
+    transaction->span_savepoint = span->outer_savepoint;
+    savepoints_release_removed(transaction);
     return status;
 }
 

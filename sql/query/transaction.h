@@ -30,6 +30,8 @@ struct transaction {
     /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
     struct savepoint *savepoints;
+    uint32_t span_savepoint;  /* That of its newest open span, or 0. */
+    uint64_t opened_count;    /* The session's transactions so far. */
     uint32_t savepoint_level; /* The number of stored functions and triggers that are running. */
     /* A lower bound for the timestamp of the session's next commit, which orders its next
      * transaction after its last commit. */
@@ -165,7 +167,9 @@ struct transaction_span {
     /* Autocommit is on and transaction_span_begin opened the transaction, so transaction_span_end
      * ends it. */
     uint8_t is_own;
-    uint32_t savepoint; /* It is 0 while a deferred span has not begun. */
+    uint32_t savepoint;       /* It is 0 while a deferred span has not begun. */
+    uint32_t outer_savepoint; /* The transaction's span_savepoint before it. */
+    uint64_t opened_count;    /* It identifies the transaction. */
 };
 MUST_USE enum status transaction_span_begin(struct session *session, struct transaction_span *span);
 /* Works like transaction_span_begin, but the span begins only with the first query that calls a

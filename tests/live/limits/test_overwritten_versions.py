@@ -1,5 +1,9 @@
 """Tests transactions that change the same rows very often. A shard drops the versions that nothing can go back to (X9), and
 charges the account for the others (M5)."""
+import base64
+import struct
+import zlib
+
 import pymysql
 import pytest
 
@@ -83,6 +87,32 @@ def test_a_handler_undoes_only_the_failed_statement_of_a_loop(run):
         "WHILE k < 20 DO INSERT INTO event SELECT k * 10 + i + counted(i) FROM numbers WHERE i < 9 + k % 2; SET k = k + 1;"
         "END WHILE; END", "BEGIN", "CALL count_in_loop()", "COMMIT")
     assert count(run) == 90
+
+
+def test_a_loop_of_function_calls_counts_in_one_row(run):
+    run("CREATE FUNCTION next_count() RETURNS INT DETERMINISTIC BEGIN UPDATE counter SET n = n + 1 WHERE id = 1; RETURN 1; END",
+        "CREATE PROCEDURE call_in_loop() BEGIN DECLARE k INT DEFAULT 0; WHILE k < 10000 DO SET k = k + next_count(); END WHILE; END",
+        "BEGIN", "CALL call_in_loop()", "COMMIT")
+    assert count(run) == 10000
+
+
+def binlog_statement(*events):
+    """Takes the type and the body of each event."""
+    framed = [struct.pack("<IBIIIH", 1, kind, 7, 19 + len(body) + 4, 0, 0) + body for kind, body in events]
+    return "BINLOG '%s'" % base64.b64encode(b"".join(event + struct.pack("<I", zlib.crc32(event)) for event in framed)).decode()
+
+
+@pytest.mark.parametrize("number, between, n", [(1, ["SAVEPOINT s"], 8), (2, ["COMMIT", "BEGIN"], 28)], ids=["savepoint", "commit"])
+def test_a_failed_replay_undoes_only_what_its_own_transaction_has_done_since(run, number, between, n):
+    header_sizes = bytes([0, 13, 0, 8, 0, 0, 0, 0, 4, 0, 4, 0, 0, 0, 98, 0, 4, 26, 8, 0, 0, 0, 8, 8, 8, 2, 0, 0, 0, 10, 10, 10,
+                          42, 42, 0, 18, 52, 0, 10, 40, 0])
+    description = 15, struct.pack("<H50sIB", 4, b"8.4.0", 0, 19) + header_sizes + b"\1"
+    gtid = 33, b"\0" + b"\x11" * 16 + struct.pack("<QBQQ", number, 2, 0, 1) + b"\1\0\0\0\0\0\0\x50" + struct.pack("<I", 80400)
+    begin = 2, struct.pack("<IIBHH", 1, 0, 1, 0, 0) + b"d\0BEGIN"
+    update = ["UPDATE counter SET n = n + 1 WHERE id = 1"]
+    run("BEGIN", *update * 8, binlog_statement(description, gtid, begin), *between, *update * 20)
+    assert run.error_of("BINLOG '%s'" % base64.b64encode(b"junk" * 8).decode()) != 0
+    assert count(run) == n
 
 
 def test_a_wide_row_is_updated_in_many_statements(run):
