@@ -120,6 +120,7 @@ live_tests = {
     'limits/large_data': ['search', 'all-alone'],
     'limits/latency': ['extended', 'all-alone'],
     'limits/limits': [],
+    'limits/overwritten_versions': [],
     'limits/values_apart': ['extended'],
     'limits/long_values': ['extended'],
     'limits/memory_budget': ['extended', 'all-alone'],

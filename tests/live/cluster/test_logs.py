@@ -39,10 +39,17 @@ def test_a_log_cannot_send_commands_to_the_terminal(cluster):
 
 def test_a_full_log_is_rotated_and_three_old_ones_are_kept(cluster):
     log = pathlib.Path(cluster.data, "store2/tessera.log")
+
+    def has_restarted_in_new_log():
+        try:
+            return log.stat().st_size < FULL_BYTES and "ready to serve" in log.read_text()
+        except FileNotFoundError:  # The rotation has renamed it.
+            return False
+
     for turn in range(4):
         fill(log, f"turn {turn}")
         cluster.crash("store2")
-        assert wait_until(lambda: log.exists() and log.stat().st_size < FULL_BYTES and "ready to serve" in log.read_text())
+        assert wait_until(has_restarted_in_new_log)
         assert "killed by signal 9" in log.read_text()
     assert sorted(path.name for path in log.parent.glob("tessera.log*")) == ["tessera.log", *(f"tessera.log.{i}" for i in (1, 2, 3))]
     assert all(f"turn {4 - i}" in log.with_suffix(f".log.{i}").read_text() for i in (1, 2, 3))
