@@ -17,6 +17,7 @@
  *       long values in that view. So nothing is settled after such a scan has opened.
  *   (SETTLED-4) Only the two newest savepoints are known, so no range begins before the older one.
  */
+#include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/txn/txn.h"
 

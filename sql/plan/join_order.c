@@ -536,7 +536,10 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
         const bool is_risky = lookup->is_range && pairing.has_key && cost < HASH_COST_SMALL;
-        next.last.is_lookup = (other < cost && !is_risky) || is_locked(search, relation);
+        /* A locking read can stop at its LIMIT only through lookup joins. */
+        const bool must_stop = search->needs_leader && search->leader != 0;
+        next.last.is_lookup =
+            (other < cost && !is_risky) || is_locked(search, relation) || must_stop;
         if (next.last.is_lookup) cost = other;
     }
     next.cost = join_path->cost + cost + next.rows;

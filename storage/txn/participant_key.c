@@ -31,11 +31,7 @@ static bool has_waited_for(const struct run *run, struct lock_name name) {
            awaited->name.table_id == name.table_id && awaited->name.key_hash == name.key_hash;
 }
 
-/* Releases the lock if this request has waited for it in another mode than it needs now, which
- * happens when the key gained or lost its row during the wait. A lock that the transaction held
- * before the wait stays, and so does one that an earlier operation of the request has requested
- * again. */
-static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
+void txn_give_back_awaited(struct run *run, const struct txn_lock *lock) {
     struct awaited_lock *awaited = &run->txn->awaited;
     if (!has_waited_for(run, lock->name) || awaited->mode == lock->mode) return;
     lock_release_unneeded(run->shard->locks, lock->name, run->txn->slot);
@@ -67,7 +63,7 @@ void txn_choose_search_lock(struct run *run, const struct shard_table *table,
     /* Release a lock that was granted in another mode after a wait. Otherwise two searches that
      * waited in shared mode for a key that has since got a row would both upgrade to exclusive, and
      * deadlock. */
-    give_back_awaited(run, lock_io);
+    txn_give_back_awaited(run, lock_io);
     if ((read_flags & READ_RELEASE_FILTERED) != 0) forget_wait_for_ending(run, lock_io->name);
 }
 
@@ -87,12 +83,12 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
                         const struct fragment_key *key, const struct txn_lock *exclusive,
                         enum lock_outcome *outcome_out) {
     if (fragment_key_is_vacant(table->fragment, key)) {
-        give_back_awaited(run, exclusive);
+        txn_give_back_awaited(run, exclusive);
         return false;
     }
     struct txn_lock shared = *exclusive;
     shared.mode = LOCK_SHARED;
-    give_back_awaited(run, &shared);
+    txn_give_back_awaited(run, &shared);
     if (txn_row_lock_mode(run, table, key) == LOCK_EXCLUSIVE) {
         *outcome_out = LOCK_GRANTED;
         return is_own_duplicate(run, table, key);

@@ -344,6 +344,9 @@ enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table 
                       lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE &&
                       entry_is_blocked(run, &arrival, &entry, &gate);
     if (!is_blocked) return LOCK_GRANTED;
+    /* The key may have lost its row while this request waited for it. The range's owner may be next
+     * in that queue, so keeping the lock would be a deadlock. */
+    txn_give_back_awaited(run, &(struct txn_lock){.name = lock->name, .mode = LOCK_NONE});
     const struct awaited_key awaited = {table->table_id, .key = key->bytes};
     return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
 }

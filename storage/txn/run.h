@@ -340,6 +340,11 @@ struct txn_arrival {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival);
+/* Releases the lock if this request has waited for it in another mode than it needs now, which
+ * happens when the key gained or lost its row during the wait. A lock that the transaction held
+ * before the wait stays, and so does one that an earlier operation of the request has requested
+ * again. */
+void txn_give_back_awaited(struct run *run, const struct txn_lock *lock);
 /* Like txn_pass_ranges, for a primary key that an upsert is about to lock. It grants a key that has
  * a row, and one that the transaction has already locked. */
 enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table *table,
