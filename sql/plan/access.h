@@ -162,7 +162,7 @@ struct access_ranges {
     uint32_t count;
 };
 
-/* What an unfinished execution has read from one table, which is a lower bound for the next plan.
+/* The rows that an unfinished execution has read from one table, a lower bound for the next plan.
  */
 struct access_observation {
     uint32_t index, part_count; /* those of the access path */

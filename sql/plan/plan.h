@@ -406,7 +406,7 @@ struct plan_reads {
     struct shard_advice_list advice; /* for the statement's digest, if it uses several shards */
 };
 
-/* What the planner expects of one execution (plan/budget.c). */
+/* The planner's estimate of the work of one execution (plan/budget.c). */
 struct plan_estimate {
     /* The rows that the shards examine and the operators pass on, plus WORK_OF_REQUEST for each
      * request. It is 0 for a lookup by unique key, and unless the statement is a plain query. */
@@ -472,7 +472,7 @@ struct plan {
     bool counts_ranges; /* The classes may come from index dives (RANGE-5). */
 };
 
-/* What an execution that has exceeded its budget has shown about the statement's values. */
+/* The observations of an execution that has exceeded its budget, which guide the next plan. */
 struct plan_feedback {
     const struct access_observation *observations; /* indexed by bound_table.number */
     uint32_t observation_count;
