@@ -13,7 +13,7 @@ static const struct {
     [WAIT_OTHER_COMMIT] = {"other_commit", "Waiting for another transaction to commit"},
     [WAIT_TIMESTAMP] = {"timestamp", "Waiting for timestamp"},
     [WAIT_LOG_SYNC] = {"log_sync", "Waiting for redo log sync"},
-    [WAIT_BACKUP] = {"backup_confirmation", "Waiting for backup replica confirmation"},
+    [WAIT_BACKUP] = {"backup_confirmation", "Waiting for secondary replica confirmation"},
     [WAIT_FAILOVER] = {"failover", "Waiting for failover"},
     [WAIT_BUCKET_MOVE] = {"bucket_move", "Waiting for bucket move"},
     [WAIT_MEMORY] = {"memory", "Waiting for memory"},

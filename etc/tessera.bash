@@ -1,5 +1,5 @@
 # Bash completion for `tessera`. The commands, options and benchmarks come from --help, and the
-# names of the nodes from the data directory.
+# names of the daemons from the data directory.
 
 _tessera() {
     local tool=$1 current=$2 previous=$3 command=${COMP_WORDS[1]} data=${TESSERA_DATA:-tessera-data}
@@ -24,7 +24,7 @@ _tessera() {
     *:-*) words=$("$tool" "$command" --help 2>/dev/null | sed -n 's/^  \(-h, \)\?\(--[a-z-]*\).*/\2/p') ;;
     2:bench:*) words=$("$tool" bench --help | sed -n 's/^  \([a-z][a-z]*\)  .*/\1/p') ;;
     *)
-        if "$tool" "$command" --help 2>/dev/null | grep -q '^Usage: .*NODE'; then
+        if "$tool" "$command" --help 2>/dev/null | grep -q '^Usage: .*DAEMON'; then
             for node in "$data"/*/pid; do
                 node=${node%/pid} node=${node##*/}
                 # compgen expands its words, so only plain names may reach it.

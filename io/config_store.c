@@ -239,7 +239,7 @@ static enum status config_commit(struct sqlite_store *store, const struct config
         if (status != STATUS_OK && !sqlite3_get_autocommit(store->database) &&
             config_run(store, "ROLLBACK") != STATUS_OK)
             die("cannot roll back a transaction of the configuration store: %s. Check its disk, "
-                "and start this node again.",
+                "and start this daemon again.",
                 sqlite3_errmsg(store->database));
     }
     return status;

@@ -47,12 +47,12 @@ void die_unsynced(const char *directory, const char *format, ...) {
      * cache (DISTRUST-1). */
     int fd = open(path, flags, 0600);
     if (fd < 0)
-        log_error("cannot create %s: %s. Reboot the host before starting this node, so that it "
+        log_error("cannot create %s: %s. Reboot the host before starting this daemon, so that it "
                   "does not trust cached pages.",
                   path, strerror(errno));
     log_print(LOG_LEVEL_FATAL,
               "%s%s%s. Recent writes may not be on the disk. Check the disk before starting this "
-              "node again.",
+              "daemon again.",
               text, error == 0 ? "" : ": ", error == 0 ? "" : strerror(error));
     _exit(EXIT_UNSYNCED);
 }
@@ -95,7 +95,7 @@ static void file_drop_pages(const char *directory, int directory_fd, const char 
          */
         if (tries == TRIES_MAX)
             die("cannot drop the cached pages of %s/%s after a failed fsync, and they may not be "
-                "on disk. Reboot the host before starting this node.",
+                "on disk. Reboot the host before starting this daemon.",
                 directory, name);
         nanosleep(&pause, NULL);
     }

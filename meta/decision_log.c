@@ -26,7 +26,7 @@ static void line_end(const struct report *report, enum cluster_event_kind kind,
 static void append_node(const struct report *report, uint16_t number, struct buffer *text) {
     const struct meta_node *node = placement_node(report->after, number);
     if (node == NULL || node->name.size == 0)
-        buffer_printf(text, "node %u", number);
+        buffer_printf(text, "daemon %u", number);
     else
         buffer_append(text, node->name);
 }
@@ -148,7 +148,7 @@ static void log_host(const struct report *report, const struct meta_node *node) 
          next < report->after->nodes + report->after->node_count; next++)
         if (next->role == ROLE_STORAGE && slice_equal(next->host, node->host)) return;
     struct buffer text = line_begin(report);
-    buffer_printf(&text, "host %.*s is down: its last %u storage nodes are declared dead",
+    buffer_printf(&text, "host %.*s is down: its last %u storage daemons are declared dead",
                   (int)node->host.size, (const char *)node->host.data,
                   live_on_host(report->before, node->host));
     line_end(report, CLUSTER_EVENT_HOST, LOG_LEVEL_WARNING, &text);

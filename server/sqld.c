@@ -94,7 +94,7 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
         {.name = "embedded",
          .kind = SETTING_FLAG,
          .value = &sqld->is_embedded,
-         .help = "Also run the controller and one storage node, without a replica."},
+         .help = "Also run the controller and the storage, with only one replica."},
         port_setting("port", &sqld->port,
                      "The TCP port for clients. 0 picks a free port. Default: 3306."),
         {.name = "bind-address",
@@ -151,7 +151,7 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
          .least = 16 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "The memory for all connections. Default: 1/4 of the machine's, at most 2G."},
+         .help = "The memory for all connections. Default: 1/4 of the host's, at most 2G."},
         {.name = "port-fd", .kind = SETTING_NUMBER, .value = &sqld->port_fd, .greatest = 65536},
     };
     memcpy(rows_out, rows, sizeof rows);

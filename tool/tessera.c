@@ -93,7 +93,7 @@ static const struct {
     {"bench", start_bench, TRY,
      "Run a benchmark against the cluster, MySQL or Redis, and check its results."},
     {"demo", tool_demo, TRY,
-     "Kill a node of a temporary cluster under load, and check that nothing is lost."},
+     "Kill a daemon of a temporary cluster under load, and check that nothing is lost."},
     {"kill", tool_node, TRY, "Stop a daemon with SIGKILL. It stays down until you start it."},
     {"pause", tool_node, TRY, "Freeze a daemon with SIGSTOP."},
     {"resume", tool_node, TRY, "Continue a paused daemon."},
@@ -105,7 +105,7 @@ static const struct {
 
 static void print_usage(FILE *file) {
     fputs("Usage: tessera COMMAND [options]\n\n"
-          "Creates and manages a Tessera cluster, or this machine's part of one.\n",
+          "Creates and manages a Tessera cluster, or this host's part of one.\n",
           file);
     for (enum command_group group = 0; group < INTERNAL; group++) {
         fprintf(file, "\n%s:\n", group_titles[group]);

@@ -14,7 +14,7 @@ static const char usage[] =
     "tessera bench NAME [URL] [options]\n\n"
     "Loads a benchmark's data, runs it, checks the results, and removes the data again.\n"
     "The program tessera-bench does the work, and takes the same arguments.\n"
-    "Without a URL it uses this machine's cluster. The URL of any other server is\n"
+    "Without a URL it uses this host's cluster. The URL of any other server is\n"
     "mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE], or for keys and features also\n"
     "redis://[USER:PASSWORD@]HOST[:PORT][/NUMBER]. The names are:\n\n"
     "  sysbench  The OLTP mixes of sysbench. Scale 1 is four tables of 10,000 rows.\n"
@@ -330,7 +330,7 @@ static void bench_settings(struct bench_options *options, struct setting *settin
                           "Check the loaded data, and keep it."),
         tool_flag_setting("no-check", &options->skips_checks,
                           "Skip the checks that need the data to themselves, as when several "
-                          "machines run the benchmark at once."),
+                          "hosts run the benchmark at once."),
         tool_flag_setting("keep", &options->keeps_data, "Do not remove the data at the end."),
         tool_flag_setting("json", &options->prints_json, "Print the result as JSON."),
         tool_text_setting("database", &options->database, "NAME",

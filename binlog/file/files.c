@@ -244,7 +244,7 @@ static void on_loaded(struct binlog_files *files, const struct disk_done *done) 
     if (status == STATUS_OK && !listed_suffice(files)) status = STATUS_CORRUPT;
     if (status == STATUS_CORRUPT)
         files_log(files, LOG_LEVEL_ERROR,
-                  "a file of the binlog is damaged or missing, so this node discards its copy");
+                  "a file of the binlog is damaged or missing, so this daemon discards its copy");
     if (status != STATUS_OK) {
         erasing_begin(files);
         return;
@@ -284,7 +284,7 @@ void binlog_files_resume(struct binlog_files *files) {
 }
 
 void binlog_files_lose(struct binlog_files *files, const char *reason) {
-    files_log(files, LOG_LEVEL_ERROR, "this node cannot continue the binlog: %s", reason);
+    files_log(files, LOG_LEVEL_ERROR, "this daemon cannot continue the binlog: %s", reason);
     files->must_erase = true;
     if (files_binlog(files)->stage == BINLOG_STARTING) files->failed_generation = files->generation;
     files_reopen(files);

@@ -420,7 +420,7 @@ static void stream_step(struct stream_node *node, const struct event *event, str
     if (save_us > node->now_us) effects_deadline(out, save_us);
     if (merger_progress(stream->merger).held_bytes > node->options.memory_bytes)
         stream->failure.reason =
-            "the unfinished transactions are larger than the stream node's memory";
+            "the unfinished transactions are larger than the stream daemon's memory";
 }
 
 static struct stream_failure stream_failure(const struct stream *stream) {

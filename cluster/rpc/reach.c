@@ -54,7 +54,7 @@ static void reason_add_node(struct cluster_reason *reason, const struct cluster 
     const struct configuration_node *node =
         configuration == NULL ? NULL : configuration_node_find(configuration, number);
     if (node == NULL || node->name.size == 0)
-        reason_add(reason, "node %u", number);
+        reason_add(reason, "daemon %u", number);
     else
         reason_add(reason, "%.*s", (int)node->name.size, (const char *)node->name.data);
 }
@@ -69,8 +69,8 @@ static void reason_add_blocked(struct cluster_reason *reason, const struct clust
     const struct configuration_node *node =
         configuration_node_find(cluster->route.configuration, obstacle);
     reason_add_node(reason, cluster, obstacle);
-    reason_add(reason, ", %s of shard %u, ", obstacle == shard->node ? "the primary" : "a backup",
-               shard->shard);
+    reason_add(reason, ", %s of shard %u, ",
+               obstacle == shard->node ? "the primary" : "a secondary", shard->shard);
     if (node == NULL || !node->is_live) {
         reason_add(reason, "is down");
         return;

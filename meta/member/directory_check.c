@@ -67,8 +67,9 @@ static bool placement_refuse(struct controller *controller, struct pending_reque
                  "of another host runs. If all of etcd is lost";
     controller->stop_reason = arena_printf(
         &controller->controller_arena,
-        "%s is %s the directory of node %u has seen. No rows were changed. %s, run `tessera down` "
-        "and `tessera recover`, which rebuilds the placement from the storage daemons.",
+        "%s is %s the directory of daemon %u has seen. No rows were changed. %s, run "
+        "`tessera down` and `tessera recover`, which rebuilds the placement from the storage "
+        "daemons.",
         placement_store_name(controller), finding, request->node, remedy);
     return delay(pending_request, NULL);
 }
@@ -106,8 +107,9 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
         return true;
     }
     if (pending_request->message->header.from_incarnation != 0)
-        return refuse(pending_request, "a later incarnation of this node is registered. Check that "
-                                       "no second process runs with the same --node.");
+        return refuse(pending_request,
+                      "a later incarnation of this daemon is registered. Check that "
+                      "no second process runs with the same --node.");
     bool is_gone = !node->is_live || member->dead_incarnation == node->incarnation;
     bool is_same_place =
         slice_equal(node->address, request->address) && slice_equal(node->host, request->host);
@@ -120,13 +122,14 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
         directory->is_rival_refuted = false;
     }
     if (directory->is_rival_refuted)
-        return refuse(pending_request,
-                      arena_printf(&pending_request->pending_request_arena,
-                                   "node %u is already running at %.*s. Two daemons cannot be the "
-                                   "same node, even with copies of one directory. Stop that one "
-                                   "first if you are moving it, and otherwise delete this copy.",
-                                   node->node, (int)MIN(node->address.size, 200),
-                                   (const char *)node->address.data));
+        return refuse(
+            pending_request,
+            arena_printf(&pending_request->pending_request_arena,
+                         "daemon %u is already running at %.*s. Two daemons cannot have the "
+                         "same --node, even with copies of one directory. Stop that one "
+                         "first if you are moving it, and otherwise delete this copy.",
+                         node->node, (int)MIN(node->address.size, 200),
+                         (const char *)node->address.data));
     uint64_t since_us = MAX(directory->rival_since_us, controller->resumed_us);
     return controller->now_us >= since_us + controller_scaled(controller, RIVAL_US) ||
            delay(pending_request, NULL);

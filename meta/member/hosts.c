@@ -547,7 +547,7 @@ static const char *nodes_resize(const struct placement *placement, struct host_n
             ? storage_numbers_choose(placement, missing)
             : node_numbers_choose(placement, (struct host_run){NODE_SQL_FIRST, SQL_NODES_MAX},
                                   missing);
-    if (run.count < missing) return "the cluster has too few consecutive node numbers left";
+    if (run.count < missing) return "the cluster has too few consecutive daemon numbers left";
     return host_nodes_add(nodes, run) ? NULL
                                       : "it has grown in too many steps. Replace it with `tessera "
                                         "leave` and `tessera join`";

@@ -150,8 +150,8 @@ void registration_decide(struct controller *controller, struct decision *decisio
     bool is_storage = request->role == ROLE_STORAGE;
     pending_request->action = NODE_ACTION_REFUSE;
     pending_request->reason =
-        "the controller refuses to register this daemon. Check that --node is one of the cluster's "
-        "nodes, and that --meta names the controller of this cluster.";
+        "the controller refuses to register this daemon. Check that --node is the number of one of "
+        "the cluster's daemons, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
     if (!node_is_expected(request) || !departure_admit(decision, pending_request)) return;
     if (!upgrade_admit(&decision->proposed, pending_request)) return;
@@ -202,7 +202,7 @@ static void action_answer(struct controller *controller,
     member->directory.logged_hash = hash;
     bool is_refused = action == NODE_ACTION_REFUSE;
     struct slice name = slice_part(request->name, 0, IDENTIFIER_BYTES_MAX);
-    const char *text = arena_printf(controller->out->arena, "%.*s (node %u) is %s: %s",
+    const char *text = arena_printf(controller->out->arena, "%.*s (number %u) is %s: %s",
                                     (int)name.size, (const char *)name.data, request->node,
                                     is_refused ? "refused" : "told", reason);
     effects_log(controller->out, is_refused ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING,

@@ -314,7 +314,7 @@ void binlog_log(struct controller *controller, const struct binlog_state *before
                 const struct binlog_state *after) {
     if (before->stage == BINLOG_RUNNING && after->stage == BINLOG_STARTING)
         line_log(controller, LOG_LEVEL_ERROR,
-                 "consumers must start anew, because no node can continue stream",
+                 "consumers must start anew, because no daemon can continue stream",
                  before->generation);
     if (before->stage != BINLOG_RUNNING && after->stage == BINLOG_RUNNING)
         line_log(controller, LOG_LEVEL_INFO, "consumers can read stream", after->generation);
@@ -322,11 +322,11 @@ void binlog_log(struct controller *controller, const struct binlog_state *before
         line_log(controller, LOG_LEVEL_INFO, "an operator has ended stream", before->generation);
     for (uint32_t i = 0; i < after->member_count; i++)
         if (binlog_member_find(before, after->members[i].node) == NULL)
-            line_log(controller, LOG_LEVEL_INFO, "a stream node is added on host",
+            line_log(controller, LOG_LEVEL_INFO, "a stream daemon is added on host",
                      stream_index_of(after->members[i].node));
     for (uint32_t i = 0; i < before->member_count && binlog_is_on(after); i++)
         if (binlog_member_find(after, before->members[i].node) == NULL)
-            line_log(controller, LOG_LEVEL_WARNING, "the stream node is dropped on host",
+            line_log(controller, LOG_LEVEL_WARNING, "the stream daemon is dropped on host",
                      stream_index_of(before->members[i].node));
 }
 

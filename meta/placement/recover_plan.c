@@ -169,7 +169,7 @@ static void name_append(const struct recover_planner *planner, uint16_t node, st
     const struct configuration_node *known =
         configuration_node_find(planner->inventory->newest, node);
     if (known == NULL || known->name.size == 0)
-        buffer_printf(text, "node %u", node);
+        buffer_printf(text, "daemon %u", node);
     else
         buffer_append(text, known->name);
 }

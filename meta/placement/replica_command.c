@@ -300,7 +300,7 @@ static bool *nodes_read(struct decision *decision, struct pending_request *pendi
         uint16_t number = reader_u16(&reader);
         if (reader.failed || !(node_is_storage(number) || node_is_sql(number))) {
             admin_refuse(pending_request, STATUS_INVALID,
-                         "node %u is no storage daemon and no SQL daemon", number);
+                         "daemon %u is no storage daemon and no SQL daemon", number);
             return NULL;
         }
         const struct meta_node *node = placement_node(proposed, number);

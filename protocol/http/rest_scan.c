@@ -63,7 +63,7 @@ static bool read_node(struct rest_request *request, const struct json *given,
 static bool read_filter(struct scan_parser *parser, const struct json *given) {
     struct rest_scan *scan = parser->scan;
     if (scan->filter_count == REST_SCAN_TERMS_MAX)
-        return rest_refuse(parser->request, "filters may have at most 256 nodes");
+        return rest_refuse(parser->request, "filters may have at most 256 terms");
     scan->filters = array_grow(parser->request->arena, scan->filters, scan->filter_count,
                                &parser->filter_capacity, sizeof *scan->filters);
     if (!read_node(parser->request, given, &scan->filters[scan->filter_count++])) return false;

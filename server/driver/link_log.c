@@ -28,7 +28,7 @@ static const char *link_failure_text(enum link_failure failure) {
         return "it has another secret, or something between the hosts intercepts TLS. Give all "
                "daemons of the cluster the same --secret-file.";
     case LINK_FAILURE_OTHER_NODE:
-        return "it expects another node at this address. Check its --meta, and each --listen.";
+        return "it expects another daemon at this address. Check its --meta, and each --listen.";
     case LINK_FAILURE_LARGE_PACKETS:
         return "small packets arrive, but large ones do not. Check the MTU of both hosts and of "
                "the network between them.";
@@ -43,7 +43,7 @@ static const char *link_failure_text(enum link_failure failure) {
     case LINK_FAILURE_REMOVED:
         return "its host has been removed from the cluster. Run `tessera down` there.";
     case LINK_FAILURE_OTHER_HOST:
-        return "its node number belongs to another host than its key. Check its --node and its "
+        return "its number belongs to another host than its key. Check its --node and its "
                "address.";
     case LINK_FAILURE_REJECTED:
         return "it rejects this host's certificate, or is another release of Tessera. This host "
@@ -51,7 +51,7 @@ static const char *link_failure_text(enum link_failure failure) {
     case LINK_FAILURE_TAMPERED:
         return "encrypted bytes were changed on the way. Check the network between the hosts.";
     case LINK_FAILURE_SENDER:
-        return "it has sent a message in the name of another node. Check what runs on that host.";
+        return "it has sent a message in the name of another daemon. Check what runs on that host.";
     case LINK_FAILURE_NONE:
     case LINK_FAILURE_COUNT: break;
     }
@@ -86,7 +86,7 @@ void link_log_attempt(struct link_log *log, const char *name, enum link_failure 
     /* The accepting end does not tell a stranger why it refuses, so only its log has the cause. */
     if (failure == LINK_FAILURE_SECRET)
         log_error("%s rejects this daemon, probably because it has another secret, or because the "
-                  "address belongs to another node. The log of the daemon there has the cause.",
+                  "address belongs to another daemon. The log of the daemon there has the cause.",
                   name);
     else
         log_warning("cannot connect to %s: %s", name, link_failure_text(failure));

@@ -72,7 +72,7 @@ struct peer_label peer_label(const struct neighbour *peer) {
     struct peer_label label;
     int size = peer->name[0] != '\0'
                    ? snprintf(label.text, sizeof label.text, "%s", peer->name)
-                   : snprintf(label.text, sizeof label.text, "node %u", peer->node);
+                   : snprintf(label.text, sizeof label.text, "daemon %u", peer->node);
     const char *address = peer->link == NULL || peer->link->handshake.side == PEER_AUTH_CONNECTOR
                               ? peer->address
                               : peer->link->host;

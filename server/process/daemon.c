@@ -94,8 +94,9 @@ struct setting daemon_leases_setting(bool *skips_leases) {
         .name = "skip-leases",
         .kind = SETTING_FLAG,
         .value = skips_leases,
-        .help = "Trust no clock: a primary asks its backups before each read, which adds a round "
-                "trip. Give it to all hosts. --skip-leases=off undoes that."};
+        .help =
+            "Trust no clock: a primary asks its secondaries before each read, which adds a round "
+            "trip. Give it to all hosts. --skip-leases=off undoes that."};
 }
 
 void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
@@ -114,7 +115,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .kind = SETTING_TEXT,
          .value = &options->host,
          .what = "NAME",
-         .help = "The name of this machine. Replicas go to different hosts if possible."},
+         .help = "The name of this host. Replicas go to different hosts if possible."},
         {.name = "node",
          .kind = SETTING_NUMBER,
          .value = &options->node,

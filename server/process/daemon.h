@@ -25,7 +25,7 @@
 /* This file in a node's directory says that its host has left the cluster. The commands of the tool
  * then ignore the node. */
 #define REMOVED_FILE "removed"
-#define REMOVED_TEXT "`tessera leave` has removed this node from its cluster.\n"
+#define REMOVED_TEXT "`tessera leave` has removed this daemon from its cluster.\n"
 
 /* Once a cluster has several hosts, each daemon keeps the controllers' addresses in this file, so
  * that the tool finds controllers that have joined later than this host. It has the revision of a

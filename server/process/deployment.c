@@ -697,7 +697,7 @@ enum status deployment_write(const struct deployment *deployment) {
                  (unsigned long)deployment->ports[i]);
     }
     snprintf(text, sizeof text,
-             "# The nodes of this cluster. `tessera up` writes this file.\n"
+             "# The daemons of this cluster. `tessera up` writes this file.\n"
              "[cluster]\nformat-level = %d\n"
              "storage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
              "hosts = %lu\nembedded = %s\n"

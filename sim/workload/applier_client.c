@@ -85,7 +85,7 @@ static void show_status(struct sql_client *reader) {
     answer.judged_error = ER_UNKNOWN_ERROR;
     const uint64_t give_up_us = reader->waiter.now_us + STREAM_WAIT_US;
     if (sql_run(&answer, "SHOW REPLICA STATUS") || answer.refusal == NULL) return;
-    if (reader->waiter.now_us < give_up_us || strstr(answer.refusal, "no stream node") == NULL)
+    if (reader->waiter.now_us < give_up_us || strstr(answer.refusal, "no stream daemon") == NULL)
         history_violation(reader->options.common.history, FOUND_REFUSAL, "applier: %s",
                           answer.refusal);
 }
@@ -107,7 +107,7 @@ static int64_t entry_count_after(uint64_t last) {
 static void check_refusal(struct sql_client *reader, const char *refusal, uint32_t stream_before) {
     struct history *history = reader->options.common.history;
     const bool is_covered = stream_before != 0 && stream_before == history->binlog_generation;
-    if (refusal != NULL && strstr(refusal, is_covered ? "no stream node" : "binary log") == NULL)
+    if (refusal != NULL && strstr(refusal, is_covered ? "no stream daemon" : "binary log") == NULL)
         history_violation(history, FOUND_REFUSAL, "applier: %s", refusal);
 }
 

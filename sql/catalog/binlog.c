@@ -30,7 +30,8 @@
 enum status binlog_refused(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     const char *cause = NULL;
-    if (status == STATUS_UNAVAILABLE) cause = "no stream node is up to date; see `tessera status`";
+    if (status == STATUS_UNAVAILABLE)
+        cause = "no stream daemon is up to date; see `tessera status`";
     if (status == STATUS_OLD_TERM) cause = "the binary log has ended meanwhile";
     if (status == STATUS_NOT_FOUND) cause = "the snapshot is older than the oldest binary log";
     if (cause == NULL) return diagnostics_status(diagnostics, status);

@@ -67,7 +67,7 @@ static enum status disk_fail(struct shard *shard, struct feed_disk *disk, enum s
     if (status == STATUS_NOT_FOUND) return has_read ? STATUS_OK : STATUS_NOT_FOUND;
     effects_log(out, LOG_LEVEL_ERROR,
                 SLICE_LITERAL("a part of the redo log cannot be read back, so the binlog must get "
-                              "it from another replica. Check this node's disk."));
+                              "it from another replica. Check this daemon's disk."));
     store_want_checkpoint(shard->store); /* Recovery must not need the damaged part. */
     return STATUS_NOT_FOUND;
 }

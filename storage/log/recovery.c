@@ -94,7 +94,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
     CHECK(recovery->reason == NULL);
     switch (status) {
     case STATUS_FULL:
-        recovery->reason = "the data dictionary needs more memory than this node has. Start it "
+        recovery->reason = "the data dictionary needs more memory than this daemon has. Start it "
                            "with a larger --memory.";
         break;
     case STATUS_BUSY:

@@ -211,7 +211,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     if (own != NULL && own->incarnation > store->common.incarnation) {
         /* another process has replaced this one (AGENT-3) */
         store_stop(&store->common, STOP_REFUSED,
-                   "a later incarnation of this node is registered. Check that no second process "
+                   "a later incarnation of this daemon is registered. Check that no second process "
                    "runs with the same --node.");
         return;
     }

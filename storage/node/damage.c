@@ -85,7 +85,7 @@ static bool shard_give_up(struct store *store, struct shard *shard, struct effec
     /* A primary that is stuck at the damage cannot hand over, so it causes a failover. */
     if (shard_leads(shard) && shard_is_stuck(shard))
         store_stop(&store->common, STOP_RESTART,
-                   "a primary needs a damaged file to go on, so a backup takes over");
+                   "a primary needs a damaged file to go on, so a secondary takes over");
     if (!hand_over_is_idle(shard)) return false;
     if (shard_leads(shard)) {
         const bool is_patient = store->damage.covered_beats < PATIENT_BEATS;

@@ -28,13 +28,14 @@ void directory_recover_identity(struct store *store, const struct record_identit
     struct store_common *common = &store->common;
     if (common->stop_reason != NULL) return;
     if (identity->node != common->options.node) {
-        store_stop(common, STOP_REFUSED,
-                   arena_printf(&common->store_arena,
-                                "this directory holds the files of node %u, but the daemon runs as "
-                                "node %u. Give each storage daemon its own directory back. If this "
-                                "daemon's directory is lost, start it with an empty one, and it "
-                                "copies its rows from another replica.",
-                                identity->node, common->options.node));
+        store_stop(
+            common, STOP_REFUSED,
+            arena_printf(&common->store_arena,
+                         "this directory holds the files of daemon %u, but the daemon runs with "
+                         "--node=%u. Give each storage daemon its own directory back. If this "
+                         "daemon's directory is lost, start it with an empty one, and it "
+                         "copies its rows from another replica.",
+                         identity->node, common->options.node));
     } else if (known->cluster_id != 0 && known->cluster_id != identity->cluster_id) {
         store_stop(common, STOP_REFUSED,
                    "the checkpoint and the redo log in this directory belong to different "

@@ -134,7 +134,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                   "rest stays unused. Run more storage daemons on this host."));
     if (memory_open(&store->common.memory, options->memory, region_bytes, 0) != STATUS_OK) {
         store->common.stop_reason =
-            "there is too little memory for rows. Start this node with a larger --memory.";
+            "there is too little memory for rows. Start this daemon with a larger --memory.";
         effects_stop(out, store->common.stop_reason);
         return store;
     }
@@ -263,7 +263,7 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
         const struct configuration_shard *entry = &configuration->shards[i];
         if (entry->group != own->group) continue;
         if (store_shard_take(store, entry->shard) == NULL)
-            store->common.stop_reason = "this node cannot hold all shards of its node group. "
+            store->common.stop_reason = "this daemon cannot hold all shards of its node group. "
                                         "Create the cluster with a smaller --shards.";
     }
     if (configuration->shard_count > 0 && configuration->shards[0].is_loading)

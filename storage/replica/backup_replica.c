@@ -310,7 +310,7 @@ static void backup_refuse_primary(struct shard *shard, uint16_t primary) {
     store_stop(shard->store, STOP_REFUSED,
                arena_printf(&shard->store->store_arena,
                             "this directory holds acknowledged commits of shard %u that its "
-                            "primary, node %u, lacks. The primary has probably started from an "
+                            "primary, daemon %u, lacks. The primary has probably started from an "
                             "old copy. Nothing was overwritten. Choose which rows to keep: see "
                             "\"Two histories\" in docs/operating/directories.md.",
                             shard->id, primary));
@@ -321,7 +321,7 @@ static void backup_log_loss(const struct shard *shard, uint16_t primary, struct 
         out->arena,
         "shard %u has lost its last commits, as it can in a power failure with `--durability "
         "replicated`. This replica had left the in-sync set just before and still has them. It "
-        "discards them, and copies the shard from its primary, node %u.",
+        "discards them, and copies the shard from its primary, daemon %u.",
         shard->id, primary);
     effects_log(out, LOG_LEVEL_WARNING, slice_of_text(text));
 }
@@ -391,10 +391,10 @@ static void backup_postpone_copy(struct shard *shard, enum status status, struct
     following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
     following->heard_us = shard->store->now_us + COPY_RETRY_US;
     const char *text = arena_printf(
-        out->arena, "the copy of shard %u from node %u has failed, and will be repeated. %s",
+        out->arena, "the copy of shard %u from daemon %u has failed, and will be repeated. %s",
         shard->id, following->node,
-        status == STATUS_FULL ? "Start this node with a larger --memory."
-                              : "A file is damaged, so check the disks of both nodes.");
+        status == STATUS_FULL ? "Start this daemon with a larger --memory."
+                              : "A file is damaged, so check the disks of both daemons.");
     effects_log(out, LOG_LEVEL_WARNING, slice_of_text(text));
 }
 

@@ -69,7 +69,7 @@ static void gap_on_lost(struct shard *shard, struct replica_peer *peer, enum sta
         effects_log(
             out, LOG_LEVEL_ERROR,
             SLICE_LITERAL("a part of the redo log cannot be read back, so replicas that need it "
-                          "get a full copy of the shard instead. Check this node's disk."));
+                          "get a full copy of the shard instead. Check this daemon's disk."));
         store_want_checkpoint(shard->store);
     }
     replica_lose(shard, peer);

@@ -255,8 +255,8 @@ static void backup_answer(struct shard *shard, const struct message *request,
     if (comparison->logged_us != 0 && now_us < comparison->logged_us + pause_us) return;
     comparison->logged_us = now_us;
     const char *text = arena_printf(
-        out->arena, "shard %u: %s differs between this backup and the primary. " REMEDY, shard->id,
-        table_text(shard, compared.table_id, out->arena));
+        out->arena, "shard %u: %s differs between this secondary and the primary. " REMEDY,
+        shard->id, table_text(shard, compared.table_id, out->arena));
     effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
 
@@ -316,7 +316,7 @@ static const char *backup_name(const struct shard *shard, const struct compared_
                                struct arena *arena) {
     const struct configuration_node *node =
         configuration_node_find(shard->store->configuration, backup->replica.node);
-    return node == NULL ? "a backup" : arena_text(arena, node->name);
+    return node == NULL ? "a secondary" : arena_text(arena, node->name);
 }
 
 /* Lists the in-sync backups anew and schedules a pass, after the configuration has changed. */

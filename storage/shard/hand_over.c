@@ -327,7 +327,7 @@ static void attempt_report(const struct shard *shard, struct effects *out) {
     const struct hand_over_attempt *attempt = shard->hand_over;
     struct buffer line = buffer_of(out->arena);
     buffer_printf(
-        &line, "shard %u was handed over to node %u in %.1f ms, with %u open transactions",
+        &line, "shard %u was handed over to daemon %u in %.1f ms, with %u open transactions",
         shard->id, shard->following->node,
         (double)(shard->store->now_us - attempt->paused_us) / 1000, attempt->carried_count);
     if (attempt->omitted_count > 0)

@@ -111,9 +111,9 @@ static enum status shard_log_apply_next(struct shard *shard, struct effects *out
             shard->store->stop_reason =
                 status == STATUS_FULL
                     ? "the data dictionary and the open transactions need more memory than this "
-                      "node has. Start it with a larger --memory."
+                      "daemon has. Start it with a larger --memory."
                     : "a replicated log record is damaged and cannot be applied. If a restart does "
-                      "not help, rebuild this node from another replica.";
+                      "not help, rebuild this daemon from another replica.";
             return status;
         }
     }

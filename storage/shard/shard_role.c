@@ -147,7 +147,7 @@ static void shard_restore(struct shard *shard, struct effects *out) {
     } else if (status != STATUS_NOT_CACHED) {
         shard->store->stop_reason =
             "the log record of an in-doubt transaction cannot be restored. If a restart does not "
-            "help, rebuild this node from another replica.";
+            "help, rebuild this daemon from another replica.";
     }
 }
 

@@ -107,7 +107,7 @@ void shard_log_cut(struct shard *shard, uint64_t position) {
         if (status != STATUS_OK)
             shard->store->stop_reason =
                 "the redo buffer is too full to record that a shard's log was truncated. Check "
-                "that the disk keeps up, and start this node again.";
+                "that the disk keeps up, and start this daemon again.";
         log->fed = position;
     }
     log->kept = MIN(log->kept, position);

@@ -98,7 +98,7 @@ void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum out
     if (outcome_put(&shard->outcomes, &outcome) != STATUS_OK)
         shard->store->stop_reason =
             "the table of transaction outcomes is full. Check that all SQL daemons respond, "
-            "because their progress frees its entries, and start this node again.";
+            "because their progress frees its entries, and start this daemon again.";
 }
 
 void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum status status,

@@ -156,7 +156,7 @@ struct setting rehearsal_memory_setting(const char *name, uint64_t *value) {
                             .least = REHEARSAL_MEMORY_BYTES_MIN,
                             .greatest = 1024 * GIB,
                             .what = "SIZE",
-                            .help = "The memory for a rehearsal. Default: 1/4 of the machine's."};
+                            .help = "The memory for a rehearsal. Default: 1/4 of the host's."};
 }
 
 static int run_verify(int argument_count, char **arguments) {

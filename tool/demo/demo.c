@@ -64,7 +64,7 @@ static bool demo_await_transfers(struct demo *demo) {
         count = ledger_counts(demo->ledger).acknowledged;
         if (count > before) advanced_us = clock_monotonic_us();
         if (clock_monotonic_us() < advanced_us + STALL_US) continue;
-        log_error("no transfer has committed for a minute. Check the load of this machine.");
+        log_error("no transfer has committed for a minute. Check the load of this host.");
         return false;
     }
     return true;
@@ -91,7 +91,7 @@ static bool demo_kill(struct demo *demo, struct deployment_node *victim_out) {
     while (!demo_find_victim(demo, victim_out)) {
         if (!demo_pause(demo)) return false;
         if (clock_monotonic_us() < end_us) continue;
-        log_error("the replicas do not stay in sync. Check the load of this machine.");
+        log_error("the replicas do not stay in sync. Check the load of this host.");
         return false;
     }
     printf("3. Killing %s, the primary of shard 1, with SIGKILL after %u transfers\n",

@@ -132,14 +132,13 @@ static bool listener_check(const char *address, int fd) {
     bool is_group = inet_pton(AF_INET, bound, &number) == 1 &&
                     (IN_MULTICAST(ntohl(number.s_addr)) || number.s_addr == INADDR_BROADCAST);
     if (socket_is_wildcard(fd) || is_group)
-        log_error("other hosts cannot connect to %s. Give this machine's own address as --address.",
+        log_error("other hosts cannot connect to %s. Give this host's own address as --address.",
                   address);
     /* Debian maps a machine's own name to 127.0.1.1. */
     else if (host_is_loopback(bound) && !host_is_loopback(address))
-        log_error(
-            "%s is the loopback address %s on this machine, so other hosts could not connect. "
-            "Give an IP address as --address, or correct /etc/hosts.",
-            address, bound);
+        log_error("%s is the loopback address %s on this host, so other hosts could not connect. "
+                  "Give an IP address as --address, or correct /etc/hosts.",
+                  address, bound);
     else
         return true;
     return false;
@@ -154,7 +153,7 @@ static void name_await(const char *name) {
     for (uint32_t waited_ms = 0; waited_ms < NAME_WAIT_S * 1000; waited_ms += NAME_LOOK_MS) {
         if (socket_resolve_own(endpoint, numeric) == STATUS_OK) return;
         if (waited_ms == 1000)
-            log_warning("waiting up to %d s until %s resolves to an address of this machine",
+            log_warning("waiting up to %d s until %s resolves to an address of this host",
                         NAME_WAIT_S, name);
         usleep(NAME_LOOK_MS * 1000);
     }
@@ -175,7 +174,7 @@ bool host_check_ports(const struct deployment_host *host, uint32_t count) {
         if (status != STATUS_OK) {
             log_error("cannot listen on %s: %s %s", endpoint, socket_listen_status_text(status),
                       status == STATUS_INVALID
-                          ? "--address must be one of this machine's own, unless --listen is."
+                          ? "--address must be one of this host's own, unless --listen is."
                           : "--cluster-port selects other ports.");
             return false;
         }

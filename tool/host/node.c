@@ -108,8 +108,9 @@ static bool call_refuse_node(struct node_call *call) {
     struct suggestion suggestion = suggestion_open(slice_of_text(call->node_name));
     uint32_t count = deployment_nodes_with_etcd(&call->deployment, nodes);
     for (uint32_t i = 0; i < count; i++) suggestion_offer(&suggestion, nodes[i].name);
-    log_error("there is no node %s in %s. %s%s%s`tessera status` lists the nodes.", call->node_name,
-              call->deployment.directory, suggestion.best == NULL ? "" : "Did you mean ",
+    log_error("there is no daemon %s in %s. %s%s%s`tessera status` lists the daemons.",
+              call->node_name, call->deployment.directory,
+              suggestion.best == NULL ? "" : "Did you mean ",
               suggestion.best == NULL ? "" : suggestion.best, suggestion.best == NULL ? "" : "? ");
     return call_fail(call);
 }
@@ -118,7 +119,7 @@ bool tool_read_cluster(struct node_call *call) {
     if (!call_read_deployment(call, tool_data_directory(call->directory))) return false;
     call->has_node = call->node_name != NULL;
     if (call->takes == CALL_WITH_NODE && !call->has_node) {
-        log_error("the name of a node is missing. See `%s --help`.", call->name);
+        log_error("the name of a daemon is missing. See `%s --help`.", call->name);
         return call_fail(call);
     }
     if (call->has_node && !deployment_find(&call->deployment, call->node_name, &call->node))
@@ -391,8 +392,8 @@ int tool_node(int argument_count, char **arguments) {
     snprintf(name, sizeof name, "tessera %s", arguments[0]);
     snprintf(
         usage, sizeof usage,
-        "tessera %s NODE [--data DIR]\n\n"
-        "NODE is a name that `tessera status` shows, such as meta1, store2 or sql1.\n\n"
+        "tessera %s DAEMON [--data DIR]\n\n"
+        "DAEMON is a name that `tessera status` shows, such as meta1, store2 or sql1.\n\n"
         "  stop    Stop the daemon with SIGTERM, which lets open transactions finish or move.\n"
         "          It stays down until `tessera start`.\n"
         "  kill    Stop the daemon with SIGKILL. It stays down until `tessera start`.\n"

@@ -71,7 +71,7 @@ static const char *reason_text(enum layout_reason reason) {
     case LAYOUT_MEMORY: return "limited by memory: more daemons would get too little each";
     case LAYOUT_CAPACITY: return "raised for the memory: fewer daemons could not use all of it";
     case LAYOUT_PARTNER: return "limited to twice the number of daemons of the other kind";
-    case LAYOUT_LIMIT: return "the maximum for one machine";
+    case LAYOUT_LIMIT: return "the maximum for one host";
     }
     UNREACHABLE();
 }
@@ -93,7 +93,7 @@ static void print_placement(const struct layout *layout) {
         print_line("binding", "a core each", text);
         return;
     case LAYOUT_FREE_REQUESTED:
-        print_line("binding", "none", "not requested, so the cluster can share this machine");
+        print_line("binding", "none", "not requested, so the cluster can share this host");
         return;
     case LAYOUT_FREE_FEW_CORES:
         print_line("binding", "none", "there are fewer than 8 cores, or fewer cores than daemons");

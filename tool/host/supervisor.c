@@ -282,7 +282,7 @@ int tool_supervise(int argument_count, char **arguments) {
     struct node_call call = {
         .name = "tessera supervise",
         .usage =
-            "tessera supervise NODE [--data DIR]\n\n"
+            "tessera supervise DAEMON [--data DIR]\n\n"
             "Runs one daemon and restarts it whenever it exits, until this command gets SIGTERM.\n"
             "`tessera up` and `tessera start` run this command for each daemon.",
         .takes = CALL_WITH_NODE,

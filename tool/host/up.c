@@ -91,10 +91,10 @@ static int up_check_memory(const struct up *up) {
            there = (double)topology_memory_bytes() / GIB;
     if (asked <= there) return 0;
     if (up->gave_memory)
-        log_error("--memory is %.1f GiB, but this machine has %.1f GiB. Choose a smaller value.",
+        log_error("--memory is %.1f GiB, but this host has %.1f GiB. Choose a smaller value.",
                   asked, there);
     else
-        printf("note: the cluster may use %.1f GiB, but this machine has %.1f GiB. Set a smaller "
+        printf("note: the cluster may use %.1f GiB, but this host has %.1f GiB. Set a smaller "
                "--memory.\n",
                asked, there);
     return up->gave_memory ? 1 : 0;

@@ -10,8 +10,8 @@
 static const char usage[] =
     "tessera up [options]\n"
     "\n"
-    "Creates a cluster on this machine, or restarts the one that DIR holds. By default it has one\n"
-    "controller, two storage daemons and one SQL daemon. A larger machine gets more daemons, as\n"
+    "Creates a cluster on this host, or restarts the one that DIR holds. By default it has one\n"
+    "controller, two storage daemons and one SQL daemon. A larger host gets more daemons, as\n"
     "`tessera plan` shows. A daemon that exits is restarted. Without --background, Ctrl-C stops\n"
     "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
     "several hosts, the command starts only the daemons of this one.";
@@ -111,7 +111,7 @@ static void up_deployment_settings(struct up *up,
               &up->gave_name_case, "sqld"),
         noted(tool_size_setting(TOOL_SIZE_MEMORY, &deployment->memory_bytes,
                                 "The memory of the whole cluster, such as 8G. Default: 3/4 of the "
-                                "machine's memory."),
+                                "host's memory."),
               &up->gave_memory, NULL),
         noted(
             tool_flag_setting(

@@ -112,7 +112,7 @@ int tool_invite(int argument_count, char **arguments) {
     if (call.deployment.host.address[0] == '\0') {
         tool_data_option(call.directory, data_option);
         log_error("other hosts cannot reach this cluster. Run `tessera down%s`, and then `tessera "
-                  "up%s --address ADDRESS` with this machine's address. The data is kept.",
+                  "up%s --address ADDRESS` with this host's address. The data is kept.",
                   data_option, data_option);
         return 1;
     }

@@ -65,9 +65,8 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
                           "The number of storage daemons. Default: see `tessera plan`."),
         tool_size_setting(TOOL_SIZE_SQL, &join->sql,
                           "The number of SQL daemons. Default: see `tessera plan`."),
-        tool_size_setting(
-            TOOL_SIZE_MEMORY, &join->memory_bytes,
-            "The memory of this host's daemons. Default: 3/4 of the machine's memory."),
+        tool_size_setting(TOOL_SIZE_MEMORY, &join->memory_bytes,
+                          "The memory of this host's daemons. Default: 3/4 of the host's memory."),
         tool_flag_setting("no-start", &join->is_not_started,
                           "Only prepare the data directory, so that a service or `tessera up` can "
                           "start the daemons."),
@@ -100,7 +99,7 @@ static bool join_check(struct join_call *join) {
                   "`tessera invite`.",
                   TOKEN_TEXT_BYTES - 1);
     else if (host_is_loopback(join->given.address) && !host_is_loopback(join->contact))
-        log_error("%s cannot reach this machine at the loopback address %s. Give this machine's "
+        log_error("%s cannot reach this host at the loopback address %s. Give this host's "
                   "network address as --address.",
                   join->contact, join->given.address);
     else if (join->is_witness && (join->storage != 0 || join->sql != 0))
@@ -109,7 +108,7 @@ static bool join_check(struct join_call *join) {
         log_error(
             "--port 0 picks a free port at the start, so it cannot be combined with --no-start");
     else if (join->memory_bytes > topology_memory_bytes())
-        log_error("--memory exceeds the memory of this machine. Choose a smaller value.");
+        log_error("--memory exceeds the memory of this host. Choose a smaller value.");
     else
         return host_options_check(&join->given) && up_clients_check(&join->up.clients) &&
                etcd_options_check_partial(&join->up.etcd);

@@ -274,7 +274,8 @@ int tool_recover(int argument_count, char **arguments) {
     struct node_call call = {
         .name = "tessera recover",
         .usage =
-            "tessera recover [--data DIR] [--dry-run] [--accept-loss] [--etcd | --give-up NODE]\n\n"
+            "tessera recover [--data DIR] [--dry-run] [--accept-loss] "
+            "[--etcd | --give-up DAEMON]\n\n"
             "Repairs a cluster that cannot start, because the placement in meta.sqlite or etcd\n"
             "is lost or old, or because a replica that it needs is lost. This host must be down.\n"
             "The command prints its plan, and asks first if acknowledged commits may be lost.",
@@ -290,10 +291,10 @@ int tool_recover(int argument_count, char **arguments) {
             {.name = "give-up",
              .kind = SETTING_TEXT,
              .value = &lost_daemon,
-             .what = "NODE",
+             .what = "DAEMON",
              .help = "Go on without the rows of this storage daemon's node group, of which all "
                      "replicas are lost. The cluster may be running."},
-            tool_text_setting("destroyed", &destroyed, "NODE,...",
+            tool_text_setting("destroyed", &destroyed, "DAEMON,...",
                               "With --give-up, the members that do not run and whose files you "
                               "know to be gone.")}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;

@@ -58,7 +58,7 @@ static const char usage[] =
     "gets SIGTERM. Give the same command on all peers, in any order. They create a cluster if all\n"
     "of them are empty. Otherwise an empty host joins the cluster, or is rebuilt in its old "
     "place.\n"
-    "Without --peers, the cluster has only this machine.";
+    "Without --peers, the cluster has only this host.";
 
 #define PAUSE_US_MIN 100000
 #define PAUSE_US_MAX 2000000
@@ -127,8 +127,7 @@ static bool run_choose_address(struct run *run) {
     char *address = run->up.given_host.address;
     uint32_t count;
     while ((count = run_peers_find_own(peers, address)) == 0 && address[0] == '\0')
-        run_wait(run,
-                 "until one of --peers resolves to this machine. If none will, give --address.");
+        run_wait(run, "until one of --peers resolves to this host. If none will, give --address.");
     if (count == 1)
         strcpy(address, peers->addresses[peers->own_index]);
     else
@@ -559,7 +558,7 @@ static uint32_t run_settings(struct run *run, struct setting *rows_out) {
     rows_out[0] = tool_text_setting(
         "peers", &run->peers_text, "LIST",
         "The addresses of all hosts, separated by commas, in the same order on each. The one that "
-        "belongs to this machine is the default of --address.");
+        "belongs to this host is the default of --address.");
     rows_out[1] = tool_text_setting(
         "secret-file", &run->secret_file, "FILE",
         "A secret of at least 32 characters, with which the peers admit each other.");

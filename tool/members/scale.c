@@ -330,7 +330,7 @@ static bool scale_run(struct scale *scale) {
     } else if (deployment->storage == 0) {
         log_error("a witness runs no storage or SQL daemon. Add a host with `tessera join`.");
     } else if (scale->memory_bytes > topology_memory_bytes()) {
-        log_error("--memory exceeds the %s of this machine. Choose a smaller value.",
+        log_error("--memory exceeds the %s of this host. Choose a smaller value.",
                   size_text(&scale->arena, topology_memory_bytes()));
     } else {
         return scale_lock(scale) && scale_change(scale);

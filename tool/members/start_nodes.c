@@ -115,7 +115,7 @@ int tool_start(int argument_count, char **arguments) {
     struct node_call call = {
         .name = "tessera start",
         .usage =
-            "tessera start [NODE] [--data DIR]\n\n"
+            "tessera start [DAEMON] [--data DIR]\n\n"
             "Starts one daemon, or all that are down, and waits until they serve. A daemon that\n"
             "exits is restarted, unless `tessera stop`, `kill` or `down` has stopped it."};
     if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
@@ -145,9 +145,9 @@ int tool_restart(int argument_count, char **arguments) {
                               "serves. --timeout is then the wait for each daemon. Default: 600."),
         .own[3] = stop_wait_force_setting(&is_forced),
         .usage =
-            "tessera restart [NODE | --rolling [--force]] [--data DIR]\n\n"
+            "tessera restart [DAEMON | --rolling [--force]] [--data DIR]\n\n"
             "Stops one daemon, or all of them, starts them again, and waits until they serve.\n"
-            "Without NODE or --rolling, the cluster is down until the rows are recovered."};
+            "Without DAEMON or --rolling, the cluster is down until the rows are recovered."};
     if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!up_key_check(&call.deployment)) return 1;
     deployment_path(&call.deployment, NULL, "secret", secret_path);
@@ -158,7 +158,8 @@ int tool_restart(int argument_count, char **arguments) {
         return 1;
     }
     if (is_rolling && (call.has_node || call.deployment.is_safe_mode)) {
-        log_error("--rolling takes neither a node nor --safe-mode. See `tessera restart --help`.");
+        log_error(
+            "--rolling takes neither a daemon nor --safe-mode. See `tessera restart --help`.");
         return 1;
     }
     if (is_rolling)
@@ -213,7 +214,7 @@ int tool_reset_root(int argument_count, char **arguments) {
         .name = "tessera reset-root",
         .usage = "tessera reset-root [--data DIR]\n\nGives root@localhost a new random password "
                  "and prints it. The account gets all privileges, and\nis unlocked or created if "
-                 "necessary. The command restarts sql1, and starts all nodes that are down.",
+                 "necessary. The command restarts sql1, and starts all daemons that are down.",
         .takes = CALL_WITHOUT_NODE,
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
     struct deployment_node node;

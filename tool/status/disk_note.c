@@ -14,7 +14,7 @@ static const char *difference_note(const struct json *store, struct arena *arena
         const struct json *differences = json_get(&shards->items[i], "differences");
         if (json_array_length(differences) == 0) continue;
         return arena_printf(arena,
-                            "differs from its backup %s in %s of shard %lu. Rebuild the wrong "
+                            "differs from its secondary %s in %s of shard %lu. Rebuild the wrong "
                             "replica: see docs/operating/disks.md.",
                             text_of(&differences->items[0], "backup", arena),
                             text_of(&differences->items[0], "table", arena),

@@ -140,7 +140,7 @@ int tool_logs(int argument_count, char **arguments) {
     bool follows = false;
     struct node_call call = {
         .name = "tessera logs",
-        .usage = "tessera logs [NODE] [--data DIR] [--lines N] [--follow]\n\n"
+        .usage = "tessera logs [DAEMON] [--data DIR] [--lines N] [--follow]\n\n"
                  "Prints the end of one daemon's log, or of all logs merged by time.",
         .takes = CALL_WITH_ANY_NODE,
         .takes_any_level = true,

@@ -31,8 +31,8 @@ const char *report_binlog_problem(const struct status_report *report) {
         if (json_get_flag(status, "disk_is_full")) return "the disk of the binlog is nearly full";
         serving_count += json_get_flag(member, "live") && json_get_flag(member, "has_files");
     }
-    if (serving_count == 0) return "no stream node serves the binlog";
-    return serving_count < json_array_length(members) ? "only one stream node serves the binlog"
+    if (serving_count == 0) return "no stream daemon serves the binlog";
+    return serving_count < json_array_length(members) ? "only one stream daemon serves the binlog"
                                                       : NULL;
 }
 
@@ -46,7 +46,7 @@ static const char *member_text(struct status_report *report, const struct json *
                             size_text(arena, json_get_number(status, "copied_bytes")));
     if (json_is_text(state, "founding"))
         return "waits for the transactions that were writing when the binlog was turned on";
-    if (json_is_text(state, "empty")) return "waits for a stream node from which it can copy";
+    if (json_is_text(state, "empty")) return "waits for a stream daemon from which it can copy";
     if (!json_is_text(state, "writing")) return "is recovering";
     return arena_printf(arena, "is at %s:%lu, after transaction %lu, and has %s in %lu file%s",
                         report_text(report, json_get(status, "file")),

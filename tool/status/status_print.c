@@ -149,8 +149,8 @@ static void hosts_print(struct status_report *report) {
 static void states_print(struct status_report *report) {
     struct arena *arena = &report->arena;
     struct text_table *table = arena_new(arena, struct text_table);
-    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROLE", "PID", "STATE", "SHARDS", "IN SYNC",
-                                               "ADDRESS"});
+    table_add(table, (const char *[CELLS_MAX]){"DAEMON", "ROLE", "PID", "STATE", "SHARDS",
+                                               "IN SYNC", "ADDRESS"});
     for (uint32_t i = 0; i < report->count; i++) {
         const struct node_state *node = &report->nodes[i];
         uint16_t number = storing_node(report, &node->node);
@@ -215,7 +215,7 @@ static void usage_add(struct status_report *report, const struct node_state *nod
 
 static void usage_print(struct status_report *report) {
     struct text_table *table = arena_new(&report->arena, struct text_table);
-    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROWS", "LAG", "ROW CACHE", "HITS",
+    table_add(table, (const char *[CELLS_MAX]){"DAEMON", "ROWS", "LAG", "ROW CACHE", "HITS",
                                                "RESIDENT", "DISK", "BACKLOG", "UPTIME", "VERSION"});
     for (uint32_t i = 0; i < report->count; i++)
         if (report->nodes[i].reply != NULL) usage_add(report, &report->nodes[i], table);

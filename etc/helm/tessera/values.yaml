@@ -57,7 +57,7 @@ networkPolicy:
   # Further ports for clients, such as a --redis-port or an --http-port in extraArgs.
   extraClientPorts: []
 
-# Turn this off only for a trial, because a node with two pods may have all copies of a row.
+# Turn this off only for a trial, because a Kubernetes node with two pods may have all copies of a row.
 onePodPerNode: true
 # ScheduleAnyway prefers an even spread over the zones. DoNotSchedule demands it.
 zoneSpread: ScheduleAnyway

@@ -57,7 +57,7 @@ def test_a_cluster_gets_its_address_while_it_is_down():
         assert "tessera down" in machine.tool("invite", check=False)
         assert "Run `tessera down`" in machine.tool("up", "--background", *machine.host, check=False)
         machine.tool("down")
-        assert "one of this machine's own" in machine.tool("up", "--background", "--address", "192.0.2.1", check=False)
+        assert "one of this host's own" in machine.tool("up", "--background", "--address", "192.0.2.1", check=False)
         assert "tessera invite" in machine.tool("up", "--background", *machine.host)
         assert machine.mysql("SELECT a FROM d.t", "-N") == "7\n"
         assert [(host["name"], host["state"]) for host in machine.report()["hosts"]] == [("laptop", "up")]

@@ -79,7 +79,7 @@ def test_the_directory_of_another_cluster_is_refused(cluster):
         own = cluster.copy("store1")
         cluster.put(other.copy("store1"), "store1")
     assert "belongs to another cluster" in cluster.fails("start", "store1")
-    assert "store1 (node 11) is refused" in cluster.log("meta1")
+    assert "store1 (number 11) is refused" in cluster.log("meta1")
     assert "is not restarted" in cluster.node("store1")["note"]
     assert cluster.log("store1").count("tessera-stored") == 1
     cluster.put(own, "store1")
@@ -92,7 +92,7 @@ def test_exchanged_directories_are_refused(cluster):
     first, second = cluster.copy("store1"), cluster.copy("store2")
     cluster.put(first, "store2")
     cluster.put(second, "store1")
-    assert "holds the files of node" in cluster.fails("up", "--background")
+    assert "holds the files of daemon" in cluster.fails("up", "--background")
     cluster.put(cluster.copy("store2"), "store1")
     cluster.put(second, "store2")
     cluster.up()
@@ -104,7 +104,7 @@ def test_a_clone_of_a_running_daemon_is_refused(cluster):
     clone = subprocess.run([f"{TOOL}-stored", "--data", cluster.copy("store1"), "--node", "11", "--memory", "64M",
                             "--meta", f"unix:{cluster.data}/meta1/peer.sock", "--secret-file", cluster.path("secret")],
                            stderr=subprocess.PIPE, text=True, timeout=60)
-    assert clone.returncode == 7 and "node 11 is already running" in clone.stderr
+    assert clone.returncode == 7 and "daemon 11 is already running" in clone.stderr
     assert cluster.pid("store1") == pid
     assert wait_until(cluster.are_all_in_sync) and cluster.has_all_rows()
 

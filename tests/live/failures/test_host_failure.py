@@ -50,8 +50,8 @@ def lose_host(cluster, clients, check, timing):
     wait_until(lambda: "is down" in log.text())
     time.sleep(1)
     news = log.text()
-    gone = re.findall(r"host host2 is down: its last (\d+) storage nodes", news)
-    check("its storage nodes are dead by one decision", gone == [str(STORES // 2)], news)
+    gone = re.findall(r"host host2 is down: its last (\d+) storage daemons", news)
+    check("its storage daemons are dead by one decision", gone == [str(STORES // 2)], news)
     moved = re.findall(r"shard (\d+), term", news)
     check("no shard has moved twice", len(moved) == len(set(moved)) and moved, news)
     for name in names:

@@ -50,7 +50,7 @@ def test_a_damaged_row_is_found_and_repaired():
         except PermissionError:
             pytest.skip("writing to the memory of a daemon needs root")
         restart(cluster, third)
-        assert wait_until(lambda: f"{primary} differs from its backup {damaged} in table d.t" in cluster.tool("status", check=False))
+        assert wait_until(lambda: f"{primary} differs from its secondary {damaged} in table d.t" in cluster.tool("status", check=False))
         assert f"table d.t differs between this primary and {damaged}" in log_of(cluster, primary)
         assert "differs" in log_of(cluster, damaged) and "differs" not in log_of(cluster, third)
 

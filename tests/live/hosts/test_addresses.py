@@ -32,13 +32,13 @@ def test_a_daemon_on_all_interfaces_announces_a_real_address(hosts):
 
 def test_a_wrong_secret_is_logged_once_at_each_end(hosts):
     hosts[3].add("sql3", "--secret-file", "/srv/other", "--port", "3307")
-    assert wait_until(lambda: "node 1 at 10.0.1.1:7000 rejects this daemon" in hosts[3].log("sql3"))
+    assert wait_until(lambda: "daemon 1 at 10.0.1.1:7000 rejects this daemon" in hosts[3].log("sql3"))
     hosts[3].kill("sql3")
     assert hosts[1].log("meta1").count("refused a connection from 10.0.3.1: it has another secret") == 1
 
 
 @pytest.mark.parametrize("address, line", [("10.0.1.1:7001", "nothing accepts connections there"),
-                                           ("10.0.2.1:7100", "the address belongs to another node"),
+                                           ("10.0.2.1:7100", "the address belongs to another daemon"),
                                            ("10.0.3.1:3306", "or another program")])
 def test_a_wrong_address_is_logged(hosts, address, line):
     hosts[3].add("sql4", "--meta", address, "--port", "3308")

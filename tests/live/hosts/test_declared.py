@@ -316,7 +316,7 @@ def test_the_original_of_a_moved_host_does_not_displace_it():
         before = store_pids()
         hosts.peers = old_peers
         hosts.start(3)
-        hosts.await_output(3, "Two daemons cannot be the same node")
+        hosts.await_output(3, "Two daemons cannot have the same --node")
         hosts.crash(3)
         assert hosts.settle(4), hosts[4].tool("status", check=False)
         assert store_pids() == before

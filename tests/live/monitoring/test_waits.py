@@ -177,7 +177,7 @@ def one_shard(tessera_only):
 def test_a_backup_does_not_confirm(one_shard):
     watch = one_shard
     with watch.cluster.paused("meta1", other_store(primary_of(watch.cluster, 1))):
-        watch.start("UPDATE t SET v = 1 WHERE id = 1", "Waiting for backup replica confirmation")
+        watch.start("UPDATE t SET v = 1 WHERE id = 1", "Waiting for secondary replica confirmation")
     watch.finish("Backup_confirmation_wait")
 
 
@@ -185,7 +185,7 @@ def test_a_backup_dies_before_it_confirms(one_shard):
     watch = one_shard
     backup = other_store(primary_of(watch.cluster, 1))
     with watch.cluster.paused("meta1", backup):
-        watch.start("UPDATE t SET v = 2 WHERE id = 1", "Waiting for backup replica confirmation")
+        watch.start("UPDATE t SET v = 2 WHERE id = 1", "Waiting for secondary replica confirmation")
         watch.cluster.crash(backup)
     watch.finish("Backup_confirmation_wait")
 

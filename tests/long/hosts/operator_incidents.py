@@ -676,7 +676,7 @@ def foreign_store(day):
     host.tool("stop", store)
     day.put(host, store, copy)
     output = host.tool("start", store, check=False)
-    expect("belongs to another cluster" in output or "holds the files of node" in output, output)
+    expect("belongs to another cluster" in output or "holds the files of daemon" in output, output)
     day.put(host, store)
     host.tool("start", store)
 

@@ -73,7 +73,7 @@ Test(reach, no_write_is_sent_to_a_primary_that_has_long_waited_for_its_backup) {
     test_cluster_run_for(test_cluster, REQUEST_TIMEOUT_US + 1000000);
     cr_assert(route_shard_find(&cluster->route, SHARD_SYSTEM)->is_reachable);
     cr_assert(cluster_is_cut_off(cluster, &reason));
-    cr_assert_not_null(strstr(reason.text, "a backup of shard 1"), "%s", reason.text);
+    cr_assert_not_null(strstr(reason.text, "a secondary of shard 1"), "%s", reason.text);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_unsent_write, NULL);
     test_cluster_close(test_cluster);
 }
