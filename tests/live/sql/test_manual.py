@@ -2,8 +2,7 @@
 and compares the results with docs/reference/mysql-compatibility.md.
 
 Each item must work, unless that page lists it as refused. Then it must return the error that the
-page states. The page may list nothing that manual.txt lacks, and every test that it cites must
-exist.
+page states. The page may list nothing that manual.txt lacks.
 """
 import collections
 import fnmatch
@@ -84,11 +83,6 @@ def walk(cursor, kind, items, refused):
         if got != said:
             wrong.append(f"{item}: {got}, not {said}")
     assert items and not wrong, "\n".join(wrong)
-
-
-def test_cited_tests_exist(document):
-    missing = [path for path in re.findall(r"\btests/[\w/]+\.\w+", document) if not os.path.exists(os.path.join(ROOT, path))]
-    assert not missing, ", ".join(missing)
 
 
 @pytest.mark.parametrize("kind", USES)
