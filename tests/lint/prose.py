@@ -15,6 +15,7 @@ GENERATED = {"sql/parse/grammar.h"}
 
 RULES = {
     "retired": "a private word that a standard term has replaced",
+    "term": "a word of the code in a page for users; docs/internals/glossary.md has the users' words",
     "question": "the title of a file or of a section is a question; state what the thing is",
     "rule": f"a cited rule, such as T3, that {PROTOCOL} does not define",
     "link": "a link or a path that leads to no file, or to no heading of that file",
@@ -71,6 +72,14 @@ RETIRED_NAMES = [
     ("sql/exec/", r"asking|asked|answered", "outer_batch, lookup_keys or lookup_result"),
     ("sql/plan/join", r"units?|ways?|shares?", "relation, join_path or selectivity"),
 ]
+
+# These are refused in the pages for users, outside code. Only some uses of "backup" surely mean a replica.
+USERS_PAGE = re.compile(r"(?:README|SECURITY)\.md|docs/(?!internals/).*\.md")
+INTERNAL_TERMS = {
+    r"(?<!kubernetes )(?<!numa )nodes?(?!\s+groups?|\.js|-redis)": "daemon or host",
+    r"backup\s+replicas?|(?:in-sync|primary\s+and\s+(?:a|its|the))\s+backups?|primary-backup|promot\w+\s+(?:a|the)\s+backup": "secondary",
+}
+CODE_OR_TARGET = re.compile(r"`[^`]*`|\]\([^)\s]+\)|<!--.*?-->", re.DOTALL)
 
 COMMENT_OR_STRING = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.DOTALL)
 FENCED_BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
@@ -134,6 +143,15 @@ def check_retired(path, text):
     for folder, pattern, term in RETIRED_NAMES:
         for match in find_words(pattern, code, lower_text) if path.startswith(folder) else ():
             yield match.start(), "retired", f'"{match[0]}" in a name: write {term}'
+
+
+def check_terms(path, text):
+    if not USERS_PAGE.fullmatch(path):
+        return
+    text = blank_matches(CODE_OR_TARGET, blank_matches(FENCED_BLOCK, text))
+    for pattern, term in INTERNAL_TERMS.items():
+        for match in word(pattern).finditer(text):
+            yield match.start(), "term", f'"{" ".join(match[0].split())}": write "{term}"'
 
 
 def headings_of(text):
@@ -212,6 +230,6 @@ class Checker:
 
     def check(self, path, text):
         """Returns (line, rule, what was found) for one file."""
-        checks = (check_retired(path, text), check_titles(path, text), check_rules(path, text, self.rules),
+        checks = (check_retired(path, text), check_terms(path, text), check_titles(path, text), check_rules(path, text, self.rules),
                   check_links(path, text), check_paths(path, text, self.tails), check_conflicts(text))
         return [(text.count("\n", 0, place) + 1, rule, found) for check in checks for place, rule, found in check]
