@@ -268,8 +268,8 @@ static void expect_one_decision(uint64_t revision) {
         cr_assert_eq((meta_world_shard(&world, shard)->primary - A) % 2, 0);
         cr_assert_leq(meta_world_shard(&world, shard)->term, 2);
     }
-    cr_assert(meta_world_has_noted(&world,
-                                   "host b is down: its last 4 storage daemons are declared dead\n"));
+    cr_assert(meta_world_has_noted(
+        &world, "host b is down: its last 4 storage daemons are declared dead\n"));
     meta_world_close(&world);
 }
 
