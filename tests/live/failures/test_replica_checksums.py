@@ -1,5 +1,5 @@
 """Tests the background comparison of replicas (R11). The test damages a row in the memory of a backup,
-as a bad memory chip would, and then follows docs/operating/damaged-rows.md to repair it."""
+as a bad memory chip would, and then follows docs/operating/disks.md to repair it."""
 import os
 import re
 import shutil
