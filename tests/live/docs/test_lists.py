@@ -43,9 +43,9 @@ def test_the_reference_has_each_command_and_option_and_no_other(commands):
                 *([TOOL, "backup", name] for name in ("list", "verify", "schedule")),
                 *([f"{BUILD}/bin/tessera-{name}"] for name in ("metad", "sqld", "stored", "streamd"))]
     options = set().union(*(options_in_help(*program) for program in programs))
-    assert options - set(re.findall(OPTION, page)) == set()
-    in_tables = {option for cell in re.findall(r"^\| (`-.*?) \|", page, re.M) for option in re.findall(OPTION, cell)}
-    assert in_tables - options == set()
+    # The container's entry point also takes options of mysqld, which none of these programs has.
+    about_the_programs = re.sub(r"^## The container image\n.*?(?=^## )", "", page, flags=re.M | re.S)
+    assert set(re.findall(OPTION, about_the_programs)) == options
 
 
 def test_the_redis_page_has_each_command_and_no_other():
