@@ -58,7 +58,8 @@ def test_version_and_help(program):
 @pytest.mark.parametrize("path, pattern", [
     ("debian/changelog", r"\Atessera \((.*?)\)"), ("etc/helm/tessera/Chart.yaml", r"(?m)^(?:appV|v)ersion: (.*)"),
     ("etc/container/compose.yaml", r"tessera:([\d.]+)"),
-    *((page, r"tessera[-:_](\d+\.\d+\.\d+)") for page in ("docs/start.md", "docs/operating/containers.md", "docs/operating/debian-package.md"))])
+    *((page, r"tessera[-:_](\d+\.\d+\.\d+)") for page in ("docs/start.md", "docs/operating/containers.md",
+                                                         "docs/operating/deployment.md", "docs/operating/debian-package.md"))])
 def test_the_packaging_names_this_version(path, pattern):
     assert set(re.findall(pattern, pathlib.Path(ROOT, path).read_text())) == {VERSION}
 

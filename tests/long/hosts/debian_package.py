@@ -3,7 +3,7 @@
 
 The package is checked with lintian. It is then installed, used, upgraded and purged in a private Debian system,
 which mmdebstrap makes and which runs in its own namespaces.
-Three such systems then form a cluster, as docs/operating/debian-package.md describes.
+Three such systems then form a cluster, as docs/operating/deployment.md describes.
 The test takes as long as it needs. The last line is "N passed, M failed".
 
     RELEASE=DIR        test the package in this directory instead of that of the last commit

@@ -2,8 +2,9 @@
 """distant_zones.py [SECONDS]: a cluster in three zones, with a round trip of 20 ms between them. It needs root.
 
 The hosts are network namespaces. The zone a has two of them, and the primaries prefer it. The test counts the round
-trips of each kind of statement from its latency, and compares them with docs/operating/zones.md. It then cuts one zone
-off, and cuts the power of another under load. SECONDS is ignored. The last line is "N passed, M failed".
+trips of each kind of statement from its latency, and compares them with docs/reference/zone-round-trips.md.
+It then cuts one zone off, and cuts the power of another under load. SECONDS is ignored.
+The last line is "N passed, M failed".
 """
 import itertools
 import os
