@@ -40,6 +40,7 @@ live_tests = {
     'clients/redis_scripts': [],
     'clients/rest': [],
     'clients/rest_writes': [],
+    'clients/retries': ['extended'],
     'clients/sysbench': ['extended'],
     'clients/websites': ['extended'],
     'cluster/backup_reads': ['extended'],
