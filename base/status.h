@@ -11,7 +11,7 @@
     S(CORRUPT, 1, "bytes are not of the expected form")                                            \
     S(BUSY, 2, "a limit is reached; the same call may succeed later")                              \
     S(FULL, 3, "memory or disk is used up")                                                        \
-    S(NOT_FOUND, 4, "no such row, table or node")                                                  \
+    S(NOT_FOUND, 4, "no such row, table or daemon")                                                \
     S(DUPLICATE, 5, "a row with this key exists")                                                  \
     S(TOO_LARGE, 6, "longer than the limit for it")                                                \
     S(OUT_OF_RANGE, 7, "a value does not fit its type")                                            \
@@ -21,7 +21,7 @@
     S(DEADLOCK, 11, "chosen as victim of a deadlock (MySQL 1213)")                                 \
     S(ABORTED, 12, "the transaction is certainly not committed (MySQL 1213)")                      \
     S(UNKNOWN_OUTCOME, 13, "the outcome cannot be known in time; the connection closes")           \
-    S(WRONG_PRIMARY, 14, "this node is not the shard's primary in that term")                      \
+    S(WRONG_PRIMARY, 14, "this daemon is not the shard's primary in that term")                    \
     S(OLD_TERM, 15, "the sender's term or version is older than the receiver's")                   \
     S(OLD_SCHEMA, 16, "the request's schema version is not valid any more; plan again")            \
     S(OLD_SNAPSHOT, 17, "the table is younger than the snapshot (MySQL 1412)")                     \
