@@ -122,6 +122,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_STOP_HOST:
     case ADMIN_FIND_BLOCKERS:
     case ADMIN_KILL_BLOCKERS:
+    case ADMIN_READ_WORKLOAD:
     case ADMIN_LIMIT_MEMORY: break; /* These commands go to single daemons. */
     }
     admin_refuse(pending_request, STATUS_UNSUPPORTED,

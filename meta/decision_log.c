@@ -184,5 +184,5 @@ void decision_log(struct controller *controller, const struct decision *decision
         return;
     struct buffer text = line_begin(&report);
     buffer_printf(&text, "the format level is raised to %u", report.after->format_level);
-    line_end(&report, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, &text);
+    line_end(&report, CLUSTER_EVENT_UPGRADE, LOG_LEVEL_INFO, &text);
 }

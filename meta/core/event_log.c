@@ -73,11 +73,11 @@ static struct slice event_text(const struct cluster_event *event, struct arena *
 }
 
 void event_log_describe(const struct controller *controller, struct json_builder *json) {
-    static const char *const kinds[] = {[CLUSTER_EVENT_NODE] = "node",
-                                        [CLUSTER_EVENT_HOST] = "host",
-                                        [CLUSTER_EVENT_SHARD] = "shard",
-                                        [CLUSTER_EVENT_FAILOVER] = "failover",
-                                        [CLUSTER_EVENT_CLUSTER] = "cluster"};
+    static const char *const kinds[] = {
+        [CLUSTER_EVENT_NODE] = "node",      [CLUSTER_EVENT_HOST] = "host",
+        [CLUSTER_EVENT_SHARD] = "shard",    [CLUSTER_EVENT_FAILOVER] = "failover",
+        [CLUSTER_EVENT_MOVE] = "move",      [CLUSTER_EVENT_UPGRADE] = "upgrade",
+        [CLUSTER_EVENT_CLUSTER] = "cluster"};
     const struct event_log *log = controller->event_log;
     struct json_builder events = json_build_array(json->arena);
     for (uint64_t number = oldest_number(log); number < log->count; number++) {

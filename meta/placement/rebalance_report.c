@@ -199,7 +199,7 @@ void rebalance_describe_shard(const struct controller *controller,
 /* ---- log lines ---- */
 
 static void log_line(struct controller *controller, const char *text) {
-    event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, text);
+    event_log_print(controller, CLUSTER_EVENT_MOVE, LOG_LEVEL_INFO, text);
 }
 
 void rebalance_log(struct controller *controller, const struct placement *after) {

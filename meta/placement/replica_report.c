@@ -191,6 +191,7 @@ void replica_moves_log(struct controller *controller, const struct meta_node *be
         text = after->is_given_up ? "is given up, so its replicas move to other daemons"
                                   : "is no longer given up";
     if (text == NULL) return;
-    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_INFO,
-                    arena_printf(arena, "%s %s", node_text(after, arena), text));
+    event_log_print(controller,
+                    before->group != after->group ? CLUSTER_EVENT_MOVE : CLUSTER_EVENT_NODE,
+                    LOG_LEVEL_INFO, arena_printf(arena, "%s %s", node_text(after, arena), text));
 }

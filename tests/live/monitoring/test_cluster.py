@@ -154,7 +154,7 @@ def test_a_bucket_move_is_listed_while_a_transaction_holds_it_back(scene):
     assert wait_until(lambda: operations(root, "unit, total > 0, cancel_with", "bucket move") == (("bytes", 1, "tessera scale --pause"),))
     run(holder, "COMMIT")
     assert wait_until(lambda: operations(root, "*", "bucket move") == ())
-    assert "all buckets have moved" in column(root, "SELECT message FROM tessera.events WHERE kind = 'cluster'")
+    assert "all buckets have moved" in column(root, "SELECT message FROM tessera.events WHERE kind = 'move'")
 
 
 @pytest.mark.slow
