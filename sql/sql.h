@@ -127,6 +127,10 @@ struct sql_counters *sql_server_counters(struct sql_server *server);
 struct json_builder;
 /* Adds the counters and histograms of this daemon to its status report. */
 void sql_server_describe(const struct sql_server *server, struct json_builder *json);
+/* Adds a page of the workload log (sql/session/workload_log.h) after `cursor`. First it closes the
+ * open interval, if that began at `until_wall_us` or earlier. */
+void sql_server_read_workload(struct sql_server *server, uint64_t cursor, uint64_t until_wall_us,
+                              struct json_builder *json);
 /* Returns the kind of the statement whose fiber is running, such as "insert", and the id of its
  * connection. Returns NULL if there is none. It only reads, so a crash handler may call it. */
 const char *sql_server_running_statement(const struct sql_server *server,

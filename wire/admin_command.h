@@ -96,6 +96,9 @@ enum admin_command {
     ADMIN_BINLOG_ON = 50,
     /* Ends the stream. The stream nodes delete their files. */
     ADMIN_BINLOG_OFF = 51,
+    /* To a SQL daemon. The reply is a STATUS_REPLY with a page of its workload log after the cursor
+     * `number`. The payload is a u64, the age in microseconds from which an interval is closed. */
+    ADMIN_READ_WORKLOAD = 52,
 };
 
 #endif

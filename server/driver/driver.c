@@ -342,10 +342,10 @@ static void driver_describe_to(void *context, struct json_builder *json) {
     driver_describe(context, json);
 }
 
-static void driver_find_blockers(void *context, const struct admin *request,
-                                 struct json_builder *json) {
+static void driver_answer_tool(void *context, const struct admin *request,
+                               struct json_builder *json) {
     const struct driver_guest *guest = &((struct driver *)context)->guest;
-    if (guest->find_blockers != NULL) guest->find_blockers(guest->context, request, json);
+    if (guest->answer_tool != NULL) guest->answer_tool(guest->context, request, json);
 }
 
 struct driver *driver_open(const struct driver_options *options) {
@@ -368,7 +368,7 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to,
-                                                       .find_blockers = driver_find_blockers});
+                                                       .answer_tool = driver_answer_tool});
     driver->liveness_monitor = liveness_monitor_open(&(struct liveness_monitor_options){
         options->loop, options->node, driver, options->watches_liveness ? driver_on_dead : NULL});
     return driver;

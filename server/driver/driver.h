@@ -89,8 +89,8 @@ struct driver_guest {
     /* Returns when `run` has to be called next, or UINT64_MAX if only an event can create work. */
     uint64_t (*deadline_us)(void *context);
     void (*describe)(void *context, struct json_builder *json);
-    /* Answers ADMIN_FIND_BLOCKERS and ADMIN_KILL_BLOCKERS. It may be NULL. */
-    void (*find_blockers)(void *context, const struct admin *request, struct json_builder *json);
+    /* Answers the commands about blockers, and ADMIN_READ_WORKLOAD. It may be NULL. */
+    void (*answer_tool)(void *context, const struct admin *request, struct json_builder *json);
     /* The guest's scheduler, or NULL, and the function that runs its next entry in a quantum. */
     struct scheduler *scheduler;
     void (*run_quantum)(void *context, uint64_t now_us);

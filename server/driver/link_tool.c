@@ -12,8 +12,8 @@ void link_answer_tool(struct link *link, const struct message *request) {
     const bool is_command = request->header.kind == MESSAGE_ADMIN;
     if (!is_command)
         peers->options.describe(peers->options.context, &json);
-    else if (peers->options.find_blockers != NULL)
-        peers->options.find_blockers(peers->options.context, &request->admin, &json);
+    else if (peers->options.answer_tool != NULL)
+        peers->options.answer_tool(peers->options.context, &request->admin, &json);
     struct message tell = {.header = {.kind = MESSAGE_STATUS_REPLY,
                                       .wire_version = WIRE_VERSION,
                                       .from_node = peers->options.node,
@@ -28,7 +28,8 @@ void link_answer_tool(struct link *link, const struct message *request) {
 void link_take_command(struct link *link, struct message *message, uint64_t now_us) {
     struct peers *peers = link->peers;
     const uint8_t command = message->admin.command;
-    if (command == ADMIN_FIND_BLOCKERS || command == ADMIN_KILL_BLOCKERS) {
+    if (command == ADMIN_FIND_BLOCKERS || command == ADMIN_KILL_BLOCKERS ||
+        command == ADMIN_READ_WORKLOAD) {
         link_answer_tool(link, message);
         return;
     }

@@ -38,8 +38,8 @@ struct peers_options {
     void (*changed)(void *context, uint16_t node, uint32_t incarnation, enum peer_state state);
     /* Called for a status request. It adds the status of this process to the JSON object. */
     void (*describe)(void *context, struct json_builder *json);
-    /* Like `describe`, for ADMIN_FIND_BLOCKERS and ADMIN_KILL_BLOCKERS. It may be NULL. */
-    void (*find_blockers)(void *context, const struct admin *request, struct json_builder *json);
+    /* Like `describe`, for the commands about blockers and the workload. It may be NULL. */
+    void (*answer_tool)(void *context, const struct admin *request, struct json_builder *json);
 };
 
 struct peers *peers_open(const struct peers_options *options);

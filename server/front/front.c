@@ -43,6 +43,7 @@
 #include "server/front/zone.h"
 #include "server/process/secret.h"
 #include "sql/session/statement_kind.h"
+#include "wire/admin_command.h"
 
 #define READY_TIMEOUT_US  1000000
 #define STOP_TIMEOUT_US   3000000
@@ -368,9 +369,16 @@ static bool front_root_is_open(const struct front *front) {
            root.stored.size == 0 && !root.is_locked;
 }
 
-static void front_find_blockers(void *context, const struct admin *request,
-                                struct json_builder *json) {
-    open_work_find_blockers(context, request, json);
+static void front_answer_tool(void *context, const struct admin *request,
+                              struct json_builder *json) {
+    struct front *front = context;
+    if (request->command != ADMIN_READ_WORKLOAD) {
+        open_work_find_blockers(front, request, json);
+        return;
+    }
+    struct reader payload = reader_of(request->payload);
+    const uint64_t wall_us = clock_wall_us(), age_us = reader_u64(&payload);
+    sql_server_read_workload(front->server, request->number, wall_us - MIN(wall_us, age_us), json);
 }
 
 static void front_describe_crash(const void *context, char *text_out, size_t size) {
@@ -494,7 +502,7 @@ struct front *front_open(const struct front_options *options) {
                                             .flush = front_flush,
                                             .deadline_us = front_deadline_us,
                                             .describe = front_describe,
-                                            .find_blockers = front_find_blockers,
+                                            .answer_tool = front_answer_tool,
                                             .scheduler = &front->tasks.queue.scheduler,
                                             .run_quantum = front_run_quantum});
     return front;

@@ -865,7 +865,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     plan->rules_used = planner.rules_used;
     if (status == STATUS_OK) plan->estimate = plan_estimate_of(&planner, plan);
     if (status == STATUS_OK) plan_keep_ranges(&planner, plan);
-    if (status == STATUS_OK) plan->reads = plan_reads_of(plan);
+    if (status == STATUS_OK) plan->reads = plan_reads_of(plan, input->arena);
     plan->sizes = planner.sizes;
     plan->size_count = planner.has_choice ? planner.size_count : 0;
     *plan_out = plan;

@@ -799,7 +799,7 @@ void plan_depend_on_filter(struct planner *planner, const struct plan_filter *fi
 struct plan_estimate plan_estimate_of(struct planner *planner, const struct plan *plan);
 
 /* Computes what one execution of the plan adds to MySQL's status counters (plan/reads.c). */
-struct plan_reads plan_reads_of(const struct plan *plan);
+struct plan_reads plan_reads_of(const struct plan *plan, struct arena *arena);
 
 /* Pushes joins into the shards, with the aggregation or top-N above them (plan/shard_join.c). It
  * follows plan_prune. */

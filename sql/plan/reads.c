@@ -9,7 +9,8 @@
  * it omits a scan for which InnoDB would read only an index, even if Tessera reads the rows.
  * MySQL also omits the scan of a single-table UPDATE or DELETE.
  *
- * The same walk collects the advice on shard keys (shard_advice.h).
+ * The same walk collects the advice on shard keys (shard_advice.h). A second walk writes the plan's
+ * outline, by which the console's history tells whether a statement's plan has changed.
  */
 #include "sql/plan/private.h"
 
@@ -149,8 +150,49 @@ static void note_modify(const struct plan_modify *modify, struct plan_reads *rea
     }
 }
 
-struct plan_reads plan_reads_of(const struct plan *plan) {
-    struct plan_reads reads = {0};
+/* ---- the outline ---- */
+
+static void outline_add(struct buffer *outline, struct slice step) {
+    if (outline->size > 0) buffer_append(outline, SLICE_LITERAL(", "));
+    buffer_append(outline, step);
+}
+
+static void outline_add_scan(struct buffer *outline, const struct access_path *path) {
+    const struct table_definition *table = path->table->definition;
+    const bool is_full = path->kind == ACCESS_FULL && path->match == NULL;
+    outline_add(outline, is_full ? SLICE_LITERAL("full scan of ") : SLICE_EMPTY);
+    buffer_append(outline, table->name);
+    if (is_full && path->index == 0) return;
+    buffer_append(outline, SLICE_LITERAL(" using "));
+    buffer_append(outline, table->indexes[path->index].name);
+}
+
+static void outline_add_node(struct buffer *outline, const struct plan_node *node) {
+    if (node->query != NULL) outline_add_node(outline, node->query->root);
+    if (node->step != NULL) outline_add_node(outline, node->step->root);
+    if (node->input != NULL) outline_add_node(outline, node->input);
+    if (node->inner != NULL) outline_add_node(outline, node->inner);
+    for (uint32_t i = 0; node->kind == PLAN_SET && i < node->set.arm_count; i++)
+        outline_add_node(outline, node->set.arms[i].plan->root);
+    for (uint32_t i = 0; node->kind == PLAN_APPLY && i < node->apply.count; i++)
+        outline_add_node(outline, node->apply.items[i].plan->root);
+    if (outline->size >= PLAN_OUTLINE_BYTES) return;
+    switch ((int)node->kind) {
+    case PLAN_SCAN: outline_add_scan(outline, node->scan->path); return;
+    case PLAN_LOOKUP: outline_add(outline, SLICE_LITERAL("lookup join")); return;
+    case PLAN_HASH: outline_add(outline, SLICE_LITERAL("hash join")); return;
+    case PLAN_LOOP:
+    case PLAN_LATERAL: outline_add(outline, SLICE_LITERAL("nested loop")); return;
+    case PLAN_SORT: outline_add(outline, SLICE_LITERAL("sort")); return;
+    }
+}
+
+struct plan_reads plan_reads_of(const struct plan *plan, struct arena *arena) {
+    struct buffer outline = buffer_of(arena);
+    if (plan->query != NULL) outline_add_node(&outline, plan->query->root);
+    if (plan->modify != NULL && plan->modify->source != NULL)
+        outline_add_node(&outline, plan->modify->source);
+    struct plan_reads reads = {.outline = buffer_slice(&outline)};
     if (plan->query != NULL) note_node(plan->query->root, PLACE_FIRST, &reads);
     if (plan->modify != NULL && plan->modify->source != NULL) note_modify(plan->modify, &reads);
     if (plan->kind == BOUND_INSERT) {

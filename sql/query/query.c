@@ -235,6 +235,9 @@ static enum status attempt_exec(struct attempt *attempt) {
     exec_context_fill(attempt, &eval, &context);
     if (attempt->query->may_overlap && session->read_group->reader != NULL)
         exec_context_join(attempt, &context);
+    /* The plans inside a stored program depend on its branches, so a CALL has none. */
+    if (session->run == NULL && !attempt->query->is_own)
+        statement_record_set_plan(session, attempt->entry->plan->reads.outline);
     enum status status;
     if (attempt->query->is_analyzed) {
         status = explain_analyze(&context, &attempt->result);

@@ -3,8 +3,8 @@
  *   (DIGEST-TABLE-1) At most DIGESTS_MAX digests have a summary. As in MySQL, the statements of all
  *       others count in one overflow summary, until TRUNCATE TABLE makes room. A summary is charged
  *       to the account whose statement has created it, so one account cannot fill the table.
- *   (DIGEST-TABLE-2) A digest lives while a summary, a plan, a prepared statement or a session's
- *       recent statement uses it. No two digests have the same database and text.
+ *   (DIGEST-TABLE-2) A digest lives while a summary, a plan, a prepared statement, the workload log
+ *       or a session's recent statement uses it. No two digests have the same database and text.
  *   (DIGEST-TABLE-3) The statistics of a period are the difference between the summary and a mark,
  *       which is a copy of it from the start of that period. A statement thus updates one set of
  *       counters, however many periods there are.
@@ -22,11 +22,13 @@
 struct digest_table;
 struct digest_summary;
 struct quota_holder;
+struct workload_entry;
 
 /* The statements with one digest text and one default database. */
 struct statement_digest {
     struct digest_table *table;
-    struct digest_summary *summary; /* NULL if it has none (DIGEST-TABLE-1). */
+    struct digest_summary *summary;  /* NULL if it has none (DIGEST-TABLE-1). */
+    struct workload_entry *workload; /* Its entries in the open interval of workload_log.h. */
     uint32_t use_count;
     enum tally tally;
     struct slice database, text;

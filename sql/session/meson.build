@@ -24,4 +24,5 @@ sources = files(
     'tally.c',
     'user_variable.c',
     'variable.c',
+    'workload_log.c',
 )

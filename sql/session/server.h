@@ -104,6 +104,7 @@ struct sql_server {
     struct list channel_runs; /* sql/statement/replica/supervisor.c */
     struct plan_cache *plans;
     struct digest_table *digests;
+    struct workload_log *workload;
     struct statement_metrics *metrics;
     uint64_t opened_ns;      /* The value of options.clock_ns when the server opened. */
     uint64_t session_serial; /* The number of sessions that have been opened. */

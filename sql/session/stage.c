@@ -2,6 +2,7 @@
 #include "sql/session/stage.h"
 
 #include "sql/session/session.h"
+#include "sql/session/workload_log.h"
 
 static const struct {
     const char *state, *instrument;
@@ -20,6 +21,38 @@ const char *stage_instrument(enum stage_kind kind) { return names[kind].instrume
 
 void session_stage_open(struct session *session) {
     session->stage = arena_new(&session->arena, struct session_stage);
+}
+
+static void report_log(struct session *session, const char *change, uint64_t wall_us,
+                       uint64_t duration_us) {
+    static const char *const kinds[] = {"backup", "restore", "import"};
+    const struct progress_report *report = session->stage->report;
+    struct workload_event event = {
+        .kind = "operation",
+        .account = session->identity->current_user,
+        .text = slice_of_text(arena_printf(&session->arena, "%s of %s: %s %s", report->kind,
+                                           report->target, report->step, change)),
+        .wall_us = wall_us,
+        .duration_us = duration_us};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (strcmp(report->kind, kinds[i]) == 0) event.kind = kinds[i];
+    workload_log_add_event(session->server->workload, &event);
+}
+
+static uint64_t report_began_us(const struct progress_report *report) {
+    return report->wall_us - MIN(report->wall_us, report->elapsed_us);
+}
+
+void session_stage_note_report(struct session *session) {
+    report_log(session, "has begun", report_began_us(session->stage->report), 0);
+}
+
+void session_stage_close(struct session *session) {
+    const struct progress_report *report = session->stage->report;
+    const uint64_t wall_us = session->server->wall_us;
+    if (report == NULL || !report->has_continued) return;
+    report_log(session, report->is_cancelled ? "was cancelled" : "has ended", wall_us,
+               wall_us - MIN(wall_us, report_began_us(report)));
 }
 
 void session_stage_begin(struct session *session, enum stage_kind kind,

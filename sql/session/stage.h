@@ -28,8 +28,9 @@ struct progress_report {
     uint64_t done, total;
     /* This run of the command has completed `gained` of the `done` units, in `elapsed_us`. */
     uint64_t gained, elapsed_us;
-    uint64_t wall_us;  /* When the report arrived. */
-    bool is_cancelled; /* KILL QUERY has named the connection, so the next report fails. */
+    uint64_t wall_us;   /* When the report arrived. */
+    bool has_continued; /* The client has sent more than one report. */
+    bool is_cancelled;  /* KILL QUERY has named the connection, so the next report fails. */
 };
 
 struct session_stage {
@@ -44,6 +45,10 @@ struct session_stage {
 };
 
 void session_stage_open(struct session *session);
+/* Adds the end of a reported operation to the workload log, because it ends with its session. */
+void session_stage_close(struct session *session);
+/* Adds the start of the operation to the workload log, after its first report. */
+void session_stage_note_report(struct session *session);
 /* Begins a stage that reads each row of `table` once. `table` is NULL if the stage reads no rows.
  * The stage lasts until the next one begins or the DDL statement ends. */
 void session_stage_begin(struct session *session, enum stage_kind kind,

@@ -19,15 +19,19 @@
 #include "sql/session/statement_kind.h"
 #include "sql/session/statement_metrics.h"
 #include "sql/session/statement_sums.h"
+#include "sql/session/workload_log.h"
 
 #define RECENT_COUNT      10 /* performance_schema_events_statements_history_size */
 #define MESSAGE_CHARS_MAX 128
 #define TRIMMED_BYTES_MAX 256
+#define PLAN_BYTES_MAX    320
 #define WAITS_SHOWN       4
 /* A run counts as slow from this time on, or from long_query_time if that is shorter. */
 #define SLOW_RUN_US      100000
 #define SHORT_TEXT_BYTES 1024 /* Lexing a text up to this size does not yield. */
-#define CUT_MARK         SLICE_LITERAL("...")
+/* A schema change that fails is an event only if it has run for this long. */
+#define FAILED_CHANGE_US_MIN 1000000
+#define CUT_MARK             SLICE_LITERAL("...")
 
 struct recent_statement {
     struct statement_record record; /* It has a use of its digest. */
@@ -57,6 +61,9 @@ struct statement_history {
     uint64_t forgotten_ids[2];
     uint32_t newest; /* The index of the last finished statement in `recent`. */
     struct recent_statement *recent[RECENT_COUNT];
+    bool is_schema_change;
+    size_t plan_size;
+    uint8_t plan[PLAN_BYTES_MAX]; /* A copy, because the plan is released before the record ends. */
 };
 
 static struct statement_history *history_of(const struct session *session) {
@@ -107,6 +114,8 @@ void statement_record_begin(struct session *session) {
     history->parameter_count = 0;
     history->diagnostics = session->frame->diagnostics;
     history->error = NULL;
+    history->is_schema_change = false;
+    history->plan_size = 0;
     txn_work_clear(session->work);
 }
 
@@ -175,6 +184,32 @@ void statement_record_advise(struct session *session, const struct shard_advice_
     const struct txn_work *work = session->work;
     if (digest == NULL || (work->shard_count <= 1 && work->extra_commit_shard_count == 0)) return;
     for (uint32_t i = advice->count; i-- > 0;) shard_advice_add(&digest->advice, &advice->items[i]);
+}
+
+void statement_record_set_plan(struct session *session, struct slice outline) {
+    struct statement_history *history = history_of(session);
+    history->plan_size = MIN(outline.size, sizeof history->plan);
+    if (outline.size > 0) memcpy(history->plan, outline.data, history->plan_size);
+}
+
+void statement_record_schema_change(struct session *session, const struct ast_statement *statement,
+                                    uint64_t began_wall_us, enum status status) {
+    const uint64_t wall_us = session->server->wall_us;
+    const uint64_t duration_us = wall_us - MIN(wall_us, began_wall_us);
+    history_of(session)->is_schema_change |= session->run == NULL;
+    if (status != STATUS_OK && duration_us < FAILED_CHANGE_US_MIN) return;
+    struct statement_digest *digest =
+        statement_record_digest_of(session, statement, statement->parse_mode);
+    const struct workload_event event = {
+        .kind = "schema",
+        .account = session->identity->current_user,
+        .database = digest->database,
+        .text = digest->text,
+        .wall_us = began_wall_us,
+        .duration_us = duration_us,
+        .error_number = status == STATUS_OK ? 0 : session->frame->diagnostics->error.number};
+    workload_log_add_event(session->server->workload, &event);
+    digest_release(digest);
 }
 
 void statement_record_fail(struct session *session, uint16_t number, const char *sqlstate,
@@ -505,6 +540,30 @@ __attribute__((noinline)) static void keep_slow_run(struct session *session,
     digest_keep_slow_run(session->server->digests, summary, buffer_slice(&encoded));
 }
 
+static void add_to_workload(struct session *session, struct statement_digest *digest) {
+    const struct statement_history *history = history_of(session);
+    /* Only the links of the `tessera` command turn all stored code off when they log in. */
+    const bool is_tool = session->identity->stored_code == STORED_CODE_NONE;
+    const struct workload_statement statement = {
+        .record = &history->record,
+        .digest = digest,
+        .kind = is_tool                     ? WORKLOAD_TOOL
+                : history->is_schema_change ? WORKLOAD_DDL
+                                            : WORKLOAD_APPLICATION,
+        .account = session->identity->current_user,
+        .plan = slice_of(history->plan, history->plan_size)};
+    workload_log_add(session->server->workload, &statement, session->server->wall_us);
+}
+
+/* A run of a scheduled event has no digest, but is a likely cause of load at night. */
+__attribute__((noinline)) static void add_event_run_to_workload(struct session *session) {
+    struct statement_digest *digest =
+        digest_acquire(session->server->digests, session_database(session),
+                       SLICE_LITERAL("SCHEDULED EVENT"), session->frame->arena);
+    add_to_workload(session, digest);
+    digest_release(digest);
+}
+
 void statement_record_finish(struct session *session) {
     struct statement_history *history = history_of(session);
     struct statement_record *record = &history->record;
@@ -529,6 +588,10 @@ void statement_record_finish(struct session *session) {
     history->sums.duration_ns += record->duration_ns;
     history->sums.full_scan_count += record->counts[STATEMENT_NO_INDEX_USED];
     keep_recent(session);
+    if (record->origin == STATEMENT_SCHEDULED)
+        add_event_run_to_workload(session);
+    else
+        add_to_workload(session, record->digest);
     struct digest_summary *summary =
         digest_table_add(server->digests, &session->quota, record, server->wall_us);
     if (summary == NULL) return;

@@ -3,6 +3,7 @@
  *     statement_record_begin --> _describe --> _identify --> statement_record_finish
  *                                                             |--> digest_table.h: sums by digest
  *                                                             |--> the session's last statements
+ *                                                             |--> workload_log.h
  *                                                             '--> the logs and the metrics
  *
  *   (STATEMENT-RECORD-1) Only the statement that the client has sent gets a record. The work of
@@ -103,6 +104,12 @@ void statement_record_identify_parsed(struct session *session,
 /* Keeps the advice of a plan that has run in the digest, if the statement has used several shards.
  */
 void statement_record_advise(struct session *session, const struct shard_advice_list *advice);
+/* Copies the outline of the plan that is about to run (struct plan_reads). */
+void statement_record_set_plan(struct session *session, struct slice outline);
+/* Notes a DDL statement that has ended with `status`, also in a stored program or a channel. It may
+ * yield the fiber if the statement is long. */
+void statement_record_schema_change(struct session *session, const struct ast_statement *statement,
+                                    uint64_t began_wall_us, enum status status);
 /* Sets the statement's error, if it is not in the diagnostics when the statement ends. */
 void statement_record_fail(struct session *session, uint16_t number, const char *sqlstate,
                            struct slice message);

@@ -212,8 +212,8 @@ static enum status run_report(struct session *session, const struct argument *ar
         const enum status status = privilege_check_global(session, enough);
         if (status != STATUS_OK) return status;
     }
-    if (session->stage->report == NULL)
-        session->stage->report = arena_new(&session->arena, struct progress_report);
+    const bool is_first = session->stage->report == NULL;
+    if (is_first) session->stage->report = arena_new(&session->arena, struct progress_report);
     struct progress_report *report = session->stage->report;
     if (report->is_cancelled)
         return diagnostics_error(session->frame->diagnostics, ER_QUERY_INTERRUPTED);
@@ -226,6 +226,8 @@ static enum status run_report(struct session *session, const struct argument *ar
     report->gained = arguments[6].number;
     report->elapsed_us = arguments[7].number;
     report->wall_us = session->server->wall_us;
+    report->has_continued = !is_first;
+    if (is_first) session_stage_note_report(session);
     return STATUS_OK;
 }
 

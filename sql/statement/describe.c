@@ -6,6 +6,7 @@
 #include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/statement_metrics.h"
+#include "sql/session/workload_log.h"
 #include "sql/statement/replica/replica.h"
 
 static void waits_describe(const struct sql_server *server, struct json_builder *json) {
@@ -61,4 +62,13 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     logs_describe(server, json);
     redis_describe(server, json);
     channel_runs_describe(server, json);
+    struct json_builder workload = json_build_object(json->arena);
+    workload_log_describe(server->workload, &workload);
+    json_add(json, "workload", &workload.value);
+}
+
+void sql_server_read_workload(struct sql_server *server, uint64_t cursor, uint64_t until_wall_us,
+                              struct json_builder *json) {
+    workload_log_close_interval(server->workload, until_wall_us);
+    workload_log_read(server->workload, cursor, json);
 }

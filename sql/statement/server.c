@@ -28,6 +28,7 @@
 #include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/statement_metrics.h"
+#include "sql/session/workload_log.h"
 #include "sql/statement/purger.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
@@ -99,6 +100,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->table_locks = table_lock_list_open(&server->arena, options->source, options->seed);
     server->plans = plan_cache_open(&server->arena, options->source, random_u64(&server->random));
     server->digests = digest_table_open(&server->arena, options->source, options->seed);
+    server->workload = workload_log_open(&server->arena, options->source);
     server->opened_ns = options->clock_ns != NULL ? options->clock_ns() : 0;
     server->accounts = account_list_open(&server->arena, options->source);
     server->limits = limit_list_open(&server->arena, options->source, random_u64(&server->random));
@@ -140,6 +142,7 @@ void sql_server_close(struct sql_server *server) {
     plan_cache_close(server->plans);
     routine_cache_close(server->routines);
     script_cache_close(server->scripts);
+    workload_log_close(server->workload);
     digest_table_close(server->digests);
     table_lock_list_close(server->table_locks);
     quotas_close(&server->quotas);

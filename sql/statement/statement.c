@@ -270,6 +270,7 @@ void statement_close(struct session *session) {
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
         arena_close(&own->diagnostics_arenas[i]);
     arena_close(&own->arena);
+    session_stage_close(session);
     statement_record_close(session);
 }
 
@@ -693,8 +694,11 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     const enum audit_class class = audit_class_of(statement);
     if (class == AUDIT_NONE) return dispatch_with_gtid(session, statement);
     if (class == AUDIT_SETTING && sets_audit_log(statement)) audit_log_attempt(session, statement);
+    const uint64_t began_wall_us = session->server->wall_us;
     const enum status status = dispatch_with_gtid(session, statement);
     audit_log_statement(session, statement, class, status);
+    if (class == AUDIT_DDL)
+        statement_record_schema_change(session, statement, began_wall_us, status);
     return status;
 }
 

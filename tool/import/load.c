@@ -584,6 +584,7 @@ static bool load_run(struct file_load *load) {
                                              .kind = "import",
                                              .target = load->input.name,
                                              .step = "loading",
+                                             .began_us = queue->began_us,
                                              .unit = "bytes"};
     if (load_is_skipping(load))
         printf("Resuming after the %" PRIu64 " rows that %s records\n", load->resumed.row_count,

@@ -5,6 +5,7 @@
 
 #include "io/log.h"
 #include "io/loop.h"
+#include "io/memory.h"
 #include "row/mysql_error.h"
 
 enum { TIMEOUT_S = 1 };
@@ -44,4 +45,15 @@ bool progress_link_report(struct progress_link *progress, uint64_t done, uint64_
     return !is_cancelled;
 }
 
-void progress_link_close(struct progress_link *progress) { sql_link_close(&progress->link); }
+void progress_link_close(struct progress_link *progress) {
+    if (progress->server == 0) {
+        struct heap heap;
+        struct arena arena;
+        heap_open(&heap);
+        arena_open(&arena, &heap.source, 0);
+        (void)progress_link_report(progress, 0, 0, &arena);
+        arena_close(&arena);
+        heap_close(&heap);
+    }
+    sql_link_close(&progress->link);
+}

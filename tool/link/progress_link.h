@@ -15,7 +15,7 @@ struct progress_link {
     uint64_t began_us;                       /* by clock_monotonic_us */
     uint64_t done_before; /* The work of an earlier run, which does not count for the rate. */
     struct sql_link link;
-    uint32_t server;
+    uint32_t server; /* The number of attempts to connect. */
     bool is_refused;
 };
 
@@ -23,6 +23,7 @@ struct progress_link {
  * administrator has cancelled the operation with KILL QUERY. */
 bool progress_link_report(struct progress_link *progress, uint64_t done, uint64_t total,
                           struct arena *arena);
+/* Reports once if the work was too short for any report, so that the console's history has it. */
 void progress_link_close(struct progress_link *progress);
 
 #endif

@@ -21,6 +21,7 @@
 #include "sql/catalog/unfinished.h"
 #include "sql/ddl/install.h"
 #include "sql/query/transaction.h"
+#include "sql/session/statement_record.h"
 #include "sql/statement/authorize.h"
 #include "sql/statement/logged.h"
 #include "sql/statement/show.h"
@@ -399,7 +400,9 @@ enum status change_apply(struct replayed_change *change) {
     if (status == STATUS_OK && !is_installable(change)) return STATUS_UNSUPPORTED;
     if (status == STATUS_OK) status = change_choose_text(change);
     if (status != STATUS_OK) return status;
+    const uint64_t began_wall_us = session->server->wall_us;
     status = run(change);
     statement_leave_ddl(session, &change->statement, status);
+    statement_record_schema_change(session, &change->statement, began_wall_us, status);
     return status;
 }

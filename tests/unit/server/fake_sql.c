@@ -119,6 +119,14 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     (void)json;
 }
 
+void sql_server_read_workload(struct sql_server *server, uint64_t cursor, uint64_t until_wall_us,
+                              struct json_builder *json) {
+    (void)server;
+    (void)cursor;
+    (void)until_wall_us;
+    (void)json;
+}
+
 /* Waits until it is cancelled, because the fake has no scheduled events. */
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter) {
     (void)server;

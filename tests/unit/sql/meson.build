@@ -23,7 +23,7 @@ sql_tests = {
         'times',
     ],
     'bind': ['bind'],
-    'session': ['digest_table'],
+    'session': ['digest_table', 'workload_log'],
     'catalog': ['event'],
     'statement': ['load_reader', 'purge_pace'],
 }
