@@ -52,10 +52,13 @@ tool_sources = files(
     'console/exchange.c',
     'console/health_api.c',
     'console/history.c',
+    'console/history_api.c',
     'console/journal.c',
     'console/login_api.c',
     'console/logins.c',
     'console/monitor.c',
+    'console/rates.c',
+    'console/recorder.c',
     'console/routes.c',
     'console/sql_api.c',
     'console/sql_job.c',
@@ -167,10 +170,12 @@ tool_sources = files(
 )
 
 subdir('console/pages')
-tool_sources += custom_target('embedded_files',
-    input: console_pages,
-    output: 'embedded_files.c',
-    command: [find_program('python3'), files('console/embed.py'), '@OUTPUT@', '@INPUT@'])
+foreach name, inputs : {'embedded_pages': console_pages, 'embedded_scripts': files('console/history.sql')}
+    tool_sources += custom_target(name,
+        input: inputs,
+        output: name + '.c',
+        command: [find_program('python3'), files('console/embed.py'), '@OUTPUT@', '@INPUT@'])
+endforeach
 
 # libcurl is loaded only when a backup goes to S3 (backup/archive/s3_client.c), so no program links it.
 archive_below = [

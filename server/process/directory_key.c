@@ -21,7 +21,6 @@
 
 #include "base/codec/crc32c.h"
 #include "base/codec/hex.h"
-#include "io/data_file.h"
 #include "io/entropy.h"
 #include "io/file.h"
 
@@ -162,12 +161,21 @@ bool directory_key_check(const char *directory, const struct master_keys *master
     return is_loaded;
 }
 
-bool directory_key_install(const char *directory, const struct master_keys *masters) {
+bool directory_key_obtain(const char *directory, const struct master_keys *masters,
+                          uint8_t key_out[DATA_KEY_BYTES]) {
     uint8_t key[WRAPPED_BYTES];
     const bool has_key =
         directory_key_exists(directory)
             ? key_load(directory, masters, key)
             : directory_key_check(directory, masters) && key_create(directory, masters, key);
+    if (has_key) memcpy(key_out, key, DATA_KEY_BYTES);
+    explicit_bzero(key, sizeof key);
+    return has_key;
+}
+
+bool directory_key_install(const char *directory, const struct master_keys *masters) {
+    uint8_t key[DATA_KEY_BYTES];
+    const bool has_key = directory_key_obtain(directory, masters, key);
     if (has_key) data_file_set_key(key);
     explicit_bzero(key, sizeof key);
     return has_key;

@@ -5,6 +5,7 @@
 #ifndef SERVER_PROCESS_DIRECTORY_KEY_H
 #define SERVER_PROCESS_DIRECTORY_KEY_H
 
+#include "io/data_file.h"
 #include "io/master_key.h"
 
 /* Works like master_keys_read, for the functions below. */
@@ -12,7 +13,10 @@ bool directory_key_read_masters(const char *source, struct master_keys *masters_
 bool directory_key_exists(const char *directory);
 /* Returns whether a daemon may run in the directory. `masters` is NULL without encryption. */
 bool directory_key_check(const char *directory, const struct master_keys *masters);
-/* Passes the directory's key to io/data_file.h. A directory without data first gets a key. */
+/* Gets the directory's key. A directory without data first gets one. */
+bool directory_key_obtain(const char *directory, const struct master_keys *masters,
+                          uint8_t key_out[DATA_KEY_BYTES]);
+/* Passes that key to io/data_file.h. */
 bool directory_key_install(const char *directory, const struct master_keys *masters);
 /* Wraps the key with the current master key, atomically. The daemon may be running. Sets
  * *has_changed_io if the key had another one. */

@@ -132,6 +132,7 @@ live_tests = {
     'limits/yielding': ['extended'],
     'monitoring/audit_log': [],
     'monitoring/cluster': [],
+    'monitoring/console_history': [],
     'monitoring/daily_queries': [],
     'monitoring/diagnose': [],
     'monitoring/locks': [],

@@ -123,6 +123,7 @@ static int process_run(struct console_process *process) {
         logins_expire(&console->logins, now_us);
         monitor_tick(&console->monitor);
     }
+    monitor_finish(&console->monitor, console->loop);
     return 0;
 }
 
@@ -154,6 +155,8 @@ static void console_open(struct console *console) {
     log_writer_start();
     heap_open(&console->heap);
     console->logins.seed = entropy_u64();
+    list_open(&console->awaiting_checks);
+    console->history_reader = worker_open(console->loop);
     monitor_open(&console->monitor, console->loop, &console->deployment);
     console->server = web_server_open(console->loop, &console->deployment, &console->heap.source,
                                       routes_on_request, console);
@@ -180,6 +183,6 @@ int console_command(int argument_count, char **arguments) {
     process_lock(process);
     log_info("tessera " TESSERA_VERSION " is starting as the web console (pid %d)", (int)getpid());
     console_open(&process->console);
-    /* Threads may still be waiting for daemons, and nothing has to be saved. */
+    /* Threads may still be waiting for daemons, and the history needs no clean end. */
     _exit(process_run(process));
 }

@@ -1,4 +1,4 @@
-/* tool/console/embedded_files.h: the files of pages/, which embed.py puts into the program. */
+/* tool/console/embedded_files.h: the files that embed.py puts into the program. */
 #ifndef TOOL_CONSOLE_EMBEDDED_FILES_H
 #define TOOL_CONSOLE_EMBEDDED_FILES_H
 
@@ -9,7 +9,8 @@ struct embedded_file {
     struct slice bytes;
 };
 
-/* The last entry has no name. */
-extern const struct embedded_file embedded_files[];
+/* The last entry of a table has no name. A NUL follows the bytes of each file. */
+extern const struct embedded_file embedded_pages[];
+extern const struct embedded_file embedded_scripts[]; /* history.sql */
 
 #endif

@@ -51,10 +51,12 @@ const struct json *exchange_json(const struct exchange *exchange, struct arena *
     return status == STATUS_OK && json->kind == JSON_OBJECT ? json : NULL;
 }
 
-static void exchange_on_interrupt(void *context) {
-    struct exchange *exchange = context;
+void exchange_resume(struct exchange *exchange) {
+    if (list_holds(&exchange->link)) list_remove(&exchange->link);
     exchange->resume(exchange);
 }
+
+static void exchange_on_interrupt(void *context) { exchange_resume(context); }
 
 void exchange_wait(struct exchange *exchange, uint64_t timeout_us,
                    void (*resume)(struct exchange *exchange)) {
@@ -75,7 +77,6 @@ void exchange_reply(struct exchange *exchange, enum http_code status, const char
         .content_type = content_type,
         .fields = arena_text(&exchange->arena, buffer_slice(&exchange->reply_fields)),
         .body = body};
-    if (list_holds(&exchange->link)) list_remove(&exchange->link);
     web_client_respond(exchange->client, &response);
     arena_close(&exchange->arena);
     free(exchange);
@@ -97,4 +98,10 @@ void exchange_fail(struct exchange *exchange, enum http_code status, uint32_t co
                    const char *message) {
     const struct json_builder json = exchange_error_json(&exchange->arena, code, message);
     exchange_reply(exchange, status, HTTP_JSON, json_build_text(&json));
+}
+
+void exchange_fail_busy(struct exchange *exchange) {
+    exchange_add_header(exchange, "Retry-After", "1");
+    exchange_fail(exchange, HTTP_TOO_MANY_REQUESTS, 0,
+                  "Too many requests are running. Try again when one of them has ended.");
 }

@@ -1,4 +1,4 @@
-/* health_api.c: /api/health, /api/history and /metrics.
+/* health_api.c: /api/health and /metrics.
  *
  *   (HEALTH-API-1) Passwords are in the database, so an outage may keep all users from logging in.
  *       While this console cannot check passwords, it shows the reduced document without a login.
@@ -61,7 +61,7 @@ static void node_add_shards(const struct view *view, const struct node_state *no
 static void node_add_usage(const struct view *view, const struct node_state *node,
                            struct json_builder *json) {
     const struct json *store = json_get(node->reply, "store");
-    const double cpu_percent = history_cpu_percent(&view->monitor->history, node);
+    const double cpu_percent = rates_cpu_percent(&view->monitor->recorder.rates, node);
     uint64_t lag;
     copy_member(json, node->reply, "version");
     copy_member(json, node->reply, "uptime_seconds");
@@ -194,14 +194,14 @@ static struct json_builder health_of(const struct view *view, const struct conso
     part_add(&json, "shards", shards_of(view));
     if (view->report->backups != NULL) part_add(&json, "backups", backups_of(view));
     part_add(&json, "followers", followers_of(view));
-    part_add(&json, "events", journal_describe(&view->monitor->journal, view->arena));
+    if (view->monitor->recorder.problem != NULL)
+        json_add_text(&json, "history_problem", view->monitor->recorder.problem);
     return json;
 }
 
 /* ---- the routes ---- */
 
-/* Returns false after replying if the client may not see the cluster's health (HEALTH-API-1). */
-static bool client_is_admitted(struct exchange *exchange) {
+bool health_api_admit(struct exchange *exchange) {
     const struct console_survey *survey = exchange->console->monitor.cluster.survey;
     if (survey == NULL)
         exchange_fail(exchange, HTTP_UNAVAILABLE, 0, NO_SURVEY_TEXT);
@@ -214,30 +214,18 @@ static bool client_is_admitted(struct exchange *exchange) {
 
 static void health_reply(struct exchange *exchange) {
     const struct monitor *monitor = &exchange->console->monitor;
-    if (!client_is_admitted(exchange)) return;
+    if (!health_api_admit(exchange)) return;
     const struct view view = {monitor, monitor->cluster.survey->report, &exchange->arena,
                               login_api_sees_details(login_api_find(exchange))};
     const struct json_builder json = health_of(&view, monitor->cluster.survey);
     exchange_reply_json(exchange, json_build_text(&json));
 }
 
-static void history_reply(struct exchange *exchange) {
-    if (!client_is_admitted(exchange)) return;
-    const struct json_builder json =
-        history_describe(&exchange->console->monitor.history, clock_monotonic_us(), clock_wall_us(),
-                         &exchange->arena);
-    exchange_reply_json(exchange, json_build_text(&json));
-}
-
-static void cluster_await(struct exchange *exchange, void (*reply)(struct exchange *exchange)) {
+void health_api_get_health(struct exchange *exchange) {
     struct web_login *login = login_api_find(exchange);
     if (login != NULL) login_api_recheck(exchange->console, login);
-    surveyor_await(&exchange->console->monitor.cluster, exchange, reply);
+    surveyor_await(&exchange->console->monitor.cluster, exchange, health_reply);
 }
-
-void health_api_get_health(struct exchange *exchange) { cluster_await(exchange, health_reply); }
-
-void health_api_get_history(struct exchange *exchange) { cluster_await(exchange, history_reply); }
 
 /* A scrape gets no old figures, because Prometheus would store them as new ones. */
 static void metrics_reply(struct exchange *exchange) {

@@ -1,65 +1,51 @@
-/* tool/console/history.h: the last hour of the cluster's load, for the charts of the Health page.
+/* tool/console/history.h: the SQLite file with a host's copy of the cluster's last 14 days.
+ *
+ * A connection blocks, and belongs to one thread. history.sql has the tables and all statements.
  */
 #ifndef TOOL_CONSOLE_HISTORY_H
 #define TOOL_CONSOLE_HISTORY_H
 
-#include "tool/status/metrics/metrics.h"
+#include <limits.h>
 
-#define HISTORY_SPAN_US UINT64_C(3600000000)
-#define HISTORY_STEP_US UINT64_C(5000000)
-/* The first points may follow each other sooner, so that a new console soon has charts. */
-#define HISTORY_EARLY_STEP_US UINT64_C(1000000)
-enum {
-    HISTORY_EARLY_COUNT = 10,
-    HISTORY_POINTS_MAX = HISTORY_SPAN_US / HISTORY_STEP_US + HISTORY_EARLY_COUNT,
-};
+#include "io/data_file.h"
+#include "row/json/json_build.h"
 
-enum history_series {
-    HISTORY_STATEMENTS,
-    HISTORY_ERRORS,
-    HISTORY_P50_US,
-    HISTORY_P99_US,
-    HISTORY_SHORT_DELAY_P50_US,
-    HISTORY_SHORT_DELAY_P99_US,
-    HISTORY_LONG_DELAY_P50_US,
-    HISTORY_LONG_DELAY_P99_US,
-    HISTORY_CONNECTIONS,
-    HISTORY_MEMORY_USED,
-    HISTORY_MEMORY_BYTES,
-    HISTORY_CACHE_HITS,
-    HISTORY_CACHE_MISSES,
-    HISTORY_DISK_USED,
-    HISTORY_COMPACTION_BACKLOG,
-    HISTORY_CPU_PERCENT,
-    HISTORY_SERIES_COUNT,
-};
+#define HISTORY_SPAN_S (14 * 86400)
 
-struct history_point {
-    uint64_t taken_us;                   /* On the monotonic clock. */
-    double values[HISTORY_SERIES_COUNT]; /* NAN if no daemon has told the value. */
-};
-
-/* A daemon's last sample, and its use of one processor in the interval before. */
-struct history_node {
-    uint64_t taken_us; /* 0 if the daemon has never answered. */
-    double cpu_percent;
-    struct metrics_sample sample;
+struct history_file {
+    char path[PATH_MAX];
+    bool has_key; /* The texts in the file are encrypted. */
+    uint8_t key[DATA_KEY_BYTES];
 };
 
 /* It must start zeroed. */
-struct chart_history {
-    uint64_t point_count; /* The number of points ever added. */
-    struct history_point points[HISTORY_POINTS_MAX];
-    struct history_node nodes[NODE_NUMBER_END];
+struct history {
+    struct history_file file;
+    struct sqlite3 *database; /* NULL while the connection is closed. */
+    uint64_t deadline_us;
+    /* The first failure, as a constant text without a path, or NULL. After a failure, all scripts
+     * do nothing, so a caller need look only at the end. Closing rolls a transaction back. */
+    const char *error;
 };
 
-/* Adds a point for a survey, unless the last one is too recent. */
-void history_add(struct chart_history *history, const struct status_report *report,
-                 uint64_t taken_us);
-/* Returns NAN if the daemon's use of the processor is not known yet. */
-double history_cpu_percent(const struct chart_history *history, const struct node_state *node);
-/* Returns an object with the array time_ms, and an array of the same length for each series. */
-struct json_builder history_describe(const struct chart_history *history, uint64_t now_us,
-                                     uint64_t wall_us, struct arena *arena);
+/* Opens the file for writing. It is created anew if it is missing, or has another format. */
+void history_open_writer(struct history *history, const struct history_file *file,
+                         struct arena *arena);
+/* Opens the file for reading. Scripts fail from the monotonic time `deadline_us` on. */
+void history_open_reader(struct history *history, const struct history_file *file,
+                         uint64_t deadline_us);
+/* Keeps `error`. */
+void history_close(struct history *history);
+
+/* Runs a script of history.sql. `parameters` is NULL, an object, or an array of objects, for each of
+ * which every statement runs once. A parameter without a member is NULL. */
+void history_run(struct history *history, const char *script, const struct json *parameters);
+/* Runs a script like history_run, and returns an object with the arrays `columns` and `rows`. */
+struct json_builder history_query(struct history *history, const char *script,
+                                  const struct json *parameters, struct arena *arena);
+/* Returns a column of a result's first row, or 0. */
+uint64_t history_number(const struct json_builder *result, uint32_t column);
+/* Merges and deletes old rows. Call it every few minutes, outside a transaction. */
+void history_thin(struct history *history, uint64_t now_s, struct arena *arena);
 
 #endif

@@ -1,27 +1,12 @@
-/* tool/console/journal.h: the recent changes that this console has seen between its surveys. */
+/* tool/console/journal.h: the events that a survey of the cluster reveals. */
 #ifndef TOOL_CONSOLE_JOURNAL_H
 #define TOOL_CONSOLE_JOURNAL_H
 
 #include "tool/console/survey.h"
 
-enum { JOURNAL_ENTRIES_MAX = 100, JOURNAL_TEXT_BYTES_MAX = 240 };
-
-struct journal_entry {
-    uint64_t wall_us;
-    const char *level;
-    char text[JOURNAL_TEXT_BYTES_MAX];
-};
-
-/* It must start zeroed. */
-struct journal {
-    uint64_t entry_count; /* The number of entries ever added. */
-    struct journal_entry entries[JOURNAL_ENTRIES_MAX];
-};
-
-/* Notes how a survey of the cluster differs from the one before, which is NULL for the first. */
-void journal_compare(struct journal *journal, const struct console_survey *before,
-                     const struct console_survey *now);
-/* Returns an array of the entries, the newest first. */
-struct json journal_describe(const struct journal *journal, struct arena *arena);
+/* Adds the events between two surveys to the array `events`, with the parameters of the script
+ * add_events. `before` is NULL for the first survey. An event may be added again. */
+void journal_compare(const struct console_survey *before, const struct console_survey *now,
+                     struct json_builder *events);
 
 #endif

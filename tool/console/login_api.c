@@ -5,7 +5,7 @@
  *       share cookies between the ports of a host.
  *   (LOGIN-API-2) Each SQL request proves the password again. The Health page runs no SQL, so its
  *       requests start a check in the background instead. A refusal ends the login, and an outage
- *       does not.
+ *       does not. An account can exhaust its own limits at will, so that counts as no check.
  *   (LOGIN-API-3) Behind a proxy on this host, every browser would count as localhost. A request
  *       that a proxy has marked can therefore not log in with an empty password.
  */
@@ -17,7 +17,8 @@
 /* The Statements page hides the statements that begin with this comment. */
 #define MARK "/* console */ "
 
-#define RECHECK_US 5000000
+#define RECHECK_US        5000000
+#define CHECK_PATIENCE_US 2000000
 /* A login that has not been checked for this long sees no details until its next check. */
 #define TRUST_US 120000000
 
@@ -107,21 +108,42 @@ static void login_note_check(struct web_login *login, const struct account_facts
 
 static void recheck_finish(struct sql_job *job) {
     struct web_login *login = logins_find_id(&job->console->logins, job->login_id);
-    if (login == NULL) return;
-    if (job->outcome == SQL_JOB_DENIED)
+    if (login != NULL && job->outcome == SQL_JOB_DENIED)
         login_remove(login);
-    else
+    else if (login != NULL && !sql_job_met_account_limit(job))
         login_note_check(login, job->work);
+    LIST_EACH(link, &job->console->awaiting_checks) {
+        struct exchange *exchange = CONTAINER_OF(link, struct exchange, link);
+        if (exchange->owner == login) exchange_resume(exchange);
+    }
 }
 
-void login_api_recheck(struct console *console, struct web_login *login) {
-    if (clock_monotonic_us() < login->checked_us + RECHECK_US ||
-        sql_jobs_have(&console->jobs, login->id, account_read))
-        return;
+/* Returns whether a check is running afterwards. */
+static bool recheck_start(struct console *console, const struct web_login *login) {
+    if (sql_jobs_have(&console->jobs, login->id, account_read)) return true;
     struct sql_job *job = check_open(console, recheck_finish);
     job->credentials = login->credentials;
     job->login_id = login->id;
-    (void)sql_job_start(job, NULL);
+    return sql_job_start(job, NULL);
+}
+
+void login_api_recheck(struct console *console, struct web_login *login) {
+    if (clock_monotonic_us() >= login->checked_us + RECHECK_US) (void)recheck_start(console, login);
+}
+
+void login_api_await_check(struct exchange *exchange, void (*resume)(struct exchange *exchange)) {
+    struct console *console = exchange->console;
+    const struct console_survey *survey = console->monitor.cluster.survey;
+    struct web_login *login = login_api_find(exchange);
+    if (login != NULL && !recheck_start(console, login)) {
+        exchange_fail_busy(exchange);
+    } else if (login == NULL || survey == NULL || !survey->can_log_in) {
+        resume(exchange);
+    } else {
+        exchange->owner = login;
+        list_push_last(&console->awaiting_checks, &exchange->link);
+        exchange_wait(exchange, CHECK_PATIENCE_US, resume);
+    }
 }
 
 bool login_api_sees_details(const struct web_login *login) {

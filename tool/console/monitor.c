@@ -21,6 +21,7 @@
  * unless that is too old to be shown. */
 #define PATIENCE_US      UINT64_C(1500000)
 #define LONG_PATIENCE_US UINT64_C(9000000)
+#define FINISH_US        UINT64_C(1000000)
 #define STALE_US         UINT64_C(15000000)
 
 /* ---- on the surveyor's thread ---- */
@@ -55,18 +56,12 @@ static void survey_done(struct worker_job *job) {
     struct surveyor *surveyor = survey->surveyor;
     struct monitor *monitor = surveyor->monitor;
     survey->ended_us = clock_monotonic_us();
-    if (surveyor == &monitor->cluster) {
-        history_add(&monitor->history, survey->report, survey->began_us);
-        journal_compare(&monitor->journal, surveyor->survey, survey);
-    }
+    if (surveyor == &monitor->cluster) recorder_add(&monitor->recorder, surveyor->survey, survey);
     if (surveyor->survey != NULL) report_free(surveyor->survey->report);
     free(surveyor->survey);
     surveyor->survey = survey;
     surveyor->is_running = false;
-    LIST_EACH(link, &surveyor->waiting) {
-        struct exchange *exchange = CONTAINER_OF(link, struct exchange, link);
-        exchange->resume(exchange);
-    }
+    LIST_EACH(link, &surveyor->waiting) exchange_resume(CONTAINER_OF(link, struct exchange, link));
 }
 
 static void surveyor_start(struct surveyor *surveyor) {
@@ -98,6 +93,17 @@ void surveyor_await(struct surveyor *surveyor, struct exchange *exchange,
     exchange_wait(exchange, takes_last ? PATIENCE_US : LONG_PATIENCE_US, reply);
 }
 
+void monitor_await_history(struct monitor *monitor, struct exchange *exchange,
+                           void (*reply)(struct exchange *exchange)) {
+    if (monitor->recorder.file.path[0] != '\0' || monitor->recorder.problem != NULL) {
+        reply(exchange);
+        return;
+    }
+    if (monitor->cluster.survey == NULL) surveyor_start(&monitor->cluster);
+    list_push_last(&monitor->recorder.readers, &exchange->link);
+    exchange_wait(exchange, LONG_PATIENCE_US, reply);
+}
+
 /* MONITOR-3 */
 void monitor_tick(struct monitor *monitor) {
     const struct console_survey *last = monitor->cluster.survey;
@@ -106,6 +112,14 @@ void monitor_tick(struct monitor *monitor) {
     const uint64_t since_us = last == NULL ? monitor->opened_us : last->began_us;
     if (clock_monotonic_us() >= since_us + MAX(IDLE_US, host_count * IDLE_PER_HOST_US))
         surveyor_start(&monitor->cluster);
+}
+
+void monitor_finish(struct monitor *monitor, struct loop *loop) {
+    const uint64_t deadline_us = clock_monotonic_us() + FINISH_US;
+    monitor->recorder.is_last = true;
+    surveyor_start(&monitor->cluster);
+    while (monitor->cluster.is_running || monitor->recorder.running != NULL)
+        if (loop_turn(loop, deadline_us) >= deadline_us) return;
 }
 
 static void surveyor_open(struct surveyor *surveyor, struct monitor *monitor, struct loop *loop) {
@@ -118,4 +132,5 @@ void monitor_open(struct monitor *monitor, struct loop *loop, const struct deplo
     monitor->opened_us = clock_monotonic_us();
     surveyor_open(&monitor->host, monitor, loop); /* MONITOR-2 */
     surveyor_open(&monitor->cluster, monitor, loop);
+    recorder_open(&monitor->recorder, loop);
 }

@@ -26,7 +26,7 @@ static const struct route {
 } routes[] = {
     {"/metrics", false, health_api_get_metrics},
     {"/api/health", false, health_api_get_health},
-    {"/api/history", false, health_api_get_history},
+    {"/api/history", true, history_api_read},
     {"/api/session", false, login_api_get_session},
     {"/api/login", true, login_api_log_in},
     {"/api/logout", true, login_api_log_out},

@@ -46,7 +46,7 @@ static void chart_library_send(struct exchange *exchange) {
 void static_files_get(struct exchange *exchange, const char *path) {
     const char *name = strcmp(path, "/") == 0 ? "index.html" : path + (path[0] == '/');
     const char *folder = getenv(PAGES_VARIABLE);
-    const struct embedded_file *file = embedded_files;
+    const struct embedded_file *file = embedded_pages;
     while (file->name != NULL && strcmp(file->name, name) != 0) file++;
     if (strcmp(name, CHART_LIBRARY_NAME) == 0)
         chart_library_send(exchange);

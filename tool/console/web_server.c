@@ -87,8 +87,7 @@ void web_client_respond(struct web_client *client, const struct http_response *r
 }
 
 static void client_close(struct web_client *client) {
-    if (client->interrupt != NULL) client->interrupt(client->context);
-    CHECK(client->interrupt == NULL);
+    while (client->interrupt != NULL) client->interrupt(client->context);
     list_remove(&client->link);
     client->server->client_count--;
     event_free(client->timer);

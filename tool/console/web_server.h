@@ -26,7 +26,8 @@ const struct socket_peer *web_client_peer(const struct web_client *client);
 bool web_client_has_tls(const struct web_client *client);
 
 /* Keeps the client's connection open while the server works on its request. If the client leaves or
- * the timeout passes first, the server calls `interrupt`, which must respond. */
+ * the timeout passes first, the server calls `interrupt`, which must respond or go on to the
+ * request's next wait. */
 void web_client_hold(struct web_client *client, uint64_t timeout_us, void (*interrupt)(void *),
                      void *context);
 /* Queues a copy of the response. The client gets a limited time to read it, and to send its next

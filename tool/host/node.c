@@ -214,7 +214,9 @@ static enum remainder remainder_find(const struct deployment *deployment, struct
 static bool end_roles(const struct deployment *deployment, enum remainder remainder) {
     enum supervisor_end way =
         remainder == REMAINDER_NONE ? SUPERVISOR_END_NODE : SUPERVISOR_DRAIN_NODE;
-    bool all_ended = end_role(deployment, DEPLOYMENT_ROLE_ARCHIVER, way);
+    /* The console ends first, because it still copies the last statements from the SQL daemons. */
+    bool all_ended = end_role(deployment, DEPLOYMENT_ROLE_CONSOLE, SUPERVISOR_END_NODE);
+    all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ARCHIVER, way);
     all_ended &= end_role(deployment, ROLE_SQL, way);
     if (remainder == REMAINDER_SERVES) all_ended &= end_role(deployment, ROLE_STORAGE, way);
     all_ended &= end_role(deployment, ROLE_META, way);
@@ -227,7 +229,6 @@ static bool end_roles(const struct deployment *deployment, enum remainder remain
     /* Until now, the supervisor of a storage daemon could have started one (STREAM-NODES-1). */
     all_ended &= end_role(deployment, ROLE_STREAM, way);
     all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
-    all_ended &= end_role(deployment, DEPLOYMENT_ROLE_CONSOLE, way);
     return all_ended;
 }
 

@@ -112,9 +112,9 @@ def test_statements_are_limited_and_cancelled_while_other_requests_go_on(cluster
 def test_health_and_history_show_the_cluster_and_its_load(cluster, console):
     def has_load():
         cluster.mysql("SELECT 1; SELECT missing", "--force", check=False)
-        history = console.ok("/api/history")
-        assert len({len(series) for series in history.values()}) == 1
-        return all(history[name][-1] for name in ("statements", "errors", "p99_us", "short_delay_p99_us", "memory_used", "disk_used"))
+        console.health()
+        names = ("statements", "errors", "p99_us", "short_delay_p99_us", "memory_used", "disk_used")
+        return any(all(sample[name] for name in names) for sample in console.history("samples"))
 
     assert wait_until(has_load)
     health = console.health()
@@ -131,11 +131,11 @@ def test_health_and_history_show_the_cluster_and_its_load(cluster, console):
 def test_health_works_through_a_failover_and_an_outage():
     with Cluster("--sql", "2") as cluster:
         console, stranger = Console(cluster.console_url()).log_in(), Console(cluster.console_url())
-        assert stranger.request("/api/health").status == stranger.request("/api/history").status == 401
+        assert stranger.request("/api/health").status == stranger.request("/api/history", {"query": "samples"}).status == 401
 
         cluster.tool("kill", "sql1")
         cluster.tool("kill", "store1")
-        assert wait_until(lambda: "store1 is down" in [event["text"] for event in console.health()["events"]])
+        assert wait_until(lambda: console.health() and "store1 is down" in console.events())
         assert wait_until(lambda: console.request("/api/sql", {"sql": "SELECT 1"}).status == 200)
         assert console.health()["next"] == f"tessera start --data {cluster.data}"
 
@@ -145,7 +145,7 @@ def test_health_works_through_a_failover_and_an_outage():
         reduced = stranger.health()
         assert reduced["health"] == "unavailable" and reduced["is_reduced"] and not reduced["can_log_in"]
         assert cluster.directory not in json.dumps(reduced) and "127.0.0.1" not in json.dumps(reduced)
-        assert stranger.ok("/api/history")["time_ms"] and "tessera_" in stranger.ok("/metrics")
+        assert stranger.history("samples") and "tessera_" in stranger.ok("/metrics")
         assert stranger.try_login().status == 503 and stranger.request("/api/sql", {"sql": "SELECT 1"}).status == 401
         assert console.request("/api/sql", {"sql": "SELECT 1"}).status == 503 and not console.health()["is_reduced"]
 

@@ -33,7 +33,7 @@ def test_a_new_cluster_answers_quickly(timing):
 
 
 def test_idle_daemons_use_almost_no_processor_time(cluster, seconds):
-    pids = {node: cluster.pid(node) for node in NODES}
+    pids = {node: cluster.pid(node) for node in (*NODES, "console")}
     before = {node: cpu_seconds(pid) for node, pid in pids.items()}
     time.sleep(seconds)
     for node, pid in pids.items():

@@ -89,6 +89,14 @@ class Browser:
 
         expect(wait_until(is_clicked), f"cannot click {selector} {word}")
 
+    def drag(self, selector, start, end):
+        """Drags the mouse between two fractions of an element's width."""
+        element = self.element(selector)
+        self.script("arguments[0].scrollIntoView({block: 'center'})", element)
+        width = element.size["width"]
+        webdriver.ActionChains(self.driver).move_to_element_with_offset(element, int((start - 0.5) * width), 0).click_and_hold() \
+            .move_by_offset(int((end - start) * width), 0).release().perform()
+
     def fill(self, selector, text):
         self.script("arguments[0].value = arguments[1]; arguments[0].dispatchEvent(new Event('input'))", self.element(selector), text)
 

@@ -66,3 +66,14 @@ class Console:
 
     def health(self):
         return self.ok("/api/health")
+
+    def history(self, query, **parameters):
+        """Returns the rows of a query of the last hour, as dictionaries."""
+        result = self.ok("/api/history", {"query": query, "last_s": 3600, **parameters})
+        return [dict(zip(result["columns"], row)) for row in result["rows"]]
+
+    def events(self, kind=None):
+        return [event["text"] for event in self.history("events", kind=kind)]
+
+    def statements(self, search, kind=0, **filters):
+        return self.history("statements", search=search, kind=kind, **filters)

@@ -22,12 +22,13 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "live", "lib"))
 from browser import ENTER, IS_INSTALLED, TAB, Browser  # noqa: E402
 from etcd import Etcd  # noqa: E402
+import generated_history  # noqa: E402
 from live import Cases, Cluster, expect, free_port, use_real_timeouts, wait_until  # noqa: E402
 from timing import Timing  # noqa: E402
 from queries import error_of, run  # noqa: E402
 from replica import connect, run_all, value  # noqa: E402
 
-PAGES = ("health", "statements", "now", "tables", "table?schema=shop&table=orders", "work", "query")
+PAGES = ("health", "statements", "statements?range=1h", "now", "tables", "table?schema=shop&table=orders", "work", "query")
 PASSWORD = "correct horse"
 QUICK_SECONDS = 3
 MARKUP = "<img src=x onerror=alert(1)>'\"`\\"
@@ -110,7 +111,7 @@ def walk(browser, picture):
         browser.open(page)
         browser.await_loaded()
         expect(browser.texts("main h1") and browser.texts("main .card"), f"{page} is blank: {browser.text()}")
-        browser.screenshot(f"{picture}-{page.split('?')[0]}")
+        browser.screenshot(f"{picture}-{page.replace('?range=1h', '-past').split('?')[0]}")
         yield page
 
 
@@ -127,8 +128,8 @@ def logs_in(_, browser):
     browser.await_text("[role=alert]", "Access denied")
     browser.press(PASSWORD, ENTER)
     browser.await_text(".verdict", "All rows have 2 copies")
-    browser.await_text(".figures", "Nodes 5 of 5", "Shards 4 of 4")
-    expect(wait_until(lambda: len(browser.texts(".plot:has(canvas)")) == 10, 60), "the charts are not drawn")
+    browser.await_text(".figures", "Daemons 5 of 5", "Shards 4 of 4")
+    expect(wait_until(lambda: len(browser.texts(".plot:has(canvas)")) == 12, 60), "the charts are not drawn")
     browser.click("[aria-label='Log out']")
     browser.await_text("form", "Log in")
 
@@ -296,6 +297,7 @@ def shows_both_sides_of_a_deadlock(scene, browser):
 def shows_sizes_rates_skew_and_advice(_, browser):
     browser.open("tables?search=shop.")
     browser.await_text("[aria-label='All tables'] tr", "shop.customers 1,000 ")
+    browser.await_text("[aria-label=Databases] tbody tr", "shop ", "MiB")
     browser.await_text("[aria-label='All tables'] tr", "shop.visits 20,000 ", "skewed, 100%")
     browser.await_text("[aria-label='Counters near their end'] tr", "shop.products", "91%")
     unused = browser.await_text("[aria-label='Unused indexes']", "by_name")
@@ -440,7 +442,7 @@ def walks_every_page_with_storage_and_etcd_down(scene, browser):
         browser.driver.delete_all_cookies()  # A colleague arrives during the outage.
         browser.driver.get(browser.url)
         browser.await_text(".verdict", "store1 and store2 are down", "tessera start")
-        browser.await_text("[aria-label=Nodes] tr", "store1 down")
+        browser.await_text("[aria-label=Daemons] tr", "store1 down")
         browser.screenshot("outage-stranger")
         browser.click("a", "Try to log in")
         browser.await_text("form", "may be unable to check passwords")
@@ -456,6 +458,28 @@ def walks_every_page_with_storage_and_etcd_down(scene, browser):
         expect_no_trouble(browser, page)
 
 
+@case
+def remembers_a_failover_a_schema_change_and_a_slow_statement_after_a_restart(scene, browser):
+    scene.cluster.tool("kill", "store1")
+    expect(wait_until(lambda: error_of(scene.connect(), "CREATE TABLE remembered (id INT PRIMARY KEY)") is None), "no failover")
+    scene.cluster.tool("start", "store1")
+    browser.await_text(".top a", "healthy", seconds=120)
+    run(scene.connect(1), "SELECT SLEEP(1.5) AS slow_at_night")
+    scene.cluster.tool("down")
+    scene.cluster.up()
+    scene.log_in("admin")
+    browser.open("health")
+    for kind, words in {"failover": ("store2", "primary"), "schema change": ("CREATE TABLE remembered", "by app@%"), "restart": ("sql2",)}.items():
+        browser.click("[aria-label='Kinds of events'] button", kind)
+        browser.await_text("[aria-label=Events] tbody tr", kind, *words)
+    browser.click("[aria-label='Kinds of events'] button", "restart")
+    browser.screenshot("remembered")
+    browser.click("nav a", "Statements")
+    browser.click(".choice button", "History")
+    browser.click("th button", "Longest")
+    browser.await_text("[aria-label='By digest'] tbody tr", "slow_at_night", "1.5 s")
+
+
 def expect_quick(browser, timing, page, *words):
     browser.open("query")
     browser.driver.refresh()
@@ -467,6 +491,39 @@ def expect_quick(browser, timing, page, *words):
     node_count = browser.script("return document.querySelectorAll('*').length")
     browser.screenshot(f"large-{page.split('?')[0]}")
     expect(node_count < 5000, f"{page} has {node_count} elements")
+
+
+@case
+def explains_an_old_incident_among_14_days_and_12_hosts(scene, browser):
+    scene.cluster.tool("down")
+    incident = generated_history.fill(f"{scene.cluster.data}/console/history.sqlite")
+    scene.cluster.up()
+    scene.log_in("admin")
+    with Timing() as timing:
+        expect_quick(browser, timing, "health?range=14d", "db12", "backup 13")
+        expect_quick(browser, timing, "statements?range=14d", "The first 50 of")
+    browser.open("health?range=3d")
+    browser.await_loaded()
+    browser.screenshot("three-days")
+    browser.drag(".plot", 0.5, 0.75)
+    browser.await_text("form", "Show")
+    browser.await_text("[aria-label=Events] tr", "failover", "store8")
+    browser.await_loaded()
+    browser.screenshot("zoomed")
+    browser.click("[aria-label='Hosts of the charts'] button", "db7")
+    expect(wait_until(lambda: len(browser.texts(".legend > span")) == 12), "other hosts remain")
+    browser.open(f"health?from={incident}&to={incident + 7200}")
+    browser.click("nav a", "Statements")
+    browser.await_text("[aria-label='Slower than before'] tbody tr", "FROM invoices", "plan changed", "300 µs", "85 ms")
+    expect(len(browser.texts("[aria-label='Slower than before'] tbody tr")) == 1, "other statements count as slower")
+    browser.screenshot("slower")
+    browser.click("select[aria-label=database] option", "web")
+    expect(wait_until(lambda: "invoices" not in browser.text("main")), "the filter lets another database through")
+    browser.click("select[aria-label=database] option", "billing")
+    browser.click("[aria-label='Slower than before'] a", "FROM invoices")
+    browser.await_text("[aria-label=Plans] tbody", "full scan of invoices, sort", "invoices using by_customer", "service0@%")
+    browser.await_loaded()
+    browser.screenshot("plans")
 
 
 @case

@@ -4,6 +4,7 @@ foreach name : [
     'backup/backup_format',
     'console/history',
     'console/logins',
+    'console/rates',
     'host/etcd_admission',
     'host/etcd_files',
     'host/founding',

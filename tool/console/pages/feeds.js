@@ -52,9 +52,9 @@ export function query(name, statement, everyMs = EVERY_MS) {
     return want(name, statement.text ?? statement, { isSql: true, everyMs });
 }
 
-/* Returns the feed of one of the console's documents, such as `health`. */
-export function resource(path, everyMs = EVERY_MS) {
-    return want(path, path, { isSql: false, everyMs });
+/* Returns the feed of one of the console's documents, such as `health`. A `body` is posted. */
+export function resource(name, everyMs, path = name, body = undefined) {
+    return want(name, JSON.stringify([path, body]), { isSql: false, everyMs, path, body });
 }
 
 export const wantedFeeds = () => [...wanted];
@@ -97,9 +97,16 @@ function outcomeOf(result) {
     return { data: rowsOf(result), warnings };
 }
 
+/* The rows of the history become objects, like those of a statement. */
+async function fetchDocument({ path, body }) {
+    const reply = await request(path, body);
+    const objectOf = (row) => Object.fromEntries(row.map((value, i) => [reply.columns[i], value]));
+    return reply.columns ? { ...reply, rows: reply.rows.map(objectOf) } : reply;
+}
+
 async function fetchOutcomes(batch, signal) {
     try {
-        if (!batch[0].isSql) return [{ data: await request(batch[0].source) }];
+        if (!batch[0].isSql) return [{ data: await fetchDocument(batch[0]) }];
         const statements = batch.map(({ source }) => `${OWN_COMMENT} ${source}`);
         const options = { signal, timeoutS: TIMEOUT_S, rows_max: ROWS_MAX };
         const results = await runStatements(statements, options);

@@ -53,17 +53,18 @@ export const seconds = known((time) => {
     return time >= 100 ? age(time) : scaled(time * 1e6, 1000, [' µs', ' ms', ' s']);
 });
 
+export const microseconds = known((time) => seconds(time / 1e6));
+
 export const picoseconds = known((time) => seconds(time / PICOSECONDS));
 
 /* Formats milliseconds since the epoch as a time of day in the browser's time zone. */
 export const clock = known((ms) => new Date(ms).toLocaleTimeString('en-GB'));
 
+export const day = known((ms) =>
+    new Date(ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' }));
+
 /* Like clock, with the date unless it is today's. */
-export const moment = known((ms) => {
-    const date = new Date(ms);
-    if (date.toDateString() === new Date().toDateString()) return clock(ms);
-    return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} ${clock(ms)}`;
-});
+export const moment = known((ms) => (day(ms) === day(Date.now()) ? '' : `${day(ms)} `) + clock(ms));
 
 export const plural = (number, noun) =>
     `${count(number)} ${noun}${Number(number) === 1 ? '' : 's'}`;

@@ -48,12 +48,12 @@ export const listOr = (empty, columns, keyOf) => (rows) =>
     (rows.length === 0 ? empty : grid({ columns, rows, keyOf }));
 
 /* Says that a list shows only its first rows, and offers more if it is the page's long list. */
-export function gridFooter(shownCount, totalCount) {
+export function gridFooter(shownCount, totalCount, advice = 'Search to find the others.') {
     if (!(totalCount > shownCount)) return null;
     const more = () => setParameters({ rows: shownCount + ROWS_STEP });
     return h('footer',
         h('span.muted', `The first ${shownCount} of ${format.integer(totalCount)}`),
         shownCount === chosenRowCount() && (shownCount < ROWS_MAX
             ? h('button', { onclick: more }, 'Show more')
-            : h('span.muted', 'Search to find the others.')));
+            : h('span.muted', advice)));
 }

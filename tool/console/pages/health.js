@@ -4,21 +4,20 @@
  * while storage, the SQL daemons or etcd are down.
  */
 import { session } from './api.js';
-import { lineChart } from './chart.js';
 import { command } from './code.js';
 import { h } from './dom.js';
-import { eventsView } from './events.js';
+import { eventsCard } from './events.js';
 import { resource } from './feeds.js';
 import * as format from './format.js';
 import { grid } from './grid.js';
+import { hostCharts } from './host_charts.js';
 import { icon } from './icons.js';
 import { hostsCard, nodesCard, shardsCard } from './nodes.js';
 import { link } from './route.js';
-import { content, feedCard } from './states.js';
+import { content } from './states.js';
 import { badge, banner, card, figures, muted } from './widgets.js';
 
 const EVERY_MS = 2000;
-const EVENTS_MAX = 12;
 const VERDICT_TONES = { healthy: 'good', degraded: 'warning', unavailable: 'bad' };
 
 const subjectOf = (health) => (health === 'unknown' ? 'The cluster’s health' : 'The cluster');
@@ -93,7 +92,8 @@ function diskFigure(nodes) {
 
 function summary({ health, nodes, shards, backups, followers }) {
     return figures([
-        shareFigure('Nodes', nodes, ({ state }) => ['serving', 'spare'].includes(state), 'serving'),
+        shareFigure('Daemons', nodes, ({ state }) => ['serving', 'spare'].includes(state),
+            'serving'),
         shareFigure('Shards', shards, ({ copies }) => copies > 0,
             health === 'unknown' ? 'known to serve' : 'available'),
         diskFigure(nodes),
@@ -102,42 +102,19 @@ function summary({ health, nodes, shards, backups, followers }) {
     ]);
 }
 
-function charts(history) {
-    const series = (name, tone, values, scale = 1) =>
-        ({ name, tone, values: values.map((value) => (value === null ? null : value * scale)) });
-    const chart = (title, valueFormat, ...list) =>
-        lineChart({ title, times: history.time_ms, format: valueFormat, series: list });
-    const quantiles = (title, p99Us, p50Us) => chart(title, format.seconds,
-        series('p99', 'warning', p99Us, 1e-6), series('p50', 'accent', p50Us, 1e-6));
-    const hitRates = history.cache_hits.map((hits, i) =>
-        format.ratio(hits, hits + history.cache_misses[i]));
-    return h('div.charts',
-        chart('Statements', format.compact, series('per second', 'accent', history.statements)),
-        quantiles('Latency', history.p99_us, history.p50_us),
-        quantiles('Delay of short work', history.short_delay_p99_us, history.short_delay_p50_us),
-        quantiles('Delay of long work', history.long_delay_p99_us, history.long_delay_p50_us),
-        chart('Errors', format.compact, series('per second', 'bad', history.errors)),
-        chart('Connections', format.compact, series('open', 'teal', history.connections)),
-        chart('Row cache', format.bytes, series('in use', 'accent', history.memory_used)),
-        chart('Cache hit rate', format.percent, series('of rows', 'teal', hitRates)),
-        chart('Disk', format.bytes, series('in use', 'accent', history.disk_used)),
-        chart('Compaction backlog', format.bytes,
-            series('due', 'warning', history.compaction_backlog)));
-}
-
 function followersCard({ followers = [] }) {
     return followers.length > 0 && card({ title: 'Replication channels' }, grid({
         rows: followers,
         columns: [
             { title: 'Channel', cell: ({ channel }) => (channel === '' ? 'default' : channel) },
-            { title: 'Node', cell: (follower) => follower.node },
+            { title: 'Daemon', cell: (follower) => follower.node },
             { title: 'State', kind: 'wide', cell: (follower) => follower.state },
             { title: 'Lag', kind: 'number', cell: (follower) => format.age(follower.lag_seconds) },
         ],
     }));
 }
 
-function remarks({ is_reduced: isReduced, upgrade, backups }) {
+function remarks({ is_reduced: isReduced, upgrade, backups, history_problem: problem }) {
     const reduced = session.user === null
         ? ['A login may fail right now, so this summary needs none. ',
             h('a', { href: link('now') }, 'Try to log in')]
@@ -145,25 +122,24 @@ function remarks({ is_reduced: isReduced, upgrade, backups }) {
     return [
         isReduced && banner('neutral', reduced),
         upgrade && banner('neutral', upgrade),
+        problem && banner('warning', h('strong', 'This host records no history: '), problem),
         backups?.warnings?.map((warning) => banner('warning', h('strong', 'Backups: '), warning)),
     ].filter(Boolean);
 }
 
-export function healthPage() {
+export function healthPage(parameters) {
     const feed = healthFeed();
-    const history = resource('history');
     const health = feed.data;
     if (health === null) return card({ title: 'Health' }, content(feed));
     return [
         verdict(health, feed.error !== null),
         remarks(health),
         summary(health),
-        content(history, charts),
+        hostCharts(parameters),
+        eventsCard(health.is_reduced),
         nodesCard(feed),
         hostsCard(feed),
         followersCard(health),
         shardsCard(feed),
-        feedCard({ title: 'Recent events', note: 'as this console saw them' }, feed,
-            ({ events }) => eventsView(events.slice(0, EVENTS_MAX))),
     ];
 }

@@ -13,6 +13,7 @@ import { brand, loginPage } from './login.js';
 import { noticesView, notify } from './notices.js';
 import { nowPage } from './now.js';
 import { queryPage } from './query.js';
+import { rangeParameters } from './range.js';
 import { currentRoute, link } from './route.js';
 import { statementPage } from './statement.js';
 import { statementsPage } from './statements.js';
@@ -71,7 +72,7 @@ function topBar(health, theme) {
 function menu(section) {
     const names = [...PAGES.keys()].filter((name) => !PAGES.get(name).section);
     return h('div.side', h('nav', { 'aria-label': 'Pages' }, names.map((name) =>
-        h('a', { href: link(name), 'aria-current': name === section ? 'page' : null },
+        h('a', { href: link(name, rangeParameters()), 'aria-current': name === section && 'page' },
             icon(name), format.capitalized(name)))));
 }
 

@@ -1,4 +1,4 @@
-/* nodes.js: the cards of the Health page that list nodes, hosts and shards. */
+/* nodes.js: the cards of the Health page that list daemons, hosts and shards. */
 import { h } from './dom.js';
 import * as format from './format.js';
 import { grid, numberColumn } from './grid.js';
@@ -43,11 +43,11 @@ const cpuOf = ({ cpu_percent: busy }) =>
 
 export function nodesCard(feed) {
     const hasHosts = feed.data.hosts.length > 1;
-    return feedCard({ title: 'Nodes' }, feed, ({ nodes }) => grid({
+    return feedCard({ title: 'Daemons' }, feed, ({ nodes }) => grid({
         rows: nodes,
         keyOf: (node) => node.name,
         columns: [
-            { title: 'Node', cell: (node) => h('strong', { title: node.address }, node.name) },
+            { title: 'Daemon', cell: (node) => h('strong', { title: node.address }, node.name) },
             hasHosts && { title: 'Host', cell: (node) => node.host },
             { title: 'State', cell: stateBadge },
             { title: 'Role', kind: 'wide', cell: roleOf },
@@ -56,7 +56,7 @@ export function nodesCard(feed) {
             numberColumn('Resident', (node) => format.bytes(node.resident_bytes)),
             numberColumn('Disk', diskOf),
             numberColumn('Lag', (node) => format.count(node.lag), undefined,
-                'Log records that the node’s replicas lack'),
+                'Log records that the daemon’s replicas lack'),
             numberColumn('Uptime', (node) => format.age(node.uptime_seconds)),
             { title: 'Version', cell: (node) => node.version || format.UNKNOWN },
         ],
@@ -76,7 +76,7 @@ export function hostsCard(feed) {
         columns: [
             { title: 'Host', cell: hostNameOf },
             { title: 'State', cell: stateBadge },
-            { title: 'Nodes', kind: 'wide', cell: namesOf },
+            { title: 'Daemons', kind: 'wide', cell: namesOf },
             { title: 'Zone', cell: (host) => host.zone || format.UNKNOWN },
             { title: 'Address', cell: (host) => host.address ?? format.UNKNOWN },
             numberColumn('Resident', (host) => format.bytes(residentOf(host))),

@@ -23,3 +23,9 @@ export function setParameters(changes) {
     history.replaceState(null, '', link(page, { ...parameters, ...changes }));
     redraw();
 }
+
+/* Like setParameters, with a new entry in the browser's history. */
+export function pushParameters(changes) {
+    history.pushState(null, '', location.hash);
+    setParameters(changes);
+}

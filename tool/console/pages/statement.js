@@ -4,12 +4,14 @@ import { h } from './dom.js';
 import { query } from './feeds.js';
 import * as format from './format.js';
 import { listOr, numberColumn } from './grid.js';
+import { pastStatement } from './past_statements.js';
 import { explainOf, isExplainable, planView } from './plan.js';
 import { editInQueryBox } from './query.js';
+import { hasRange, rangeParameters } from './range.js';
 import { link } from './route.js';
 import { shardAdviceCard } from './shard_advice.js';
 import { identifier, sql } from './sql.js';
-import { chosenPeriod, examinedPerRow, periodChoice } from './statements.js';
+import { chosenPeriod, examinedPerRow, timeChoice } from './statements.js';
 import { content, errorText, feedCard } from './states.js';
 import { backLink, badge, card, emptyState, figures, heading, muted, stacked } from './widgets.js';
 
@@ -101,19 +103,22 @@ function details([row]) {
         card({ title: 'Plan', note: 'of the sample, as it would run now' }, planBody(row)));
 }
 
-export function statementPage(parameters) {
-    const { digest = '', schema } = parameters;
-    const period = chosenPeriod(parameters);
+function liveStatement(digest, schema, period) {
     const name = `${digest} ${schema}`;
     const isMeant = sql`digest = ${digest} AND schema_name <=> ${schema}`;
     const feed = query(`statement ${name}`, sql`SELECT * FROM tessera.statement_statistics
         WHERE period = ${period} AND ${isMeant}`, EVERY_MS);
+    return [content(feed, details), shardAdviceCard(name, period, isMeant),
+        slowRunsCard(name, isMeant)];
+}
+
+export function statementPage(parameters) {
+    const { digest = '', schema } = parameters;
+    const period = chosenPeriod(parameters);
     const summary = [schema && `Database ${schema} · `, 'Digest ', h('code', digest)];
     return [
-        backLink(link('statements', { period }), 'Statements'),
-        heading('Statement', summary, periodChoice(period)),
-        content(feed, details),
-        shardAdviceCard(name, period, isMeant),
-        slowRunsCard(name, isMeant),
+        backLink(link('statements', { period, ...rangeParameters() }), 'Statements'),
+        heading('Statement', summary, timeChoice(period)),
+        hasRange() ? pastStatement(digest, schema) : liveStatement(digest, schema, period),
     ];
 }

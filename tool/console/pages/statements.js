@@ -1,13 +1,15 @@
 /* statements.js: the Statements page, which lists the statements of all SQL daemons by digest.
  *
  * The server filters, sorts and cuts the list, so the page costs the browser the same however many
- * digests there are.
+ * digests there are. If the address has a range, the statements come from the history instead.
  */
 import { readableDigest, statementLine } from './code.js';
 import { h } from './dom.js';
 import { OWN_COMMENT, query } from './feeds.js';
 import * as format from './format.js';
 import { chosenOrder, chosenRowCount, grid, gridFooter, numberColumn } from './grid.js';
+import { pastStatements } from './past_statements.js';
+import { hasRange, rangeChoice, setRange } from './range.js';
 import { link, setParameters } from './route.js';
 import { manyShardsCard } from './shard_advice.js';
 import { contains, sql } from './sql.js';
@@ -31,7 +33,19 @@ const IS_OWN = sql`COALESCE(sample_text, '') LIKE ${`${OWN_COMMENT}%`}
     AND shards_asked = 0 AND rows_affected = 0 AND avg_time < 1e12`;
 
 export const chosenPeriod = ({ period }) => (Object.hasOwn(PERIODS, period) ? period : '5m');
-export const periodChoice = (period) => choice('period', PERIODS, period);
+
+/* Offers the periods of the monitoring tables, or the ranges of the history. */
+export function timeChoice(period) {
+    const button = (label, isPast) => h('button', {
+        'aria-pressed': isPast === hasRange(),
+        onclick: () => setRange(isPast ? '24h' : null),
+    }, label);
+    return [
+        hasRange() ? rangeChoice() : choice('period', PERIODS, period),
+        h('div.choice', { role: 'group', 'aria-label': 'source' },
+            button('Live', false), button('History', true)),
+    ];
+}
 
 /* A call that returns nothing counts as one row, so that a scan that finds nothing stands out. */
 export const examinedPerRow = (row) =>
@@ -107,14 +121,11 @@ function ownSwitch({ own }) {
         own ? 'Hide the console’s own' : 'Show the console’s own');
 }
 
-export function statementsPage(parameters) {
-    const period = chosenPeriod(parameters);
+function liveStatements(period, parameters) {
     const order = chosenOrder(ORDERS);
     const feed = query('statements', listQuery(period, order, parameters), EVERY_MS);
     const keyOf = (row) => `${row.digest} ${row.schema_name}`;
     return [
-        heading('Statements', 'Statements that differ only in their values count as one.',
-            searchBox('Search statements'), periodChoice(period)),
         feed.data?.length > 0 && totals(feed.data[0]),
         feedCard({ title: 'By digest', note: 'all SQL daemons', controls: ownSwitch(parameters) },
             feed, (rows) => (rows.length === 0 ? nothingFound(parameters) : [
@@ -122,5 +133,14 @@ export function statementsPage(parameters) {
                 gridFooter(rows.length, rows[0].all_digests),
             ])),
         !parameters.search && manyShardsCard(period),
+    ];
+}
+
+export function statementsPage(parameters) {
+    const period = chosenPeriod(parameters);
+    return [
+        heading('Statements', 'Statements that differ only in their values count as one.',
+            !hasRange() && searchBox('Search statements'), timeChoice(period)),
+        hasRange() ? pastStatements(parameters) : liveStatements(period, parameters),
     ];
 }

@@ -10,12 +10,16 @@ import * as format from './format.js';
 import { chosenOrder, chosenRowCount, grid, gridFooter, numberColumn } from './grid.js';
 import { healthFeed } from './health.js';
 import { ioRates } from './rates.js';
+import { link } from './route.js';
 import { sql, tableContains } from './sql.js';
 import { feedCard } from './states.js';
-import { bar, emptyState, figures, heading, muted, searchBox, tableLink } from './widgets.js';
+import {
+    bar, card, emptyState, figures, heading, muted, searchBox, tableLink,
+} from './widgets.js';
 
 export const SIZES_EVERY_MS = 15000;
 const TABLES_MAX = 10000;
+const DATABASES_MAX = 20;
 /* These are the thresholds of `tessera status` (tool/status/status_skew.c). */
 const SKEW_FACTOR_MIN = 1.5;
 const EXCESS_ROWS_MIN = 10000;
@@ -97,6 +101,29 @@ function listView(tables, search) {
     ];
 }
 
+function databasesView(tables) {
+    const rows = [...Map.groupBy(tables, (table) => table.table_schema)].map(([name, own]) => {
+        const total = (valueOf) => format.sumIfKnown(own, valueOf);
+        return { name, count: own.length, size: total(sizeOf),
+            rows: total((table) => table.row_count),
+            reads: total((table) => table.reads), writes: total((table) => table.writes) };
+    }).sort(descending(({ size }) => size));
+    const nameOf = ({ name }) => h('a', { href: link('tables', { search: `${name}.` }) }, name);
+    const sizeBar = ({ size }) => bar(format.ratio(size, rows[0].size), format.bytes(size));
+    return [h('div.limited', grid({
+        rows: rows.slice(0, DATABASES_MAX),
+        keyOf: ({ name }) => name,
+        columns: [
+            { title: 'Database', kind: 'wide', cell: nameOf },
+            numberColumn('Tables', (database) => format.count(database.count)),
+            numberColumn('Rows', (database) => format.count(database.rows)),
+            numberColumn('Size', sizeBar),
+            numberColumn('Reads/s', (database) => format.compact(database.reads)),
+            numberColumn('Writes/s', (database) => format.compact(database.writes)),
+        ],
+    })), gridFooter(Math.min(rows.length, DATABASES_MAX), rows.length)];
+}
+
 function totals(tables) {
     const total = (name) => format.sumIfKnown(tables, (table) => table[name]);
     return figures([
@@ -116,6 +143,10 @@ export function tablesPage({ search }) {
     return [
         heading('Tables', 'Sizes are those of one replica.', searchBox('Search tables')),
         tables?.length > 0 && totals(tables),
+        tables?.length > 0 && card({
+            title: 'Databases',
+            note: tables.length < tables[0].all_tables && `of the ${tables.length} largest tables`,
+        }, databasesView(tables)),
         feedCard({ title: 'All tables' }, feed, () => listView(tables, search)),
         quotasCard(),
         h('div.halves', unusedIndexesCard(search), countersCard(search)),

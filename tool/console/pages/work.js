@@ -1,20 +1,17 @@
-/* work.js: the Work page, which shows the long operations and the cluster's recent events. */
+/* work.js: the Work page, which shows the long operations that are running. */
 import { command } from './code.js';
 import { h } from './dom.js';
-import { eventsView } from './events.js';
 import { query } from './feeds.js';
 import * as format from './format.js';
 import { listOr, numberColumn } from './grid.js';
 import { isKill, killButton } from './kill.js';
+import { link } from './route.js';
 import { sql } from './sql.js';
 import { feedCard } from './states.js';
 import { bar, emptyState, heading, muted, stacked } from './widgets.js';
 
 const EVERY_MS = 2000;
 const OPERATIONS = sql`SELECT * FROM tessera.operations ORDER BY elapsed_seconds DESC LIMIT 200`;
-/* The table is in the order of the events, while their times are only whole seconds. */
-const EVENTS = sql`SELECT UNIX_TIMESTAMP(time) * 1000 AS time_ms, severity AS level, message AS text
-    FROM tessera.events ORDER BY ROW_NUMBER() OVER () DESC LIMIT 30`;
 
 function amount(value, unit) {
     if (value === null) return format.UNKNOWN;
@@ -63,8 +60,8 @@ const operationsView = listOr(
 
 export function workPage() {
     return [
-        heading('Work', 'Operations that take long, and run while the cluster serves.'),
+        heading('Work', ['Long operations that run while the cluster serves. Past ones are ',
+            h('a', { href: link('health', { range: '24h' }) }, 'among the events'), '.']),
         feedCard({ title: 'Running' }, query('operations', OPERATIONS, EVERY_MS), operationsView),
-        feedCard({ title: 'Cluster events' }, query('events', EVENTS), eventsView),
     ];
 }

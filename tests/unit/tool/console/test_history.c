@@ -1,101 +1,194 @@
-/* Tests how the console turns the daemons' counters into the rates of its charts. */
-#include <criterion/criterion.h>
-
+/* Tests the console's history on a real file: its thinning, its bound, and its comparison of ranges. */
 #include "tool/console/history.h"
 
-#define SECOND_US UINT64_C(1000000)
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-static struct chart_history history;
-static struct status_report report;
+#include "io/memory.h"
 
-/* These replace the functions of the survey. A daemon's reply is only its sample. */
-static struct metrics_sample samples[2];
-struct metrics_sample metrics_sample_of(const struct node_state *node) {
-    return samples[node - report.nodes];
-}
+#define HOUR_S  UINT64_C(3600)
+#define DAY_S   (24 * HOUR_S)
+#define START_S (20000 * DAY_S)
+
+static char directory[] = "/tmp/tessera-history-XXXXXX";
+static struct history_file file;
+static struct history history;
+static struct heap heap;
+static struct arena arena;
 
 static void begin(void) {
-    static const struct json reply = {.kind = JSON_OBJECT};
-    heap_open(&report.heap);
-    arena_open(&report.arena, &report.heap.source, 0);
-    report.count = 2;
-    for (uint16_t i = 0; i < 2; i++)
-        report.nodes[i] = (struct node_state){
-            .node = {.node = (uint16_t)(NODE_SQL_FIRST + i), .role = ROLE_SQL}, .reply = &reply};
+    cr_assert_not_null(mkdtemp(directory));
+    snprintf(file.path, sizeof file.path, "%s/history.sqlite", directory);
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    history_open_writer(&history, &file, &arena);
 }
 
 static void end(void) {
-    arena_close(&report.arena);
-    heap_close(&report.heap);
+    history_close(&history);
+    unlink(file.path);
+    rmdir(directory);
+    arena_close(&arena);
+    heap_close(&heap);
 }
 
 TestSuite(history, .init = begin, .fini = end);
 
-static void run(size_t daemon, uint64_t count, uint64_t duration_us) {
-    samples[daemon].statement_count += count;
-    for (uint64_t i = 0; i < count; i++)
-        histogram_add(&samples[daemon].statement_times, duration_us);
+struct call {
+    uint64_t time_s, number, total_us;
+    const char *plan;
+};
+
+/* Records one cfull scan of the statement with this number, whose text has the greatest length. */
+static void record(struct call call) {
+    const struct arena_mark mark = arena_mark(&arena);
+    struct json_builder json = json_build_object(&arena);
+    json_add_number(&json, "time_us", call.time_s * 1000000);
+    json_add_text(&json, "digest", arena_printf(&arena, "%064lu", call.number));
+    json_add_text(&json, "text", arena_printf(&arena, "DO %01000lu", call.number));
+    json_add_text(&json, "database", "d");
+    json_add_text(&json, "account", "a@%");
+    json_add_text(&json, "plan", call.plan == NULL ? "" : call.plan);
+    json_add_number(&json, "kind", 0);
+    json_add_number(&json, "calls", 1);
+    json_add_number(&json, "total_us", call.total_us);
+    history_run(&history, "add_statements", &json.value);
+    arena_release(&arena, &mark);
 }
 
-/* Adds a point, and returns the whole series. */
-static const struct json *series_at(uint64_t second, const char *name) {
-    history_add(&history, &report, second * SECOND_US);
-    const struct json_builder json =
-        history_describe(&history, second * SECOND_US, second * SECOND_US, &report.arena);
-    return json_get(&json.value, name);
+static struct json_builder range_of(uint64_t from_s, uint64_t to_s) {
+    struct json_builder json = json_build_object(&arena);
+    json_add_number(&json, "from", from_s);
+    json_add_number(&json, "to", to_s);
+    json_add_number(&json, "baseline", from_s - DAY_S);
+    json_add_number(&json, "bucket", 1);
+    json_add_number(&json, "kind", 0);
+    json_add_number(&json, "rows", 500);
+    return json;
 }
 
-static double last_of(const struct json *series) { return series->items[series->count - 1].d; }
-
-Test(history, rates_and_quantiles_are_those_of_the_last_interval) {
-    run(0, 5000, 900000);
-    cr_assert_eq(series_at(10, "statements")->items[0].kind, JSON_NULL);
-    run(0, 950, 100);
-    run(1, 50, 10000);
-    cr_assert_float_eq(last_of(series_at(20, "statements")), 100, 0.01);
-    cr_assert_float_eq(last_of(series_at(20, "p50_us")), 100, 20);
-    cr_assert_float_eq(last_of(series_at(20, "p99_us")), 10000, 2000);
+static struct json_builder query(const char *script, struct json_builder parameters) {
+    const struct json_builder result = history_query(&history, script, &parameters.value, &arena);
+    cr_assert_null(history.error, "%s", history.error);
+    return result;
 }
 
-Test(history, a_restart_or_a_missed_survey_causes_no_jump) {
-    const struct json *reply = report.nodes[1].reply;
-    run(0, 5000, 100);
-    run(1, 5000, 100);
-    (void)series_at(10, "statements");
-    samples[0] = (struct metrics_sample){.started_wall_us = 15 * SECOND_US};
-    run(0, 30, 100);
-    report.nodes[1].reply = NULL;
-    cr_assert_float_eq(last_of(series_at(20, "statements")), 3, 0.01);
-    report.nodes[1].reply = reply;
-    run(1, 200, 100);
-    cr_assert_float_eq(last_of(series_at(30, "statements")), 10, 0.01);
+static uint32_t row_count(const struct json_builder *result) {
+    return json_get(&result->value, "rows")->count;
 }
 
-Test(history, the_hits_and_misses_are_those_of_the_last_interval) {
-    report.nodes[0].node.role = ROLE_STORAGE;
-    samples[0] = (struct metrics_sample){.memory_limit_bytes = 1, .miss_count = 5000};
-    cr_assert_eq(series_at(10, "cache_misses")->items[0].kind, JSON_NULL);
-    samples[0].hit_count += 90;
-    samples[0].miss_count += 10;
-    cr_assert_float_eq(last_of(series_at(20, "cache_hits")), 9, 0.01);
-    cr_assert_float_eq(last_of(series_at(20, "cache_misses")), 1, 0.01);
+static const struct json *cell(const struct json_builder *result, uint32_t row, const char *name) {
+    uint32_t column = 0;
+    while (!json_is_text(&json_get(&result->value, "columns")->items[column], name)) column++;
+    return &json_get(&result->value, "rows")->items[row].items[column];
 }
 
-Test(history, the_delays_include_storage_daemons_and_keep_the_classes_apart) {
-    report.nodes[0].node.role = ROLE_STORAGE;
-    histogram_add(&samples[0].short_delays, 900000);
-    (void)series_at(10, "statements");
-    histogram_add(&samples[0].short_delays, 100);
-    histogram_add(&samples[1].long_delays, 10000);
-    cr_assert_float_eq(last_of(series_at(20, "short_delay_p99_us")), 100, 20);
-    cr_assert_float_eq(last_of(series_at(20, "long_delay_p50_us")), 10000, 2000);
-    cr_assert_eq(series_at(30, "long_delay_p50_us")->items[2].kind, JSON_NULL);
+Test(history, thinning_keeps_the_sums_and_the_costliest_statements) {
+    history_run(&history, "begin", NULL);
+    for (uint64_t i = 1; i <= 2000; i++) record((struct call){START_S + i, i, i, NULL});
+    history_run(&history, "commit", NULL);
+    for (uint64_t hour = 1; hour <= 4; hour++) {
+        history_thin(&history, START_S + hour * HOUR_S, &arena);
+        record((struct call){START_S, 5000 + hour, 1, NULL}); /* It arrives late. */
+    }
+    history_thin(&history, START_S + 5 * HOUR_S, &arena);
+    const struct json_builder result = query("statements", range_of(START_S, START_S + HOUR_S));
+    cr_assert_eq(row_count(&result), 300);
+    cr_assert_eq(cell(&result, 0, "digest")->kind, JSON_NULL);
+    cr_assert_eq(cell(&result, 0, "all_calls")->i, 2004);
+    cr_assert_eq(cell(&result, 0, "all_us")->i, 2000 * 2001 / 2 + 4);
+    cr_assert_eq(cell(&result, 1, "total_us")->i, 2000);
+    history_thin(&history, START_S + 15 * DAY_S, &arena);
+    const struct json_builder expired = query("statements", range_of(START_S, START_S + HOUR_S));
+    cr_assert_eq(row_count(&expired), 0);
 }
 
-Test(history, the_ring_holds_an_hour_however_often_it_is_fed) {
-    for (uint64_t second = 1; second < 20000; second++)
-        history_add(&history, &report, second * SECOND_US);
-    const struct json *times = series_at(20000, "time_ms");
-    cr_assert_eq(times->count, 721);
-    cr_assert_eq(json_as_number(&times->items[0]), (20000 - 3600) * 1000);
+Test(history, a_slower_statement_and_its_new_plan_are_found) {
+    for (uint64_t number = 1; number <= 3; number++)
+        record((struct call){START_S, number, 100000, "t using k"});
+    record((struct call){START_S + 5 * HOUR_S, 1, 110000, "t using k"});
+    record((struct call){START_S + 5 * HOUR_S, 2, 900000, "full scan of t"});
+    record((struct call){START_S + 5 * HOUR_S, 3, 300000, "t using k"});
+    record((struct call){START_S + 5 * HOUR_S, 4, 5000000, "full scan of t"});
+    history_thin(&history, START_S + DAY_S, &arena);
+    struct json_builder parameters = range_of(START_S + 5 * HOUR_S + 600, START_S + 6 * HOUR_S);
+    json_add_text(&parameters, "order", "slower");
+    const struct json_builder result = query("statements", parameters);
+    cr_assert_eq(row_count(&result), 2);
+    cr_assert_float_eq(cell(&result, 0, "extra_us")->d, 800000, 1);
+    cr_assert_eq(cell(&result, 0, "has_new_plan")->i, 1);
+    cr_assert_eq(cell(&result, 1, "has_new_plan")->i, 0);
+    parameters = range_of(START_S, START_S + DAY_S); /* Nothing has run before this range. */
+    json_add_text(&parameters, "order", "slower");
+    const struct json_builder whole = query("statements", parameters);
+    cr_assert_eq(row_count(&whole), 2);
+    cr_assert_float_eq(cell(&whole, 0, "mean_before_us")->d, 100000, 1);
+}
+
+Test(history, old_samples_keep_their_spikes_and_gaps) {
+    for (uint64_t time_s = 0; time_s < 2 * HOUR_S; time_s += time_s == 590 ? HOUR_S + 10 : 10) {
+        struct json_builder json = json_build_object(&arena);
+        json_add_number(&json, "time", START_S + time_s);
+        json_add_number(&json, "gap", 40);
+        json_add_text(&json, "host", "a");
+        json_add_number(&json, "p99_us", time_s == 310 ? 9000 : 100);
+        history_run(&history, "add_samples", &json.value);
+    }
+    history_thin(&history, START_S + 3 * DAY_S, &arena);
+    const struct json_builder result = query("samples", range_of(START_S, START_S + DAY_S));
+    cr_assert_eq(row_count(&result), 2 + 1 + 10);
+    cr_assert_eq(cell(&result, 1, "p99_us")->i, 9000);
+    cr_assert_eq(cell(&result, 2, "p99_us")->kind, JSON_NULL);
+}
+
+static uint64_t file_size(const char *suffix) {
+    struct stat facts;
+    return stat(arena_printf(&arena, "%s%s", file.path, suffix), &facts) == 0
+               ? (uint64_t)facts.st_size
+               : 0;
+}
+
+Test(history, a_flood_of_different_statements_leaves_room_for_new_ones) {
+    static char plan[20001];
+    uint64_t number = 0;
+    for (uint64_t time_s = START_S; time_s < START_S + 14 * DAY_S; time_s += HOUR_S) {
+        history_run(&history, "begin", NULL);
+        for (uint64_t i = 0; i < 30; i++) {
+            snprintf(plan, sizeof plan, "%020000lu", ++number);
+            record((struct call){time_s + i * 10, number, 1000, plan});
+        }
+        history_run(&history, "commit", NULL);
+        if (time_s % DAY_S == 0) history_thin(&history, time_s + HOUR_S, &arena);
+        cr_assert_null(history.error, "%s", history.error);
+    }
+    history_thin(&history, START_S + 14 * DAY_S, &arena);
+    cr_assert_gt(file_size(""), 192 * MIB);
+    cr_assert_leq(file_size("") + file_size("-wal"), 256 * MIB);
+    const struct json_builder old = query("statements", range_of(START_S, START_S + HOUR_S));
+    const struct json_builder new =
+        query("statements", range_of(START_S + 10 * DAY_S, START_S + 10 * DAY_S + 60));
+    cr_assert_eq(row_count(&old), 0);
+    cr_assert_eq(row_count(&new), 30);
+}
+
+Test(history, only_its_own_key_reads_an_encrypted_text) {
+    history_close(&history);
+    file.has_key = true;
+    file.key[0] = 1;
+    history_open_writer(&history, &file, &arena);
+    record((struct call){START_S, 1, 1, NULL});
+    struct json_builder parameters = range_of(START_S, START_S + 1);
+    json_add_text(&parameters, "database", "d");
+    const struct json_builder result = query("statements", parameters);
+    cr_assert(json_is_text(cell(&result, 0, "database"), "d"));
+    history_close(&history);
+    file.key[0] = 2;
+    history_open_reader(&history, &file, UINT64_MAX);
+    const struct json_builder foreign = query("statements", range_of(START_S, START_S + 1));
+    cr_assert_eq(cell(&foreign, 0, "text")->kind, JSON_NULL);
+    history_close(&history);
+    history_open_writer(&history, &file, &arena); /* A writer removes the log when it closes. */
 }

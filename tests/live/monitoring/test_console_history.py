@@ -1,0 +1,162 @@
+"""Tests the console's history through its API: what it records, who may read it, and what it survives."""
+import json
+import os
+import secrets
+from pathlib import Path
+
+import pytest
+
+from console import Console
+from live import EMBEDDED, Cluster, wait_until
+from queries import run
+from replica import connect, run_all
+
+DDL, TOOLS = 1, 2
+SHOP = """CREATE DATABASE shop; USE shop; CREATE USER app, clerk, watcher; GRANT ALL ON shop.* TO app, clerk;
+          GRANT PROCESS ON *.* TO watcher; CREATE TABLE t (id INT PRIMARY KEY, k INT); INSERT INTO t VALUES (1, 1), (2, 2)"""
+
+
+def open_console(cluster, user="root"):
+    assert wait_until(lambda: json.loads(cluster.tool("status", "--json")).get("console"))
+    return Console(cluster.console_url()).log_in(user)
+
+
+def recorded(console, read):
+    """Returns what `read` finds, once it finds something. A request for the health makes the console survey."""
+    found = []
+    assert wait_until(lambda: console.health() and (found.extend(read()) or found))
+    return found
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as running:
+        running.mysql(SHOP)
+        yield running
+
+
+def test_statements_are_summed_over_daemons_and_kept_apart_by_kind_account_and_plan(cluster):
+    console, statement = open_console(cluster), "SELECT id AS summed FROM t WHERE k = 1"
+    for port, user in zip(cluster.sql_ports(), ("app", "clerk")):
+        with connect(port, user=user, database="shop") as connection:
+            run_all(connection, "\n".join([statement] * 3))
+    with connect(cluster.port, user="app", database="shop") as connection:
+        run_all(connection, f"CREATE INDEX summed ON t (k) COMMENT 'a literal'\n{statement}")
+    [row] = recorded(console, lambda: [row for row in console.statements("summed") if row["calls"] == 7])
+    assert (row["database"], row["has_new_plan"], row["text"]) == ("shop", 1, "SELECT `id` AS `summed` FROM `t` WHERE `k` = ?")
+    assert [row["calls"] for row in console.statements("summed", account="clerk@%")] == [3]
+    assert not console.statements("summed", database="other")
+    plans = console.history("statement_plans", digest=row["digest"], database="shop")
+    assert sorted((plan["plan"], plan["account"], plan["calls"]) for plan in plans) == [
+        ("full scan of t", "app@%", 3), ("full scan of t", "clerk@%", 3), ("t using summed", "app@%", 1)]
+    assert [row["text"] for row in console.statements("summed", DDL)] == ["CREATE INDEX `summed` ON `t` ( `k` ) COMMENT ?"]
+    assert "CREATE INDEX `summed` ON `t` ( `k` ) COMMENT ?" in console.events("schema")
+    assert console.statements("showgrants", TOOLS) and not console.statements("showgrants")
+
+
+def test_backups_restores_imports_and_moves_are_events(cluster, tmp_path):
+    console = open_console(cluster)
+    (tmp_path / "rows.sql").write_text("CREATE DATABASE loaded; CREATE TABLE loaded.t (id INT PRIMARY KEY); INSERT INTO loaded.t VALUES (1);")
+    cluster.tool("import", str(tmp_path / "rows.sql"))
+    cluster.tool("backup", str(tmp_path / "store"))
+    cluster.mysql("DROP DATABASE loaded")
+    cluster.tool("restore", str(tmp_path / "store"), "--database", "loaded")
+    cluster.tool("scale", "--storage", "4")
+    for kind in ("import", "backup", "restore", "move"):
+        recorded(console, lambda: console.events(kind))
+
+
+def test_only_an_account_with_process_reads_statements_and_schema_changes(cluster):
+    watcher, clerk = open_console(cluster, "watcher"), open_console(cluster, "clerk")
+    cluster.mysql("CREATE TABLE shop.hidden (id INT PRIMARY KEY); SELECT * FROM shop.hidden")
+    [row] = recorded(watcher, lambda: watcher.statements("hidden"))
+    assert "hidden" in str(watcher.events())
+    cluster.mysql("REVOKE PROCESS ON *.* FROM watcher")
+    for console in (watcher, clerk):
+        for query in ("statements", "clients", "statement_plans", "statement_times"):
+            assert console.request("/api/history", {"query": query, "last_s": 60, "digest": row["digest"], "sees_details": 1}).status == 403
+        assert "hidden" not in str(console.history("events", sees_details=1)) and console.history("samples")
+        assert "schema" not in str(console.history("marks"))
+
+
+@pytest.mark.parametrize("body", [{}, {"query": "expire"}, {"query": "create"}, {"query": ["samples"]}, b"[", b""])
+def test_a_request_runs_only_the_reading_scripts(cluster, body):
+    assert open_console(cluster).request("/api/history", body).status == 400
+
+
+def test_odd_ranges_and_filters_get_an_answer(cluster):
+    console = open_console(cluster)
+    for odd in (-1, 2**63, 2**64 - 1, 1.5, "x\0" * 5000, [], None):
+        for query in ("samples", "marks", "events", "statements", "statement_times"):
+            console.ok("/api/history", {"query": query, **dict.fromkeys(("from", "to", "rows", "kind", "search", "order", "digest"), odd)})
+
+
+def test_the_history_survives_crashes_and_counts_nothing_twice():
+    with Cluster() as cluster:
+        cluster.mysql(SHOP + "; DO 1 AS counted" * 5)
+        console = open_console(cluster)
+        recorded(console, lambda: console.statements("counted"))
+        cluster.tool("kill", "store1")
+        recorded(console, lambda: console.events("failover"))
+        cluster.tool("start")
+        cluster.crash("console")
+        cluster.mysql("DO 1 AS counted", "shop")
+        assert wait_until(lambda: cluster.tool("pid", "console", check=False).strip().isdigit())
+        cluster.tool("restart", "console")
+        cluster.mysql("DO 1 AS counted", "shop")
+        cluster.tool("down")  # No survey has seen the last statement yet.
+        cluster.up()
+        console = open_console(cluster)
+        recorded(console, lambda: [text for text in console.events("restart") if text == "sql1 has restarted"])
+        assert [row["calls"] for row in console.statements("counted")] == [7]
+        failovers = console.events("failover")
+        cluster.kill()
+        cluster.up()
+        assert set(failovers) <= set(open_console(cluster).events("failover"))
+
+
+def test_the_history_is_read_while_no_statement_can_run():
+    with Cluster() as cluster:
+        cluster.mysql(SHOP)
+        console, stranger = open_console(cluster), Console(cluster.console_url())
+        recorded(console, lambda: console.statements("insertinto"))
+        for node in ("sql1", "store1", "store2"):
+            cluster.tool("kill", node)
+        recorded(console, lambda: [text for text in console.events() if "is unavailable" in text])
+        assert console.statements("insertinto") and console.events("schema")
+        assert stranger.history("samples") and stranger.events("health") and not stranger.events("schema")
+        assert stranger.request("/api/history", {"query": "statements"}).status == 401
+
+
+@pytest.mark.parametrize("damage", [lambda path: path.write_bytes(os.urandom(9000)), Path.unlink], ids=["garbage", "deleted"])
+def test_a_damaged_history_begins_anew(damage):
+    with Cluster(*EMBEDDED) as cluster:
+        console = open_console(cluster)
+        recorded(console, console.events)
+        cluster.tool("down")
+        damage(Path(cluster.data, "console", "history.sqlite"))
+        cluster.up()
+        console = open_console(cluster)
+        cluster.mysql("DO 1 AS anew")
+        recorded(console, lambda: console.statements("anew"))
+        assert "history_problem" not in console.health()
+
+
+def test_an_encrypted_cluster_has_no_name_in_its_history_and_rotates_its_key(tmp_path):
+    key, old, new = tmp_path / "master.key", secrets.token_hex(32), secrets.token_hex(32)
+    key.touch(0o600)
+    key.write_text(old)
+    with Cluster(*EMBEDDED, "--master-key", str(key)) as cluster:
+        console = open_console(cluster)
+        cluster.mysql("CREATE DATABASE needle; CREATE USER needle; GRANT ALL ON needle.* TO needle")
+        with connect(cluster.port, user="needle", database="needle") as connection:
+            run(connection, "CREATE TABLE needle (id INT PRIMARY KEY)")
+            run(connection, "SELECT * FROM needle")
+        recorded(console, lambda: console.statements("needle"))
+        assert not [path for path in Path(cluster.data, "console").iterdir() if b"needle" in path.read_bytes()]
+        key.write_text(f"{new}\n{old}\n")
+        cluster.tool("rotate-key")
+        key.write_text(new)
+        cluster.tool("down")
+        cluster.up()
+        assert open_console(cluster).statements("needle", account="needle@%")
