@@ -405,8 +405,8 @@ struct plan_reads {
     uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */
     struct shard_advice_list advice; /* for the statement's digest, if it uses several shards */
     /* The tables with their indexes, the join methods and the sorts, in the order of execution, as
-     * in "full scan of orders, items using PRIMARY, lookup join, sort". It has no values, so it differs
-     * only if the plan does. No step is added once it has PLAN_OUTLINE_BYTES. */
+     * in "full scan of orders, items using PRIMARY, lookup join, sort". It has no values, so it
+     * differs only if the plan does. No step is added once it has PLAN_OUTLINE_BYTES. */
     struct slice outline;
 };
 #define PLAN_OUTLINE_BYTES 250

@@ -1,16 +1,16 @@
 -- history.sql: the tables of the console's history, and the scripts that write and read them.
 --
--- history.c runs a script by its name, and binds each `:parameter` to the member of that name.
+-- history_store.c runs a script by its name, and binds each `:parameter` to the member of that name.
 -- Times are seconds since 1970, unless their name has a unit. Old rows are merged, as in RRDtool:
 --
 --     sample   one for each survey --48 hours--> one for 5 minutes --14 days--> deleted
 --     usage    one for each interval --> one for a minute --2 hours--> one for an hour --> deleted
 --
---   (HISTORY-SQL-1) Merging keeps the sums of `usage`. The statements that have taken the least time
---       are added to the statement whose id is their kind, which stands for all others.
---   (HISTORY-SQL-2) A text that can name a user's object is stored only through seal(), which
---       encrypts it in an encrypted cluster. Equal texts stay equal, so SQL can compare them.
---   (HISTORY-SQL-3) A sample without values marks a gap, at which the line of a chart ends.
+-- Merging keeps the sums of `usage`. The statements that have taken the least time are added to the
+-- statement whose id is their kind, which stands for all others.
+--
+-- A text that can name a user's object is stored only through seal(), which encrypts it in an
+-- encrypted cluster. Equal texts stay equal, so SQL can compare them.
 
 -- name: configure
 PRAGMA journal_mode = WAL;
@@ -56,6 +56,7 @@ COMMIT;
 -- ---- recording ----
 
 -- name: add_samples
+-- A sample without values marks a gap, at which the line of a chart ends.
 INSERT OR IGNORE INTO sample (step, time, host)
     SELECT 1, (max(time) + :time) / 2, :host FROM sample WHERE step = 1 AND time < :time
     HAVING :time - max(time) > :gap;
@@ -132,7 +133,7 @@ INSERT OR REPLACE INTO sample
 DELETE FROM sample WHERE step = 1 AND time < :before / 300 * 300;
 
 -- name: merge_usage
--- HISTORY-SQL-1. Rows that arrive late compete with those that their period has already.
+-- Rows that arrive late compete with those that their period has already.
 CREATE TEMP TABLE merged AS
     WITH due AS (SELECT * FROM usage WHERE step = :step AND time < :before / :to_step * :to_step)
     SELECT time / :to_step * :to_step AS period, statement, plan, sum(calls) AS calls,

@@ -2,8 +2,8 @@
  *
  *   (HISTORY-API-1) Statements, and the events that name accounts or tables, need the PROCESS
  *       privilege, as in the monitoring tables. The account is checked anew before they are read.
- *   (HISTORY-API-2) One thread reads, so the history takes at most one core. Its queue is short, one
- *       login fills only a part of it, and each script has a time limit.
+ *   (HISTORY-API-2) One thread reads, so the history takes at most one core. Its queue is short,
+ *       one login fills only a part of it, and each script has a time limit.
  */
 #include <stdlib.h>
 
@@ -50,11 +50,12 @@ static void read_run(struct worker_job *job) {
     static const char *const range[] = {"from", "to", "baseline"};
     struct history_read *read = CONTAINER_OF(job, struct history_read, job);
     const struct json *parameters = &read->parameters.value;
-    struct history history;
-    history_open_reader(&history, &read->file,
-                        MIN(read->deadline_us, clock_monotonic_us() + READ_US));
-    struct json_builder result = history_query(&history, read->script, parameters, &read->arena);
-    history_close(&history);
+    struct history_store history;
+    history_store_open_reader(&history, &read->file,
+                              MIN(read->deadline_us, clock_monotonic_us() + READ_US));
+    struct json_builder result =
+        history_store_query(&history, read->script, parameters, &read->arena);
+    history_store_close(&history);
     for (size_t i = 0; i < ARRAY_COUNT(range); i++)
         json_add(&result, range[i], json_get(parameters, range[i]));
     read->error = history.error;
@@ -156,7 +157,7 @@ static const struct history_script *script_of(const struct json *body) {
 }
 
 static void history_reply(struct exchange *exchange) {
-    const struct recorder *recorder = &exchange->console->monitor.recorder;
+    const struct history_recorder *recorder = &exchange->console->monitor.recorder;
     if (!health_api_admit(exchange)) return;
     const struct json *body = exchange_json(exchange, &exchange->arena);
     const struct history_script *script = script_of(body);

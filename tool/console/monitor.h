@@ -18,7 +18,7 @@ struct monitor {
     const struct deployment *deployment;
     uint64_t opened_us;
     struct surveyor host, cluster;
-    struct recorder recorder;
+    struct history_recorder recorder;
 };
 
 /* The monitor must be zeroed, and the deployment must outlive it. */

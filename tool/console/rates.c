@@ -15,7 +15,7 @@ enum {
     /* The first points may follow each other sooner, so that a new console soon has charts. */
     EARLY_STEP_S = 1,
     EARLY_COUNT = 10,
-    /* A console that has missed several of its own surveys did not run (HISTORY-SQL-3). */
+    /* A console that has missed several of its own surveys did not run. */
     GAP_STEPS = 8,
 };
 

@@ -1,6 +1,6 @@
 /* recorder.c: the thread that writes the history.
  *
- *     survey --> rates.c, journal.c --> waiting recording --> running recording --> history.c
+ *     survey --> rates.c, journal.c --> waiting recording --> running recording --> history_store.c
  *                                                                  ^
  *                               each SQL daemon's workload log ----'
  *
@@ -32,7 +32,7 @@ enum { PAGES_MAX = 64 }; /* from one daemon in one recording */
 
 struct recording {
     struct worker_job job;
-    struct recorder *recorder;
+    struct history_recorder *recorder;
     struct heap heap;
     struct arena arena;
     struct json_builder samples, events, daemons;
@@ -58,24 +58,24 @@ static bool file_locate(const struct deployment *deployment, struct history_file
 
 /* Returns whether the history is open. */
 static bool writer_prepare(struct history_writer *writer, struct recording *recording) {
-    struct history *history = &writer->history;
+    struct history_store *history = &writer->history;
     struct history_file file = history->file;
     if (history->database != NULL && file_exists(file.path)) return true;
-    history_close(history);
+    history_store_close(history);
     if (clock_monotonic_us() < writer->retry_us) return false;
     if (file_locate(&recording->deployment, &file))
-        history_open_writer(history, &file, &recording->arena);
+        history_store_open_writer(history, &file, &recording->arena);
     else
         history->error = "the console cannot read its key, and its log says why";
     return true;
 }
 
 /* Stores one page of a daemon's workload log (RECORDER-2). Returns whether it has another. */
-static bool workload_copy_page(struct recording *recording, struct history *history,
+static bool workload_copy_page(struct recording *recording, struct history_store *history,
                                const struct json *daemon, const struct status_target *target) {
     struct arena *arena = &recording->arena;
-    const struct json_builder stored = history_query(history, "get_cursor", daemon, arena);
-    const uint64_t cursor = history_number(&stored, 0);
+    const struct json_builder stored = history_store_query(history, "get_cursor", daemon, arena);
+    const uint64_t cursor = history_store_number(&stored, 0);
     uint8_t payload[sizeof(uint64_t)];
     const struct json *page = NULL;
     store_le64(payload, recording->interval_us);
@@ -91,15 +91,15 @@ static bool workload_copy_page(struct recording *recording, struct history *hist
     struct json_builder place = json_build_object(arena);
     json_add(&place, "name", json_get(daemon, "name"));
     json_add(&place, "cursor", json_get(page, "cursor"));
-    history_run(history, "begin", NULL);
-    history_run(history, "add_statements", json_get(page, "statements"));
-    history_run(history, "add_events", json_get(page, "events"));
-    history_run(history, "set_cursor", &place.value);
-    history_run(history, "commit", NULL);
+    history_store_run(history, "begin", NULL);
+    history_store_run(history, "add_statements", json_get(page, "statements"));
+    history_store_run(history, "add_events", json_get(page, "events"));
+    history_store_run(history, "set_cursor", &place.value);
+    history_store_run(history, "commit", NULL);
     return json_get_flag(page, "has_more");
 }
 
-static void workloads_copy(struct recording *recording, struct history *history) {
+static void workloads_copy(struct recording *recording, struct history_store *history) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], folder[PATH_MAX];
     deployment_path(&recording->deployment, NULL, "secret", path);
     const struct slice secret = file_exists(path) ? secret_read(path) : SLICE_EMPTY;
@@ -122,27 +122,27 @@ static void workloads_copy(struct recording *recording, struct history *history)
 static void recording_run(struct worker_job *job) {
     struct recording *recording = CONTAINER_OF(job, struct recording, job);
     struct history_writer *writer = &recording->recorder->writer;
-    struct history *history = &writer->history;
+    struct history_store *history = &writer->history;
     if (!writer_prepare(writer, recording)) return;
     if (clock_monotonic_us() >= writer->thin_us) {
-        history_thin(history, clock_wall_us() / 1000000, &recording->arena);
+        history_store_thin(history, clock_wall_us() / 1000000, &recording->arena);
         writer->thin_us = clock_monotonic_us() + THIN_EVERY_US;
     }
-    history_run(history, "begin", NULL);
-    history_run(history, "add_samples", &recording->samples.value);
-    history_run(history, "add_events", &recording->events.value);
-    history_run(history, "add_daemons", &recording->daemons.value);
-    history_run(history, "commit", NULL);
+    history_store_run(history, "begin", NULL);
+    history_store_run(history, "add_samples", &recording->samples.value);
+    history_store_run(history, "add_events", &recording->events.value);
+    history_store_run(history, "add_daemons", &recording->daemons.value);
+    history_store_run(history, "commit", NULL);
     workloads_copy(recording, history);
     if (history->error == NULL) return;
-    history_close(history);
+    history_store_close(history);
     writer->retry_us = clock_monotonic_us() + RETRY_US;
     writer->thin_us = 0; /* A full file may be the cause. */
 }
 
 /* ---- on the event loop ---- */
 
-static void recorder_continue(struct recorder *recorder) {
+static void recorder_continue(struct history_recorder *recorder) {
     if (recorder->running != NULL || recorder->waiting == NULL) return;
     recorder->running = recorder->waiting;
     recorder->waiting = NULL;
@@ -151,8 +151,8 @@ static void recorder_continue(struct recorder *recorder) {
 
 static void recording_done(struct worker_job *job) {
     struct recording *recording = CONTAINER_OF(job, struct recording, job);
-    struct recorder *recorder = recording->recorder;
-    const struct history *history = &recorder->writer.history;
+    struct history_recorder *recorder = recording->recorder;
+    const struct history_store *history = &recorder->writer.history;
     if (history->error != NULL && history->error != recorder->problem)
         log_warning("cannot record the history: %s. The console keeps trying.", history->error);
     recorder->problem = history->error;
@@ -165,7 +165,7 @@ static void recording_done(struct worker_job *job) {
     LIST_EACH(link, &recorder->readers) exchange_resume(CONTAINER_OF(link, struct exchange, link));
 }
 
-static struct recording *recording_open(struct recorder *recorder) {
+static struct recording *recording_open(struct history_recorder *recorder) {
     struct recording *recording = calloc(1, sizeof *recording);
     if (recording == NULL) die_no_memory("the history");
     recording->job = (struct worker_job){.run = recording_run, .done = recording_done};
@@ -193,7 +193,7 @@ static void daemon_describe(const struct node_state *node, struct json_builder *
     json_add(daemons, NULL, &json.value);
 }
 
-void recorder_add(struct recorder *recorder, const struct console_survey *before,
+void recorder_add(struct history_recorder *recorder, const struct console_survey *before,
                   const struct console_survey *survey) {
     const struct status_report *report = survey->report;
     if (recorder->waiting == NULL) recorder->waiting = recording_open(recorder);
@@ -211,7 +211,7 @@ void recorder_add(struct recorder *recorder, const struct console_survey *before
     recorder_continue(recorder);
 }
 
-void recorder_open(struct recorder *recorder, struct loop *loop) {
+void recorder_open(struct history_recorder *recorder, struct loop *loop) {
     recorder->worker = worker_open(loop);
     list_open(&recorder->readers);
 }

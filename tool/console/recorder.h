@@ -2,12 +2,12 @@
 #ifndef TOOL_CONSOLE_RECORDER_H
 #define TOOL_CONSOLE_RECORDER_H
 
-#include "tool/console/history.h"
+#include "tool/console/history_store.h"
 #include "tool/console/rates.h"
 #include "tool/console/survey.h"
 
 /* The members belong to the event loop, except for those of `writer`. */
-struct recorder {
+struct history_recorder {
     struct worker *worker;
     struct rates rates;
     struct recording *waiting, *running; /* Each may be NULL. */
@@ -18,15 +18,16 @@ struct recorder {
     struct history_file file;
     const char *problem;
     struct history_writer {
-        struct history history;
+        struct history_store history;
         uint64_t retry_us, thin_us; /* The monotonic times at which those steps are due. */
     } writer;
 };
 
 /* The recorder must be zeroed. */
-void recorder_open(struct recorder *recorder, struct loop *loop);
-/* Starts to record a survey of the cluster, and does not wait. `before` is the previous one, or NULL. */
-void recorder_add(struct recorder *recorder, const struct console_survey *before,
+void recorder_open(struct history_recorder *recorder, struct loop *loop);
+/* Starts to record a survey of the cluster, and does not wait. `before` is the previous one, or
+ * NULL. */
+void recorder_add(struct history_recorder *recorder, const struct console_survey *before,
                   const struct console_survey *survey);
 
 #endif

@@ -15,7 +15,7 @@ SLOWED = "SELECT `id` , `total` FROM `invoices` WHERE `customer` = ? ORDER BY `i
 
 
 def id_of(*texts):
-    """Works like the function of history.c, without a key."""
+    """Works like the function of history_store.c, without a key."""
     chain = bytes(32)
     for text in texts:
         chain = hashlib.sha256(chain + hmac.digest(bytes(32), text.encode(), "sha256")).digest()

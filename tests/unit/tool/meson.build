@@ -2,7 +2,7 @@
 foreach name : [
     'backup/archive',
     'backup/backup_format',
-    'console/history',
+    'console/history_store',
     'console/logins',
     'console/rates',
     'host/etcd_admission',

@@ -1,5 +1,6 @@
-/* Tests the console's history on a real file: its thinning, its bound, and its comparison of ranges. */
-#include "tool/console/history.h"
+/* Tests the console's history on a real file: its thinning, its bound, and its comparison of
+ * ranges. */
+#include "tool/console/history_store.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@
 
 static char directory[] = "/tmp/tessera-history-XXXXXX";
 static struct history_file file;
-static struct history history;
+static struct history_store history;
 static struct heap heap;
 static struct arena arena;
 
@@ -24,18 +25,18 @@ static void begin(void) {
     snprintf(file.path, sizeof file.path, "%s/history.sqlite", directory);
     heap_open(&heap);
     arena_open(&arena, &heap.source, 0);
-    history_open_writer(&history, &file, &arena);
+    history_store_open_writer(&history, &file, &arena);
 }
 
 static void end(void) {
-    history_close(&history);
+    history_store_close(&history);
     unlink(file.path);
     rmdir(directory);
     arena_close(&arena);
     heap_close(&heap);
 }
 
-TestSuite(history, .init = begin, .fini = end);
+TestSuite(history_store, .init = begin, .fini = end);
 
 struct call {
     uint64_t time_s, number, total_us;
@@ -55,7 +56,7 @@ static void record(struct call call) {
     json_add_number(&json, "kind", 0);
     json_add_number(&json, "calls", 1);
     json_add_number(&json, "total_us", call.total_us);
-    history_run(&history, "add_statements", &json.value);
+    history_store_run(&history, "add_statements", &json.value);
     arena_release(&arena, &mark);
 }
 
@@ -71,7 +72,8 @@ static struct json_builder range_of(uint64_t from_s, uint64_t to_s) {
 }
 
 static struct json_builder query(const char *script, struct json_builder parameters) {
-    const struct json_builder result = history_query(&history, script, &parameters.value, &arena);
+    const struct json_builder result =
+        history_store_query(&history, script, &parameters.value, &arena);
     cr_assert_null(history.error, "%s", history.error);
     return result;
 }
@@ -86,34 +88,34 @@ static const struct json *cell(const struct json_builder *result, uint32_t row, 
     return &json_get(&result->value, "rows")->items[row].items[column];
 }
 
-Test(history, thinning_keeps_the_sums_and_the_costliest_statements) {
-    history_run(&history, "begin", NULL);
+Test(history_store, thinning_keeps_the_sums_and_the_costliest_statements) {
+    history_store_run(&history, "begin", NULL);
     for (uint64_t i = 1; i <= 2000; i++) record((struct call){START_S + i, i, i, NULL});
-    history_run(&history, "commit", NULL);
+    history_store_run(&history, "commit", NULL);
     for (uint64_t hour = 1; hour <= 4; hour++) {
-        history_thin(&history, START_S + hour * HOUR_S, &arena);
+        history_store_thin(&history, START_S + hour * HOUR_S, &arena);
         record((struct call){START_S, 5000 + hour, 1, NULL}); /* It arrives late. */
     }
-    history_thin(&history, START_S + 5 * HOUR_S, &arena);
+    history_store_thin(&history, START_S + 5 * HOUR_S, &arena);
     const struct json_builder result = query("statements", range_of(START_S, START_S + HOUR_S));
     cr_assert_eq(row_count(&result), 300);
     cr_assert_eq(cell(&result, 0, "digest")->kind, JSON_NULL);
     cr_assert_eq(cell(&result, 0, "all_calls")->i, 2004);
     cr_assert_eq(cell(&result, 0, "all_us")->i, 2000 * 2001 / 2 + 4);
     cr_assert_eq(cell(&result, 1, "total_us")->i, 2000);
-    history_thin(&history, START_S + 15 * DAY_S, &arena);
+    history_store_thin(&history, START_S + 15 * DAY_S, &arena);
     const struct json_builder expired = query("statements", range_of(START_S, START_S + HOUR_S));
     cr_assert_eq(row_count(&expired), 0);
 }
 
-Test(history, a_slower_statement_and_its_new_plan_are_found) {
+Test(history_store, a_slower_statement_and_its_new_plan_are_found) {
     for (uint64_t number = 1; number <= 3; number++)
         record((struct call){START_S, number, 100000, "t using k"});
     record((struct call){START_S + 5 * HOUR_S, 1, 110000, "t using k"});
     record((struct call){START_S + 5 * HOUR_S, 2, 900000, "full scan of t"});
     record((struct call){START_S + 5 * HOUR_S, 3, 300000, "t using k"});
     record((struct call){START_S + 5 * HOUR_S, 4, 5000000, "full scan of t"});
-    history_thin(&history, START_S + DAY_S, &arena);
+    history_store_thin(&history, START_S + DAY_S, &arena);
     struct json_builder parameters = range_of(START_S + 5 * HOUR_S + 600, START_S + 6 * HOUR_S);
     json_add_text(&parameters, "order", "slower");
     const struct json_builder result = query("statements", parameters);
@@ -128,16 +130,16 @@ Test(history, a_slower_statement_and_its_new_plan_are_found) {
     cr_assert_float_eq(cell(&whole, 0, "mean_before_us")->d, 100000, 1);
 }
 
-Test(history, old_samples_keep_their_spikes_and_gaps) {
+Test(history_store, old_samples_keep_their_spikes_and_gaps) {
     for (uint64_t time_s = 0; time_s < 2 * HOUR_S; time_s += time_s == 590 ? HOUR_S + 10 : 10) {
         struct json_builder json = json_build_object(&arena);
         json_add_number(&json, "time", START_S + time_s);
         json_add_number(&json, "gap", 40);
         json_add_text(&json, "host", "a");
         json_add_number(&json, "p99_us", time_s == 310 ? 9000 : 100);
-        history_run(&history, "add_samples", &json.value);
+        history_store_run(&history, "add_samples", &json.value);
     }
-    history_thin(&history, START_S + 3 * DAY_S, &arena);
+    history_store_thin(&history, START_S + 3 * DAY_S, &arena);
     const struct json_builder result = query("samples", range_of(START_S, START_S + DAY_S));
     cr_assert_eq(row_count(&result), 2 + 1 + 10);
     cr_assert_eq(cell(&result, 1, "p99_us")->i, 9000);
@@ -151,20 +153,20 @@ static uint64_t file_size(const char *suffix) {
                : 0;
 }
 
-Test(history, a_flood_of_different_statements_leaves_room_for_new_ones) {
+Test(history_store, a_flood_of_different_statements_leaves_room_for_new_ones) {
     static char plan[20001];
     uint64_t number = 0;
     for (uint64_t time_s = START_S; time_s < START_S + 14 * DAY_S; time_s += HOUR_S) {
-        history_run(&history, "begin", NULL);
+        history_store_run(&history, "begin", NULL);
         for (uint64_t i = 0; i < 30; i++) {
             snprintf(plan, sizeof plan, "%020000lu", ++number);
             record((struct call){time_s + i * 10, number, 1000, plan});
         }
-        history_run(&history, "commit", NULL);
-        if (time_s % DAY_S == 0) history_thin(&history, time_s + HOUR_S, &arena);
+        history_store_run(&history, "commit", NULL);
+        if (time_s % DAY_S == 0) history_store_thin(&history, time_s + HOUR_S, &arena);
         cr_assert_null(history.error, "%s", history.error);
     }
-    history_thin(&history, START_S + 14 * DAY_S, &arena);
+    history_store_thin(&history, START_S + 14 * DAY_S, &arena);
     cr_assert_gt(file_size(""), 192 * MIB);
     cr_assert_leq(file_size("") + file_size("-wal"), 256 * MIB);
     const struct json_builder old = query("statements", range_of(START_S, START_S + HOUR_S));
@@ -174,21 +176,22 @@ Test(history, a_flood_of_different_statements_leaves_room_for_new_ones) {
     cr_assert_eq(row_count(&new), 30);
 }
 
-Test(history, only_its_own_key_reads_an_encrypted_text) {
-    history_close(&history);
+Test(history_store, only_its_own_key_reads_an_encrypted_text) {
+    history_store_close(&history);
     file.has_key = true;
     file.key[0] = 1;
-    history_open_writer(&history, &file, &arena);
+    history_store_open_writer(&history, &file, &arena);
     record((struct call){START_S, 1, 1, NULL});
     struct json_builder parameters = range_of(START_S, START_S + 1);
     json_add_text(&parameters, "database", "d");
     const struct json_builder result = query("statements", parameters);
     cr_assert(json_is_text(cell(&result, 0, "database"), "d"));
-    history_close(&history);
+    history_store_close(&history);
     file.key[0] = 2;
-    history_open_reader(&history, &file, UINT64_MAX);
+    history_store_open_reader(&history, &file, UINT64_MAX);
     const struct json_builder foreign = query("statements", range_of(START_S, START_S + 1));
     cr_assert_eq(cell(&foreign, 0, "text")->kind, JSON_NULL);
-    history_close(&history);
-    history_open_writer(&history, &file, &arena); /* A writer removes the log when it closes. */
+    history_store_close(&history);
+    history_store_open_writer(&history, &file,
+                              &arena); /* A writer removes the log when it closes. */
 }

@@ -1,13 +1,14 @@
-/* history.c: runs the scripts of history.sql, and keeps the file within its bounds.
+/* history_store.c: runs the scripts of history.sql, and keeps the file within its bounds.
  *
- *   (HISTORY-1) SQLite refuses to let the file grow beyond 256 MiB. Thinning keeps it below three
- *       quarters of that, if need be by dropping the statements of the oldest hours.
- *   (HISTORY-2) The file is only a record, so a connection that finds damage deletes it. The writer
- *       then begins a new one.
- *   (HISTORY-3) With a key, a text is encrypted with AES-256, and its HMAC is the initialization
- *       vector, as in SIV (RFC 5297). Ids are HMACs too, so they confirm no guess of a text.
+ *   (HISTORY-STORE-1) SQLite refuses to let the file grow beyond 256 MiB. Thinning keeps it below
+ *       three quarters of that, if need be by dropping the statements of the oldest hours.
+ *   (HISTORY-STORE-2) The file is only a record, so a connection that finds damage deletes it. The
+ *       writer then begins a new one.
+ *   (HISTORY-STORE-3) With a key, a text is encrypted with AES-256, and its HMAC is the
+ *       initialization vector, as in SIV (RFC 5297). Ids are HMACs too, so they confirm no guess of
+ *       a text.
  */
-#include "tool/console/history.h"
+#include "tool/console/history_store.h"
 
 #include <sqlite3.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ enum {
     HALF_KEY_BYTES = DATA_KEY_BYTES / 2,
 };
 
-/* ---- the functions that the scripts call (HISTORY-3) ---- */
+/* ---- the functions that the scripts call (HISTORY-STORE-3) ---- */
 
 static struct slice value_bytes(sqlite3_value *value) {
     const void *data = sqlite3_value_blob(value);
@@ -94,11 +95,11 @@ static void function_unseal(sqlite3_context *context, int count, sqlite3_value *
 
 /* ---- scripts ---- */
 
-static void history_check(struct history *history, int code) {
+static void history_check(struct history_store *history, int code) {
     if (history->error != NULL || code == SQLITE_OK || code == SQLITE_DONE) return;
     history->error = sqlite3_errstr(code);
     if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB)
-        (void)unlink(history->file.path); /* HISTORY-2 */
+        (void)unlink(history->file.path); /* HISTORY-STORE-2 */
 }
 
 static void statement_bind(sqlite3_stmt *statement, const struct json *parameters) {
@@ -137,7 +138,7 @@ static void row_add(sqlite3_stmt *statement, struct json_builder *rows) {
 }
 
 /* `rows` may be NULL. */
-static void statement_run(struct history *history, sqlite3_stmt *statement,
+static void statement_run(struct history_store *history, sqlite3_stmt *statement,
                           const struct json *parameters, struct json_builder *rows) {
     const bool is_list = parameters != NULL && parameters->kind == JSON_ARRAY;
     for (uint32_t i = 0; i < (is_list ? parameters->count : 1) && history->error == NULL; i++) {
@@ -151,8 +152,9 @@ static void statement_run(struct history *history, sqlite3_stmt *statement,
 }
 
 /* `columns` and `rows` may both be NULL. */
-static void script_run(struct history *history, const char *name, const struct json *parameters,
-                       struct json_builder *columns, struct json_builder *rows) {
+static void script_run(struct history_store *history, const char *name,
+                       const struct json *parameters, struct json_builder *columns,
+                       struct json_builder *rows) {
     char mark[64];
     if (parameters != NULL && parameters->kind == JSON_ARRAY && parameters->count == 0) return;
     snprintf(mark, sizeof mark, SCRIPT_MARK "%s\n", name);
@@ -171,12 +173,13 @@ static void script_run(struct history *history, const char *name, const struct j
     }
 }
 
-void history_run(struct history *history, const char *script, const struct json *parameters) {
+void history_store_run(struct history_store *history, const char *script,
+                       const struct json *parameters) {
     script_run(history, script, parameters, NULL, NULL);
 }
 
-struct json_builder history_query(struct history *history, const char *script,
-                                  const struct json *parameters, struct arena *arena) {
+struct json_builder history_store_query(struct history_store *history, const char *script,
+                                        const struct json *parameters, struct arena *arena) {
     struct json_builder columns = json_build_array(arena), rows = json_build_array(arena);
     struct json_builder result = json_build_object(arena);
     script_run(history, script, parameters, &columns, &rows);
@@ -185,20 +188,21 @@ struct json_builder history_query(struct history *history, const char *script,
     return result;
 }
 
-uint64_t history_number(const struct json_builder *result, uint32_t column) {
+uint64_t history_store_number(const struct json_builder *result, uint32_t column) {
     const struct json *rows = json_get(&result->value, "rows");
     return rows->count == 0 ? 0 : json_as_number(&rows->items[0].items[column]);
 }
 
-/* ---- thinning (HISTORY-1) ---- */
+/* ---- thinning (HISTORY-STORE-1) ---- */
 
-static void run_with_time(struct history *history, const char *script, const char *key,
+static void run_with_time(struct history_store *history, const char *script, const char *key,
                           uint64_t time_s) {
     struct json time = {.kind = JSON_UINT, .key = slice_of_text(key), .u = time_s};
-    history_run(history, script, &(struct json){.kind = JSON_OBJECT, .count = 1, .items = &time});
+    history_store_run(history, script,
+                      &(struct json){.kind = JSON_OBJECT, .count = 1, .items = &time});
 }
 
-static void usage_merge(struct history *history, uint64_t now_s, struct arena *arena) {
+static void usage_merge(struct history_store *history, uint64_t now_s, struct arena *arena) {
     static const struct {
         uint32_t step_s, to_step_s, age_s, kept_count;
     } merges[] = {{1, 60, 60, 200}, {60, HOUR_S, 2 * HOUR_S, 300}};
@@ -208,40 +212,41 @@ static void usage_merge(struct history *history, uint64_t now_s, struct arena *a
         json_add_number(&json, "to_step", merges[i].to_step_s);
         json_add_number(&json, "before", now_s - merges[i].age_s);
         json_add_number(&json, "kept", merges[i].kept_count);
-        history_run(history, "merge_usage", &json.value);
+        history_store_run(history, "merge_usage", &json.value);
     }
 }
 
 /* The deletions come first and commit by themselves, because a merge needs room. */
-void history_thin(struct history *history, uint64_t now_s, struct arena *arena) {
+void history_store_thin(struct history_store *history, uint64_t now_s, struct arena *arena) {
     for (;;) {
         run_with_time(history, "expire", "oldest", now_s - HISTORY_SPAN_S - HOUR_S);
-        const struct json_builder size = history_query(history, "measure", NULL, arena);
-        const uint64_t oldest_s = history_number(&size, 1);
-        if (history_number(&size, 0) == 0 || oldest_s == 0) break;
+        const struct json_builder size = history_store_query(history, "measure", NULL, arena);
+        const uint64_t oldest_s = history_store_number(&size, 1);
+        if (history_store_number(&size, 0) == 0 || oldest_s == 0) break;
         run_with_time(history, "shed_statements", "before", oldest_s + 6 * HOUR_S);
     }
-    history_run(history, "begin", NULL);
+    history_store_run(history, "begin", NULL);
     run_with_time(history, "merge_samples", "before", now_s - 48 * HOUR_S);
     usage_merge(history, now_s, arena);
-    history_run(history, "commit", NULL);
-    history_run(history, "checkpoint", NULL);
+    history_store_run(history, "commit", NULL);
+    history_store_run(history, "checkpoint", NULL);
 }
 
 /* ---- connections ---- */
 
 static int history_is_overdue(void *context) {
-    return clock_monotonic_us() > ((struct history *)context)->deadline_us;
+    return clock_monotonic_us() > ((struct history_store *)context)->deadline_us;
 }
 
-static void history_connect(struct history *history, const struct history_file *file, int flags) {
+static void history_connect(struct history_store *history, const struct history_file *file,
+                            int flags) {
     static const struct {
         const char *name;
         int argument_count;
         void (*call)(sqlite3_context *context, int count, sqlite3_value **values);
     } functions[] = {
         {"id_of", -1, function_id_of}, {"seal", 1, function_seal}, {"unseal", 1, function_unseal}};
-    *history = (struct history){.file = *file};
+    *history = (struct history_store){.file = *file};
     history_check(history, sqlite3_open_v2(file->path, &history->database, flags, NULL));
     if (history->error != NULL) return;
     sqlite3_busy_timeout(history->database, BUSY_TIMEOUT_MS);
@@ -255,8 +260,8 @@ static void history_connect(struct history *history, const struct history_file *
                   sqlite3_exec(history->database, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL));
 }
 
-void history_open_reader(struct history *history, const struct history_file *file,
-                         uint64_t deadline_us) {
+void history_store_open_reader(struct history_store *history, const struct history_file *file,
+                               uint64_t deadline_us) {
     history_connect(history, file, SQLITE_OPEN_READONLY);
     history->deadline_us = deadline_us;
     if (history->error == NULL)
@@ -273,23 +278,23 @@ static void files_delete(const char *path) {
     }
 }
 
-void history_open_writer(struct history *history, const struct history_file *file,
-                         struct arena *arena) {
+void history_store_open_writer(struct history_store *history, const struct history_file *file,
+                               struct arena *arena) {
     history_connect(history, file, SQLITE_OPEN_READWRITE);
-    const struct json_builder version = history_query(history, "version", NULL, arena);
+    const struct json_builder version = history_store_query(history, "version", NULL, arena);
     if (history->error != NULL && file_exists(file->path)) return;
-    if (history_number(&version, 0) == FORMAT_VERSION) {
-        history_run(history, "configure", NULL);
+    if (history_store_number(&version, 0) == FORMAT_VERSION) {
+        history_store_run(history, "configure", NULL);
         return;
     }
-    history_close(history);
+    history_store_close(history);
     files_delete(file->path);
     history_connect(history, file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE);
-    history_run(history, "configure", NULL);
-    history_run(history, "create", NULL);
+    history_store_run(history, "configure", NULL);
+    history_store_run(history, "create", NULL);
 }
 
-void history_close(struct history *history) {
+void history_store_close(struct history_store *history) {
     sqlite3_close(history->database);
     history->database = NULL;
 }
