@@ -25,13 +25,17 @@ struct format_range {
     uint8_t lowest, highest;
 };
 
-/* Returns the levels that this program reads. */
+/* The lowest level at which a cluster of these programs runs, which is that of the previous series.
+ * A controller raises the level of an older cluster to it (UPGRADE-5). */
+#define FORMAT_LEVEL_RUNNING_MIN FORMAT_LEVEL_0_10
+
+/* Returns the levels of the files that this program reads. */
 struct format_range format_range_of_program(void);
 
-/* Returns the program's range, but up to `level_max` unless that is 0. The simulator and
- * the tests stand in for another release in this way. */
-static inline struct format_range format_range_up_to(uint8_t level_max) {
-    struct format_range range = format_range_of_program();
+/* Returns the levels at which this program runs, but up to `level_max` unless that is 0. The
+ * simulator and the tests stand in for another release in this way. */
+static inline struct format_range format_range_running(uint8_t level_max) {
+    struct format_range range = {FORMAT_LEVEL_RUNNING_MIN, format_range_of_program().highest};
     if (level_max != 0) range.highest = level_max;
     return range;
 }

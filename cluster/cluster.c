@@ -581,7 +581,7 @@ const struct cluster_configuration *cluster_configuration(const struct cluster *
 
 uint8_t cluster_format_level(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
-    return configuration == NULL ? FORMAT_LEVEL : configuration->format_level;
+    return configuration == NULL ? FORMAT_LEVEL_RUNNING_MIN : configuration->format_level;
 }
 
 uint64_t cluster_timestamp_seen(const struct cluster *cluster) { return cluster->timestamp_seen; }

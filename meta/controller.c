@@ -400,6 +400,7 @@ static void cluster_form(struct controller *controller, struct decision *decisio
 
 static void decision_build(struct controller *controller, struct decision *decision) {
     if (!decision->proposed.is_formed) cluster_form(controller, decision);
+    upgrade_decide_minimum(decision);
     registration_decide_own(controller, decision);
     inbox_decide(controller, decision, MESSAGE_REGISTER);
     members_decide(controller, decision);

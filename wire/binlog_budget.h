@@ -9,8 +9,7 @@
 /* The error_detail of a WRITTEN message whose TOO_LARGE refuses the commit, and not a value. */
 #define BINLOG_BUDGET_DETAIL UINT32_MAX
 
-/* Below FORMAT_LEVEL_0_10, a stream node holds a whole transaction in memory, and meanwhile
- * releases none of its log. */
+/* Returns how far a shard's log may grow beyond what the stream nodes have released (S4d). */
 static inline uint64_t binlog_budget_bytes(const struct binlog_limits *limits) {
     return MAX(BINLOG_BUDGET_BYTES_MIN, MIN(limits->log_bytes, BINLOG_BUDGET_BYTES_MAX));
 }

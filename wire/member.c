@@ -5,7 +5,7 @@
 #include "row/text/collation.h"
 
 void register_describe_program(struct register_node *request, uint8_t level_max) {
-    struct format_range range = format_range_up_to(level_max);
+    struct format_range range = format_range_running(level_max);
     request->release = SLICE_LITERAL(TESSERA_VERSION);
     request->level_lowest = range.lowest;
     request->level_highest = range.highest;

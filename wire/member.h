@@ -238,7 +238,7 @@ MESSAGE_STRUCT(decided, DECIDED_FIELDS)
 MESSAGE_STRUCT(peer_query, PEER_QUERY_FIELDS)
 MESSAGE_STRUCT(peer_answer, PEER_ANSWER_FIELDS)
 
-/* Describes this program in a registration. `level_max` is that of format_range_up_to. */
+/* Describes this program in a registration. `level_max` is that of format_range_running. */
 void register_describe_program(struct register_node *request, uint8_t level_max);
 
 #endif

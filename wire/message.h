@@ -73,8 +73,7 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u8, busy_percent) F(u8, order) F(u8, scheduling) F(u32, controller_epoch)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
-/* The values of `scheduling` are only advice, and need no format level. Release 0.9 takes a request
- * with any value but 0 for background work, and a reply's value for a pause of such work in ms. */
+/* The values of `scheduling` are only advice, and need no format level. */
 enum request_scheduling {
     SCHEDULING_INTERACTIVE = 0, /* Short work of an interactive client (WAIT-10). */
     /* The number of the flow is added to each of the following. */
@@ -85,8 +84,7 @@ enum request_scheduling {
 enum shard_contention {
     CONTENTION_NONE = 0,
     CONTENTION_CLIENTS = 1, /* The shard's daemon has interactive clients (SCHEDULER-2). */
-    /* Short work waits for a lock of the request's transaction. Release 0.9 neither sends this
-     * value nor gets it, because only the requests of an account's flow do. */
+    /* Short work waits for a lock of the request's transaction. */
     CONTENTION_AWAITED = 255,
 };
 static inline bool request_header_is_interactive(const struct message_header *header) {

@@ -75,7 +75,7 @@
  *     program     A filter, projection or aggregate that the shard runs (row/program/program.h).
  *                 If it is empty, the shard returns all columns of all rows.
  *     joins       Joins that run before the program's aggregates or top-n, or empty (K5). They are
- *                 encoded as in row/program/pushed_join.h. Release 0.9 needs a snapshot for them.
+ *                 encoded as in row/program/pushed_join.h.
  *     row_limit   The most rows to return. 0 means no limit.
  *     byte_limit  Bounds the size of one reply, not of the whole scan.
  *     resume      The cursor from the previous reply, or empty in the first request.
@@ -267,8 +267,7 @@ enum write_resend {
  * a killed statement stops waiting for its lock. The reply is DONE.
  *
  * With the txn_number 0, it only withdraws the READ without locks that has the same request id,
- * also at a backup. Release 0.9 answers that it knows no such transaction, and lets the read
- * finish. */
+ * also at a backup. */
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
 
@@ -411,8 +410,7 @@ enum listed_wait_kind {
     LISTED_WAIT_TIMESTAMP, /* A commit waits for the system shard's counter. */
     LISTED_WAIT_LOG_SYNC,  /* A commit waits for the primary's disk. */
     LISTED_WAIT_BACKUP,    /* A commit waits for the backups. */
-    /* The request waits in the scheduler. Only the waits of a reply have this kind, and release 0.9
-     * counts it there as an unknown wait for the shard. */
+    /* The request waits in the scheduler. Only the waits of a reply have this kind. */
     LISTED_WAIT_CPU,
     LISTED_WAIT_NONE, /* The request does not wait. This value is never sent. */
 };

@@ -4,7 +4,7 @@
 
 /* With FULL: the open transactions of the account have their share (M5). */
 #define TXN_LIMIT_DETAIL 0x80000000u
-/* With FULL: a row with its index entries can never fit (M4). Release 0.9 ignores this bit. */
+/* With FULL: a row with its index entries can never fit (M4). */
 #define ROW_LIMIT_DETAIL 0x40000000u
 /* With the previous bit: it is the old versions of the row that leave no room for another. */
 #define HISTORY_LIMIT_DETAIL 0x10000000u

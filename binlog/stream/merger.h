@@ -87,8 +87,7 @@ struct merger;
 struct merger *merger_open(struct chunk_source *source);
 void merger_close(struct merger *merger);
 
-/* A new merger has a policy of all zeros. Anything else shows in its checkpoints, and so needs
- * FORMAT_LEVEL_0_10. No policy changes the sequence. */
+/* A new merger has a policy of all zeros. No policy changes the sequence. */
 struct merger_policy {
     struct binlog_files *files;
     uint64_t spill_bytes; /* Long transactions may hold about this much. 0 means no limit. */

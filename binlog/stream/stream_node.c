@@ -438,13 +438,12 @@ static void stream_lose(struct stream_node *node, struct effects *out) {
 
 static void stream_set_policy(struct stream_node *node) {
     const struct cluster_configuration *configuration = binlog_files_configuration(node->files);
-    struct merger_policy policy = {.files = node->files};
-    if (configuration->format_level >= FORMAT_LEVEL_0_10) {
-        /* What stays in memory delays checkpoints, for which the shards may wait (S4d). */
-        const uint64_t log_bytes = binlog_budget_bytes(&configuration->binlog.limits);
-        policy.spill_bytes = MIN(node->options.window_bytes, log_bytes / 2) / SPILL_WINDOW_SHARE;
-        policy.counts_prepares = is_writing(node);
-    }
+    /* What stays in memory delays checkpoints, for which the shards may wait (S4d). */
+    const uint64_t log_bytes = binlog_budget_bytes(&configuration->binlog.limits);
+    const struct merger_policy policy = {
+        .files = node->files,
+        .spill_bytes = MIN(node->options.window_bytes, log_bytes / 2) / SPILL_WINDOW_SHARE,
+        .counts_prepares = is_writing(node)};
     merger_set_policy(node->stream.merger, &policy);
 }
 

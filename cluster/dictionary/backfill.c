@@ -163,7 +163,7 @@ static enum status cursor_open_partition(struct backfill_cursor *cursor) {
         .positions = buffer_slice(&range),
         .position_count = 1,
         .partitions = wanted->table->partitions == NULL ? NULL : &cursor->partition,
-        .flags = cluster_format_level(backfill->cluster) >= FORMAT_LEVEL_0_10 ? READ_ONCE : 0,
+        .flags = READ_ONCE,
         .order = SCAN_INDEX_ORDER,
         .reads_ahead = wanted->reads_all,
         .takes_stubs = !wanted->needs_values};
@@ -595,8 +595,7 @@ enum status backfill_table(struct backfill *backfill) {
 bool backfill_wants_load(struct cluster *cluster, struct waiter *waiter,
                          const struct table *source) {
     uint64_t row_count;
-    return cluster_format_level(cluster) >= FORMAT_LEVEL_0_10 &&
-           cluster_estimate_rows(cluster, waiter, source, &row_count) == STATUS_OK &&
+    return cluster_estimate_rows(cluster, waiter, source, &row_count) == STATUS_OK &&
            row_count > cluster_batch_rows(cluster, LOAD_ROWS_MIN);
 }
 

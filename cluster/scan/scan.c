@@ -243,7 +243,7 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
     read->statement_number = scan->statement;
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
     read->weight = entry == NULL ? 0 : txn_weight(txn);
-    read->account = scan_is_locking(scan) ? txn_account(txn) : 0;
+    read->account = scan_is_locking(scan) ? txn->options.account : 0;
     read->is_dirty = txn_reads_dirty(txn);
     read->table_id = scan->entries_of != NULL
                          ? scan_entry_table_id(scan->entries_of, part->partition)

@@ -48,8 +48,7 @@ static bool find_only_split(struct txn *txn, const struct scan_spec *spec, struc
 /* ---- sending ---- */
 
 bool txn_may_bundle(const struct txn *txn) {
-    return txn_may_push_joins(txn) && txn->cluster->route.configuration != NULL &&
-           cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10;
+    return txn_may_push_joins(txn) && txn->cluster->route.configuration != NULL;
 }
 
 static void bundle_offer(struct shard_bundle *bundle, struct scan_spec *spec) {

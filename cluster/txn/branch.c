@@ -25,13 +25,6 @@
 #define TABLES_WAIT_MS  1000
 #define AT_ONCE_WAIT_MS 1000
 
-/* Returns the name that a new branch locks. All SQL daemons must agree on it. */
-static struct slice locked_name(const struct cluster *cluster, struct slice name,
-                                struct arena *arena) {
-    return cluster_format_level(cluster) >= FORMAT_LEVEL_0_10 ? branch_name_identity(name, arena)
-                                                              : name;
-}
-
 /* Returns the shard that records the outcome of a new XA branch that locks this name. */
 static uint16_t shard_of_name(const struct cluster *cluster, struct slice name) {
     const struct route *route = &cluster->route;
@@ -67,7 +60,7 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
     CHECK(txn->shard_count == 0 && name.size > 0 && name.size <= BRANCH_NAME_BYTES_MAX);
     uint64_t since_us = 0;
     struct reroute reroute = {0};
-    const struct slice locked = locked_name(txn->cluster, name, &txn->txn_arena);
+    const struct slice locked = branch_name_identity(name, &txn->txn_arena);
     txn_begin_statement(txn);
     for (;;) {
         struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
@@ -155,7 +148,7 @@ enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, str
     /* Copy the ids, because shards come and go while the fiber waits. */
     uint16_t *shards = arena_array(arena, uint16_t, count);
     const uint16_t likely =
-        name.size > 0 ? shard_of_name(cluster, locked_name(cluster, name, arena)) : 0;
+        name.size > 0 ? shard_of_name(cluster, branch_name_identity(name, arena)) : 0;
     uint32_t first = 0;
     for (uint32_t i = 0; i < count; i++) {
         shards[i] = cluster->route.shards[i].shard;

@@ -126,7 +126,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .settled_from = txn->settled_from,
         .settled_below = txn->settled_below,
         .weight = txn_weight(txn),
-        .account = txn_account(txn),
+        .account = txn->options.account,
         .table_id = scan_table_id(spec->table, part->split.partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,

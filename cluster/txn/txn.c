@@ -929,7 +929,3 @@ uint8_t txn_scheduling(const struct txn *txn) {
     return waiter_is_interactive(txn->waiter) ? SCHEDULING_INTERACTIVE
                                               : SCHEDULING_SHORT + txn->waiter->entry.flow;
 }
-
-uint64_t txn_account(const struct txn *txn) {
-    return cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10 ? txn->options.account : 0;
-}

@@ -203,8 +203,6 @@ static inline uint32_t txn_weight(const struct txn *txn) {
         holds_locks = txn->shards[i].is_answered;
     return (uint32_t)MIN(txn->rows_written + holds_locks, (uint64_t)INT32_MAX);
 }
-/* Returns the field `account` for a request that locks or writes. */
-uint64_t txn_account(const struct txn *txn);
 /* Takes a snapshot unless the transaction has one, and suspends the fiber until it arrives. */
 MUST_USE enum status txn_need_snapshot(struct txn *txn);
 /* Describes a request that was refused or lost. */

@@ -88,7 +88,7 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
         .settled_from = txn->settled_from,
         .settled_below = txn->settled_below,
         .weight = txn_weight(txn),
-        .account = txn_account(txn),
+        .account = txn->options.account,
         .table_id = group->target->table_id,
         .wait_policy = batch->lock_round != 0 ? WAIT_NOWAIT : WAIT_TIMEOUT,
         .lock_wait_ms = txn->options.lock_wait_ms,
@@ -113,7 +113,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     /* The shard has retired. An unsent request counts as refused (txn_request_status). */
     if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
-    if (group->resend == RESEND_NEVER && cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_10 &&
+    if (group->resend == RESEND_NEVER &&
         (!group->is_followed || batch->may_resend_all || group->ops.size >= SMALL_WINDOW_BYTES))
         group->resend = RESEND_ALLOWED;
     write_request_fill(batch, group, entry,

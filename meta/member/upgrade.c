@@ -13,13 +13,20 @@ enum { RELEASE_BYTES_MAX = 40, RESTARTER_BYTES_MAX = 120, NAMES_BYTES_MAX = 300 
 
 void upgrade_form(struct controller *controller, struct decision *decision) {
     decision->proposed.format_level =
-        format_range_up_to(controller->options.format_level_max).highest;
+        format_range_running(controller->options.format_level_max).highest;
     decision->proposed.weights_version = COLLATION_WEIGHTS_VERSION;
     decision_put_level(decision);
 }
 
+void upgrade_decide_minimum(struct decision *decision) {
+    if (decision->proposed.format_level >= FORMAT_LEVEL_RUNNING_MIN) return;
+    decision->proposed.format_level = FORMAT_LEVEL_RUNNING_MIN;
+    decision_put_level(decision);
+}
+
 void upgrade_rebuild(struct decision *decision, uint8_t level) {
-    decision->proposed.format_level = MAX(decision->proposed.format_level, level);
+    decision->proposed.format_level =
+        MAX(decision->proposed.format_level, MAX(level, FORMAT_LEVEL_RUNNING_MIN));
     /* Our collation version must be the data's, because storage daemons refuse any other. */
     decision->proposed.weights_version = COLLATION_WEIGHTS_VERSION;
     decision_put_level(decision);
@@ -54,6 +61,7 @@ const char *upgrade_own_obstacle(struct controller *controller) {
     struct register_node own = {0};
     if (!placement->is_formed && placement->format_level == FORMAT_LEVEL) return NULL;
     register_describe_program(&own, controller->options.format_level_max);
+    own.level_lowest = format_range_of_program().lowest; /* UPGRADE-5 */
     return program_obstacle(placement, &own, &controller->process_arena);
 }
 
@@ -82,7 +90,7 @@ void upgrade_note_program(struct controller *controller, const struct register_n
 /* Returns the highest format version that the node's running process reads, or 0 if unknown. */
 static uint8_t node_level(struct controller *controller, const struct meta_node *node) {
     if (node->node == controller->options.node)
-        return format_range_up_to(controller->options.format_level_max).highest;
+        return format_range_running(controller->options.format_level_max).highest;
     const struct member *member = member_of(controller, node->node);
     bool is_known = member != NULL && member->program.nonce == node->nonce;
     return node->is_live && is_known && member->is_connected ? member->program.levels.highest : 0;

@@ -10,6 +10,10 @@
  *   (UPGRADE-4) One command at a time may restart nodes. Its lease is in the placement, because
  *       the command also restarts the leader. The time of the last renewal is only in memory, and
  *       a new leader grants the full time again.
+ *   (UPGRADE-5) A leader's first decision raises a level below FORMAT_LEVEL_RUNNING_MIN to that, so
+ *       no daemon needs code to write older formats. This is the one exception from UPGRADE-2. It
+ *       serves a cluster that was stopped to skip a series. Older programs that still run are
+ *       refused when they register with this leader.
  */
 #ifndef META_MEMBER_UPGRADE_H
 #define META_MEMBER_UPGRADE_H
@@ -27,6 +31,8 @@ struct member_program {
 
 /* Chooses the format level (data format version) of a new cluster. */
 void upgrade_form(struct controller *controller, struct decision *decision);
+/* Raises the level of a cluster that has skipped a series (UPGRADE-5). */
+void upgrade_decide_minimum(struct decision *decision);
 /* Sets the data format version to at least `level` during `tessera recover`. */
 void upgrade_rebuild(struct decision *decision, uint8_t level);
 /* Returns why this controller cannot use the cluster's data formats or collations, or NULL. The

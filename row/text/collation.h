@@ -173,12 +173,10 @@ const struct collation *collation_find_name(struct slice name);
 /* Returns the collation at `index` in the list of all collations, or NULL past its end. SHOW
  * COLLATION uses this. */
 const struct collation *collation_at(size_t index);
-/* Returns the format level from which on all daemons of a cluster know the collation. */
-uint8_t collation_format_level(const struct collation *collation);
-/* Returns the version of a collation that its name means at a format level. */
-uint16_t collation_newest(uint16_t id, uint8_t format_level);
+/* Returns the version of a collation that its name means. */
+uint16_t collation_newest(uint16_t id);
 /* Returns NULL if a client may name the collation, or the text for ER_NOT_SUPPORTED_YET (1235). */
-const char *collation_refusal(const struct collation *collation, uint8_t format_level);
+const char *collation_refusal(const struct collation *collation);
 const struct charset *charset_find(uint8_t id);
 const struct charset *charset_find_name(struct slice name);
 /* Returns the character set of a collation. The id must be known. */

@@ -3,7 +3,6 @@
  * collation_list.def lists the collations. The weights of most single-byte collations are in
  * single_byte.def, and collation_tables.py generates the Unicode weights.
  */
-#include "base/format_level.h"
 #include "row/text/collation_private.h"
 
 /* The weights of ascii_general_ci. Letters map to upper case, and all other bytes to themselves. */
@@ -116,22 +115,15 @@ const struct collation *collation_find_name(struct slice name) {
     return NULL;
 }
 
-uint8_t collation_format_level(const struct collation *collation) {
-    const bool is_new = collation->id > COLLATION_REVISED || collation->general != GENERAL_UPPER ||
-                        (collation->ducet != NULL && collation->ducet->version == 9);
-    return is_new ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL;
-}
-
-uint16_t collation_newest(uint16_t id, uint8_t format_level) {
+uint16_t collation_newest(uint16_t id) {
     const struct collation *revised = collation_find(COLLATION_REVISED + (uint32_t)id);
-    return revised != NULL && format_level >= FORMAT_LEVEL_0_10 ? revised->id : id;
+    return revised != NULL ? revised->id : id;
 }
 
-const char *collation_refusal(const struct collation *collation, uint8_t format_level) {
+const char *collation_refusal(const struct collation *collation) {
     if (collation->tailoring == &tailoring_cs && collation->charset != CHARSET_UTF8MB4)
         return "the _czech_cs collations; use utf8mb4_cs_0900_as_cs";
-    if (collation_format_level(collation) <= format_level) return NULL;
-    return "this collation before the upgrade is finished";
+    return NULL;
 }
 
 const struct collation *collation_at(size_t index) {

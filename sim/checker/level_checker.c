@@ -7,7 +7,7 @@ uint8_t level_checker_on_start(struct level_checker *checker, uint16_t node) {
     known->is_admitted = false;
     known->nonce = 0;
     if (checker->history == NULL) return FORMAT_LEVEL_0_11;
-    return known->runs_old ? FORMAT_LEVEL : FORMAT_LEVEL_ARTIFICIAL;
+    return known->runs_old ? FORMAT_LEVEL_RUNNING_MIN : FORMAT_LEVEL_ARTIFICIAL;
 }
 
 void level_checker_on_configuration(struct level_checker *checker,
@@ -49,7 +49,7 @@ static void check_received(struct level_checker *checker, uint16_t node,
                           message->registered.nonce == known->nonce &&
                           message->registered.incarnation != 0;
     uint32_t level = level_of(checker, message);
-    if (level == FORMAT_LEVEL) return;
+    if (level <= FORMAT_LEVEL_RUNNING_MIN) return;
     checker->new_request_count += message->header.kind == MESSAGE_DDL;
     if (level > checker->level || (known->runs_old && known->is_admitted))
         history_violation(checker->history, FOUND_LEVEL,
@@ -70,7 +70,7 @@ bool level_checker_observe(struct level_checker *checker, uint16_t node,
             if (sent->header.kind == MESSAGE_REGISTER) known->nonce = sent->register_node.nonce;
             known->is_admitted |= sent->header.controller_epoch != 0;
             if (known->runs_old && sent->header.controller_epoch != 0 &&
-                level_of(checker, sent) > FORMAT_LEVEL)
+                level_of(checker, sent) > FORMAT_LEVEL_RUNNING_MIN)
                 history_violation(checker->history, FOUND_LEVEL,
                                   "controller %u leads with an old program", node);
         }

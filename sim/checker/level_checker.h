@@ -1,6 +1,6 @@
 /* sim/checker/level_checker.h: the programs that the simulated nodes run, and the checks of the
- * format level (E7). An old program reads only FORMAT_LEVEL, and a new one also
- * FORMAT_LEVEL_ARTIFICIAL.
+ * format level (E7). An old program reads only up to FORMAT_LEVEL_RUNNING_MIN, and a new one up
+ * to FORMAT_LEVEL_ARTIFICIAL.
  *
  *   (LEVEL-CHECKER-1) No node receives a message or a configuration of a higher
  *       level than the cluster has.

@@ -11,7 +11,6 @@
 #include "sql/bind/private.h"
 #include "sql/function/function.h"
 
-#include "base/format_level.h"
 #include "row/type/temporal.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/geometry/args.h"
@@ -428,7 +427,6 @@ static bool has_stored_namesake(struct binder *binder, const struct ast_expr *as
 /* Binds a call that may also mean a stored function (function_is_of_vectors). */
 static enum status bind_vector_call(struct binder *binder, const struct ast_expr *ast,
                                     const struct function *function, struct expr **out) {
-    const bool is_usable = binder->input->format_level >= FORMAT_LEVEL_0_10;
     const bool is_distance =
         function_is_distance(function) && takes_count(function, ast->arg_count);
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
@@ -436,12 +434,8 @@ static enum status bind_vector_call(struct binder *binder, const struct ast_expr
     const enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
     binder->scope->distance_depth -= is_distance;
     if (status != STATUS_OK) return status;
-    if (!(is_usable && function_vector_takes(function, args, ast->arg_count)) &&
-        has_stored_namesake(binder, ast))
+    if (!function_vector_takes(function, args, ast->arg_count) && has_stored_namesake(binder, ast))
         return bind_stored(binder, ast, args, out);
-    if (!is_usable)
-        return diagnostics_unsupported(binder->diagnostics,
-                                       "this function before the upgrade is finished");
     binder->statement->in_set_count += is_distance; /* for in_sets_eval_once */
     return call_scalar(binder, function, args, ast->arg_count, out);
 }
@@ -497,7 +491,7 @@ static enum status charset_of(struct binder *binder, struct slice name, uint16_t
         return diagnostics_error(binder->diagnostics, ER_UNKNOWN_CHARACTER_SET,
                                  bind_text(binder, name));
     }
-    *collation_out = collation_newest(charset->collation_default, binder->input->format_level);
+    *collation_out = collation_newest(charset->collation_default);
     return STATUS_OK;
 }
 

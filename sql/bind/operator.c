@@ -836,8 +836,7 @@ enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct 
         status = bind_cast_type(ast->cast.type, binder->input->connection_collation, binder->arena,
                                 binder->diagnostics, &type);
     }
-    if (status == STATUS_OK)
-        type.collation = collation_newest(type.collation, binder->input->format_level);
+    if (status == STATUS_OK) type.collation = collation_newest(type.collation);
     if (status == STATUS_OK && ast->cast.has_time_zone) status = at_time_zone(binder, ast, &arg);
     if (status != STATUS_OK) return status;
     if (column_type_is_spatial(&type)) return bind_spatial_cast(binder, arg, ast->cast.type, out);
@@ -875,7 +874,7 @@ enum status bind_collate(struct binder *binder, const struct ast_expr *ast, stru
     }
     enum status status = bind_exprs(binder, ast->args, 1, &arg);
     if (status != STATUS_OK) return status;
-    collation = collation_find(collation_newest(collation->id, binder->input->format_level));
+    collation = collation_find(collation_newest(collation->id));
     uint16_t own = coerce_is_text(arg) ? arg->type.collation : collation->id;
     /* A placeholder has the character set of its place, whatever that of the connection is. */
     const bool is_placeholder =

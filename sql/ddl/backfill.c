@@ -27,7 +27,6 @@ static enum status step_begin(struct backfill *backfill) {
     if (backfill->source == NULL || backfill->target == NULL) return STATUS_NOT_FOUND;
     query_context(session, backfill->arena, &eval);
     const struct image_options options = {.table = backfill->source,
-                                          .format_level = cluster_format_level(backfill->cluster),
                                           .is_in_binlog = cluster_binlog(backfill->cluster) != NULL,
                                           .schema = session->schema,
                                           .eval = &eval,

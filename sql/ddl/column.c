@@ -200,7 +200,7 @@ static void apply_session(struct session *session, const struct ast_column *ast,
         ast->type->collation.size == 0)
         type->collation = settings_default_collation(session, CHARSET_UTF8MB4);
     if (ast->type->charset.size + ast->type->collation.size > 0 || ast->type->is_binary)
-        type->collation = settings_newest_collation(session, type->collation);
+        type->collation = collation_newest(type->collation);
     if (session->settings->has_old_timestamps && type->kind == COLUMN_TIMESTAMP &&
         ast->null == AST_NULL_UNSET)
         type->flags |= COLUMN_NOT_NULL;
@@ -231,8 +231,8 @@ bool ddl_sorts_unlike_mysql(const struct column_type *type) {
     if (!column_kind_is_text(type->kind)) return false;
     const struct collation *collation = collation_find(type->collation);
     if (collation->charset == CHARSET_UJIS) return false; /* Its versions have the same weights. */
-    return collation->codes == CODES_PINYIN || collation_refusal(collation, UINT8_MAX) != NULL ||
-           collation_newest(collation->id, UINT8_MAX) != collation->id;
+    return collation->codes == CODES_PINYIN || collation_refusal(collation) != NULL ||
+           collation_newest(collation->id) != collation->id;
 }
 
 void ddl_warn_of_collation(struct ddl_table *table, const struct column_definition *column) {

@@ -22,7 +22,7 @@ static enum status option_collate(struct session *session, struct slice name,
     const struct collation *collation = collation_find_name(name);
     if (collation == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_COLLATION, text);
-    *collation_io = settings_newest_collation(session, collation->id);
+    *collation_io = collation_newest(collation->id);
     return STATUS_OK;
 }
 
@@ -71,7 +71,7 @@ static enum status check_options(struct session *session, const struct ast_state
 /* Returns the session's collation_server. */
 static uint16_t server_collation(struct session *session) {
     struct value name = settings_read(session, AST_SCOPE_SESSION, VARIABLE_collation_server);
-    return settings_newest_collation(session, collation_find_name(value_slice(&name))->id);
+    return collation_newest(collation_find_name(value_slice(&name))->id);
 }
 
 static enum status check_name(struct session *session, struct slice name) {

@@ -19,7 +19,6 @@
  * A default that reads a generated column fails with ER_NOT_SUPPORTED_YET (1235), because generated
  * columns are computed after the defaults.
  */
-#include "base/format_level.h"
 #include "base/grow.h"
 #include "cluster/cluster.h"
 #include "sql/common/quote.h"
@@ -163,10 +162,6 @@ static enum status check_call(const struct expression_check *check, const struct
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
-    if (function_is_of_vectors(function) && /* A default may be bound only when it is used. */
-        cluster_format_level(session_cluster(check->table->session)) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(check->table->diagnostics,
-                                       "this function before the upgrade is finished");
     if (is_one_of(function, &function_spatial_operators) && may_feed_index(check))
         return diagnostics_unsupported(
             check->table->diagnostics,

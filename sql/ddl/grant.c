@@ -4,7 +4,6 @@
  * of a table, or a procedure or function. The grantor must hold the privilege with GRANT OPTION on
  * that level or a higher one.
  */
-#include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -353,7 +352,6 @@ static void change_database(const struct grant *grant, struct account *account) 
 static struct slice grantor_name(struct session *session) {
     const struct principal *principal = session_principal(session);
     struct arena *arena = session->frame->arena;
-    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10) return SLICE_EMPTY;
     if (principal->kind == PRINCIPAL_CLIENT) return session->identity->user_at_host;
     return slice_of_text(arena_printf(arena, "%s@%s", arena_text(arena, principal->account.user),
                                       arena_text(arena, principal->account.host)));

@@ -9,7 +9,6 @@
  */
 #include "sql/ddl/install.h"
 
-#include "base/format_level.h"
 #include "base/hash.h"
 #include "cluster/cluster.h"
 #include "row/table/dictionary_table.h"
@@ -62,58 +61,6 @@ static bool has_comment(struct slice text) {
     struct lexer lexer = lexer_of(text, 0, 0);
     while (lexer.at < lexer.end && lexer_next(&lexer).size > 0) continue;
     return lexer.saw_comment || lexer.saw_executable;
-}
-
-/* ---- format levels ---- */
-
-static bool is_new_collation(uint16_t id) {
-    const struct collation *collation = collation_find(id);
-    return collation != NULL && collation_format_level(collation) >= FORMAT_LEVEL_0_10;
-}
-
-static bool calls_vector_function(const struct ast_expr *expr) {
-    bool calls = expr->kind == AST_EXPR_CALL && function_is_of_vectors(ddl_call_builtin(expr));
-    for (uint32_t i = 0; i < expr->arg_count && !calls; i++)
-        calls = calls_vector_function(expr->args[i]);
-    return calls;
-}
-
-/* The parser refuses the other functions, casts and collations that release 0.9 lacks. */
-static bool is_new_expression(struct session *session, struct slice text) {
-    const struct parse_input input = {.text = text,
-                                      .waiter = session->waiter,
-                                      .format_level = FORMAT_LEVEL_0_10 - 1,
-                                      .function_level = function_format_level,
-                                      .was_accepted = true};
-    struct parse_result result;
-    return parse_expression(session->frame->arena, &input, &result) != STATUS_OK ||
-           calls_vector_function(result.expr);
-}
-
-/* Returns whether release 0.9 could not load the table, or could not find or write its rows. */
-static bool is_new_table(struct session *session, const struct table_definition *table) {
-    bool is_new = is_new_collation(table->collation) || table_has_rings(table);
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        const struct column_definition *column = &table->columns[i];
-        struct full_text_rules rules;
-        is_new |= is_new_collation(column->type.collation) || column_type_is_vector(&column->type);
-        is_new |= ddl_is_word_list(column) && full_text_rules_of(column->default_text, &rules) &&
-                  rules.is_revised;
-        if ((column->options & COLUMN_GENERATED) || column->default_kind == DEFAULT_EXPRESSION)
-            is_new |= is_new_expression(session, column->default_text);
-    }
-    for (uint32_t i = 0; i < table->check_count; i++)
-        is_new |= is_new_expression(session, table->checks[i].text);
-    for (const struct partitioning *level = table->partitioning; level != NULL; level = level->sub)
-        is_new |= (level->flags & PARTITIONING_NULL_IS_LEAST) != 0;
-    return is_new;
-}
-
-/* The source may have finished its upgrade while this cluster can still go back. */
-static enum status require_upgrade(struct session *session) {
-    if (cluster_format_level(session_cluster(session)) >= FORMAT_LEVEL_0_10) return STATUS_OK;
-    return diagnostics_unsupported(session->frame->diagnostics,
-                                   "this definition before the upgrade is finished");
 }
 
 /* ---- tables ---- */
@@ -220,7 +167,7 @@ enum status install_table(struct session *session, struct slice bytes,
     table_rename(table, target, arena);
     if (table_check(table) != STATUS_OK || !table_is_sound(session, table))
         return install_refuse(session);
-    return is_new_table(session, table) ? require_upgrade(session) : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* ---- views and stored programs ---- */
@@ -364,8 +311,5 @@ enum status install_object(struct session *session, const struct install_target 
     change_io->database = database;
     if (kind == ITEM_TRIGGERS && target->table.size > 0)
         change_io->name = routine_key(session->frame->arena, AST_TRIGGER, target->table);
-    if (kind == ITEM_DATABASE &&
-        is_new_collation(database_options_decode(change_io->object).collation))
-        return require_upgrade(session);
     return STATUS_OK;
 }

@@ -17,7 +17,6 @@
  *       clause does nothing else (shard_clause.c).
  */
 #include "row/table/partition.h"
-#include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -246,23 +245,16 @@ static enum status by_expression(struct ddl_table *table, const struct ast_expr 
 
 #define PARTITION_KEY_BYTES_MAX 4096
 
-/* Release 0.9.0 could not alter a table that is partitioned by BIT, TIME or a unique key, and would
- * look for a hashed NULL in the first partition. */
-static bool is_upgraded(const struct ddl_table *table) {
-    return cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_10;
-}
-
-static bool is_allowed_column(const struct ddl_table *table,
-                              const struct ddl_partitioning *partitioning,
+static bool is_allowed_column(const struct ddl_partitioning *partitioning,
                               const struct column_type *type) {
     uint8_t kind = type->kind;
     if (partitioning->made.kind == PARTITION_BY_KEY)
         return kind != COLUMN_JSON && !column_type_is_vector(type);
     if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0)
-        return is_integer_type(type) || (kind == COLUMN_BIT && is_upgraded(table));
+        return is_integer_type(type) || kind == COLUMN_BIT;
     bool is_short = column_kind_is_string(kind) && !column_kind_is_blob(kind);
     return column_kind_is_integer(kind) || is_short || kind == COLUMN_DATE ||
-           kind == COLUMN_DATETIME || (kind == COLUMN_TIME && is_upgraded(table));
+           kind == COLUMN_DATETIME || kind == COLUMN_TIME;
 }
 
 static enum status check_column(const struct ddl_table *table,
@@ -281,7 +273,7 @@ static enum status check_column(const struct ddl_table *table,
     const struct column_type *type = &table->columns[column].type;
     if (column_kind_is_blob(type->kind) && !column_type_is_vector(type))
         return refuse(table, ER_BLOB_FIELD_IN_PART_FUNC_ERROR);
-    if (is_allowed_column(table, partitioning, type)) return STATUS_OK;
+    if (is_allowed_column(partitioning, type)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD,
                              ddl_text(table, name));
 }
@@ -318,8 +310,7 @@ static bool stands_for_primary(const struct ddl_table *table, const struct index
 static enum status by_primary(struct ddl_table *table, struct ddl_partitioning *out) {
     const struct index_definition *key = &table->primary;
     for (uint32_t i = 0; i < table->index_count && key->part_count == 0; i++)
-        if (stands_for_primary(table, &table->indexes[i]) && !table->definition.is_ndb &&
-            is_upgraded(table))
+        if (stands_for_primary(table, &table->indexes[i]) && !table->definition.is_ndb)
             key = &table->indexes[i];
     if (key->part_count == 0 && !table->definition.is_ndb)
         return refuse(table, ER_FIELD_NOT_FOUND_PART_ERROR);
@@ -340,8 +331,7 @@ static enum status by_method(struct ddl_table *table, const struct ast_partition
     bool is_key = method->kind == AST_PARTITION_KEY;
     out->made.kind = kinds[method->kind];
     if (method->is_linear) out->made.flags |= PARTITIONING_LINEAR;
-    if (method->kind == AST_PARTITION_HASH && is_upgraded(table))
-        out->made.flags |= PARTITIONING_NULL_IS_LEAST;
+    if (method->kind == AST_PARTITION_HASH) out->made.flags |= PARTITIONING_NULL_IS_LEAST;
     if (method->is_columns && !is_key) out->made.flags |= PARTITIONING_COLUMNS;
     if (method->algorithm == 1 && !table->definition.is_ndb)
         return diagnostics_unsupported(table->diagnostics, "KEY ALGORITHM = 1");

@@ -8,7 +8,6 @@
  *       after each one, and an account keeps at most PASSWORD_PAST_MAX old passwords.
  */
 #include "base/codec/hex.h"
-#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/wait.h"
 #include "cluster/cluster.h"
@@ -230,10 +229,8 @@ static enum status put_plugin(struct session *session, struct account *account,
     if (slice_equal_nocase(plugin, PLUGIN_SHA2)) plugin = PLUGIN_SHA2;
     if (slice_equal_nocase(plugin, PLUGIN_NATIVE)) plugin = PLUGIN_NATIVE;
     if (slice_equal_nocase(plugin, PLUGIN_SHA256)) plugin = PLUGIN_SHA256;
-    const bool is_too_new = slice_equal(plugin, PLUGIN_SHA256) &&
-                            cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10;
     /* The account of a source keeps any plugin, although it may be unable to log in here. */
-    if ((!is_known(plugin) || is_too_new) && !session_follows_binlog(session))
+    if (!is_known(plugin) && !session_follows_binlog(session))
         return refuse_plugin(session, plugin);
     bool is_same = slice_equal(plugin, account->plugin);
     account->plugin = plugin;

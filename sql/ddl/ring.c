@@ -12,7 +12,6 @@
  */
 #include "sql/ddl/ring.h"
 
-#include "base/format_level.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "sql/ddl/alter.h"
@@ -114,9 +113,6 @@ static void propose_shard_key(struct ddl_table *table) {
 enum status ddl_ring_finish(struct ddl_table *table, struct table_definition *definition) {
     definition->options &= ~(uint32_t)TABLE_RINGS;
     if (table->ring_column.size == 0) return STATUS_OK;
-    if (cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(table->diagnostics,
-                                       OPTION_NAME " before the upgrade is finished");
     const char *need = unmet_need(table, definition);
     if (need != NULL)
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,

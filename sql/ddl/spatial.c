@@ -3,19 +3,8 @@
  * A SPATIAL key is checked as MySQL checks it and is kept in the definition, so that schemas and
  * dumps move between the two servers unchanged. No R-tree is built, and a warning says so.
  */
-#include "base/format_level.h"
-#include "cluster/cluster.h"
 #include "sql/ddl/ndb.h"
 #include "sql/expr/geometry/srs.h"
-
-static bool is_known_to_0_9(uint64_t srid) {
-    static const uint16_t ranges[][2] = {{0, 0},         {3857, 3857},   {4258, 4258},
-                                         {4269, 4269},   {4326, 4326},   {25828, 25837},
-                                         {26901, 26923}, {32601, 32660}, {32701, 32760}};
-    for (size_t i = 0; i < ARRAY_COUNT(ranges); i++)
-        if (srid >= ranges[i][0] && srid <= ranges[i][1]) return true;
-    return false;
-}
 
 enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct column_type *type) {
     if (srid > UINT32_MAX)
@@ -24,10 +13,6 @@ enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct colu
         return diagnostics_error(table->diagnostics, ER_WRONG_USAGE, "SRID", "non-geometry column");
     if (srs_find((uint32_t)srid) == NULL)
         return diagnostics_error(table->diagnostics, ER_SRS_NOT_FOUND, (unsigned)srid);
-    if (!is_known_to_0_9(srid) &&
-        cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(table->diagnostics,
-                                       "this SRID before the upgrade is finished");
     type->flags |= COLUMN_HAS_SRID;
     type->srid = (uint32_t)srid;
     return STATUS_OK;

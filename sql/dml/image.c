@@ -128,7 +128,6 @@ static enum status expressions_open(struct image_maker *maker,
         .diagnostics = options->diagnostics,
         .sql_mode = maker->conversion.sql_mode,
         .connection_collation = COLLATION_DEFAULT,
-        .format_level = options->format_level,
         .quotient_places_more = (int8_t)(maker->conversion.division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = options->eval->waiter};
     enum status status = bind_row_of_table(&input, maker->shadow.base, NULL, &maker->bound);

@@ -39,7 +39,6 @@ struct image_maker;
 struct image_options {
     const struct table *table; /* The old table, whose definition has a shadow table. */
     const struct schema *schema;
-    uint8_t format_level;
     bool is_in_binlog; /* A row that the binlog could not carry does not fit (S4). */
     /* The caller's context. It supplies the fiber and the callbacks, but no setting. */
     const struct eval_context *eval;

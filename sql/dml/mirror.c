@@ -66,8 +66,6 @@ struct dml_mirror *dml_mirror_open(struct execution *execution, const struct tab
     diagnostics_open(&mirror->ignored, execution->arena, 0);
     const struct image_options options = {.table = table,
                                           .schema = execution->context->schema,
-                                          .format_level =
-                                              cluster_format_level(execution->context->cluster),
                                           .is_in_binlog = dml_is_in_binlog(execution, table),
                                           .eval = execution->eval,
                                           .diagnostics = &mirror->ignored,

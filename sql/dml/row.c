@@ -564,7 +564,6 @@ struct bind_input dml_bind_input(const struct execution *execution) {
     return (struct bind_input){.arena = execution->arena,
                                .diagnostics = eval->diagnostics,
                                .sql_mode = execution->context->sql_mode,
-                               .format_level = cluster_format_level(execution->context->cluster),
                                .connection_collation = eval->connection_collation,
                                .quotient_places_more =
                                    (int8_t)(eval->division_scale_increment - DECIMAL_DIV_INCREMENT),

@@ -503,7 +503,6 @@ static enum status emit_date_part(const struct expr *expr, struct expr_program *
     return STATUS_OK;
 }
 
-/* The binder refuses the call before FORMAT_LEVEL_0_10, so every shard knows the instruction. */
 static enum status emit_distance(const struct expr *expr, struct expr_program *program,
                                  program_operand *operand_out) {
     program_operand vectors[2], metric;

@@ -138,7 +138,7 @@ static const struct function aggregates[] = {
     AGGREGATE("STDDEV_POP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_POP),
     AGGREGATE("STDDEV_SAMP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_STD_SAMP),
     AGGREGATE("ST_COLLECT", 1, 1, "g", spatial_resolve, AGGREGATE_KIND_COLLECT,
-              .id = BUILTIN_ST_COLLECT, .format_level = FORMAT_LEVEL_0_10),
+              .id = BUILTIN_ST_COLLECT),
     AGGREGATE("SUM", 1, 1, "f", resolve_sum, AGGREGATE_KIND_SUM),
     AGGREGATE("VARIANCE", 1, 1, "n", resolve_variance, AGGREGATE_KIND_VAR_POP),
     AGGREGATE("VAR_POP", 1, 1, "n", resolve_variance, AGGREGATE_KIND_VAR_POP),

@@ -303,7 +303,7 @@ static const struct function functions[] = {
                     eval_load_file),
     SCALAR_FUNCTION("MYSQL_QUERY_ATTRIBUTE_STRING", 1, 1, "s",
                     NULLABLE | FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS, resolve_attribute,
-                    eval_attribute, .format_level = FORMAT_LEVEL_0_10),
+                    eval_attribute),
     SCALAR_FUNCTION("PS_CURRENT_THREAD_ID", 0, 0, "",
                     FUNCTION_NEVER_NULL | FUNCTION_READS_SESSION | FUNCTION_IN_DEFAULT,
                     function_resolve_int, eval_current_thread),

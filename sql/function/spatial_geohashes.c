@@ -144,13 +144,11 @@ static enum status eval_decode(const struct expr *expr, struct eval_context *con
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("ST_GEOHASH", 2, 3, "sss", resolve_encode, eval_encode,
-                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_GEOHASH", 2, 3, "sss", resolve_encode, eval_encode),
     SPATIAL_FUNCTION("ST_LATFROMGEOHASH", 1, 1, "s", resolve_decode, eval_decode,
-                     .variant = DECODES_LATITUDE, .format_level = FORMAT_LEVEL_0_10),
+                     .variant = DECODES_LATITUDE),
     SPATIAL_FUNCTION("ST_LONGFROMGEOHASH", 1, 1, "s", resolve_decode, eval_decode,
-                     .variant = DECODES_LONGITUDE, .format_level = FORMAT_LEVEL_0_10),
-    SPATIAL_FUNCTION("ST_POINTFROMGEOHASH", 2, 2, "si", resolve_decode, eval_decode,
-                     .format_level = FORMAT_LEVEL_0_10),
+                     .variant = DECODES_LONGITUDE),
+    SPATIAL_FUNCTION("ST_POINTFROMGEOHASH", 2, 2, "si", resolve_decode, eval_decode),
 };
 const struct function_list function_spatial_geohashes = {functions, ARRAY_COUNT(functions)};

@@ -84,9 +84,7 @@ static enum status eval_hausdorff(const struct expr *expr, struct eval_context *
 }
 
 static const struct function functions[] = {
-    SPATIAL_FUNCTION("ST_FRECHETDISTANCE", 2, 3, "ggg", function_resolve_double, eval_frechet,
-                     .format_level = FORMAT_LEVEL_0_10),
-    SPATIAL_FUNCTION("ST_HAUSDORFFDISTANCE", 2, 3, "ggg", function_resolve_double, eval_hausdorff,
-                     .format_level = FORMAT_LEVEL_0_10),
+    SPATIAL_FUNCTION("ST_FRECHETDISTANCE", 2, 3, "ggg", function_resolve_double, eval_frechet),
+    SPATIAL_FUNCTION("ST_HAUSDORFFDISTANCE", 2, 3, "ggg", function_resolve_double, eval_hausdorff),
 };
 const struct function_list function_spatial_lines = {functions, ARRAY_COUNT(functions)};

@@ -410,9 +410,7 @@ static enum status resolve_xml(struct function_call *call) {
 }
 
 static const struct function functions[] = {
-    PURE_FUNCTION("EXTRACTVALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml,
-                  .format_level = FORMAT_LEVEL_0_10),
-    PURE_FUNCTION("UPDATEXML", 3, 3, "sss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml,
-                  .format_level = FORMAT_LEVEL_0_10),
+    PURE_FUNCTION("EXTRACTVALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml),
+    PURE_FUNCTION("UPDATEXML", 3, 3, "sss", FUNCTION_ALWAYS_NULLABLE, resolve_xml, eval_xml),
 };
 const struct function_list function_xml = {functions, ARRAY_COUNT(functions)};

@@ -65,10 +65,9 @@ void build_syntax_error(struct parser *p, const struct token *token) {
 }
 
 void build_check_collation(struct parser *p, struct slice name) {
-    const struct collation *found = p->format_level == 0 ? NULL : collation_find_name(name);
-    if (found == NULL || (p->was_accepted && collation_format_level(found) <= p->format_level))
-        return;
-    const char *refusal = collation_refusal(found, p->format_level);
+    const bool is_checked = p->format_level != 0 && !p->was_accepted;
+    const struct collation *found = is_checked ? collation_find_name(name) : NULL;
+    const char *refusal = found == NULL ? NULL : collation_refusal(found);
     if (refusal != NULL) build_mysql_error(p, ER_NOT_SUPPORTED_YET, refusal);
 }
 

@@ -251,15 +251,8 @@ struct ast_expr *build_case(struct parser *p, const struct token *start, struct 
     return expr;
 }
 
-/* Until the upgrade is finished, release 0.9 must be able to run any stored text. */
-static bool is_before_0_10(const struct parser *p) {
-    return p->format_level != 0 && p->format_level < FORMAT_LEVEL_0_10;
-}
-
 struct ast_type *build_type_vector(struct parser *p, const struct token *start,
                                    struct type_size size) {
-    if (is_before_0_10(p))
-        build_mysql_error(p, ER_NOT_SUPPORTED_YET, "VECTOR before the upgrade is finished");
     build_local_clause(p, start);
     return build_type(p, AST_TYPE_VECTOR, size);
 }
@@ -267,9 +260,6 @@ struct ast_type *build_type_vector(struct parser *p, const struct token *start,
 struct ast_expr *build_cast(struct parser *p, const struct token *start, struct ast_expr *arg,
                             struct ast_type *type) {
     struct ast_expr *expr = build_unary(p, AST_EXPR_CAST, start, arg);
-    if (is_before_0_10(p) && type->kind >= AST_TYPE_GEOMETRY &&
-        type->kind <= AST_TYPE_GEOMETRYCOLLECTION)
-        build_mysql_error(p, ER_NOT_SUPPORTED_YET, "this cast before the upgrade is finished");
     expr->cast.type = type;
     return expr;
 }
@@ -445,7 +435,9 @@ struct ast_expr *build_call(struct parser *p, const struct token *schema, const 
     struct ast_expr *expr = build_list_node(p, AST_EXPR_CALL, schema == NULL ? name : schema, args);
     if (schema != NULL) expr->call.schema = build_folded(p, build_identifier(p, schema));
     expr->call.name = token_text(p->arena, name, &p->lexer);
-    if (is_before_0_10(p) && schema == NULL && p->function_level(expr->call.name) > p->format_level)
+    const bool is_upgrading =
+        p->format_level != 0 && p->format_level < format_range_of_program().highest;
+    if (is_upgrading && schema == NULL && p->function_level(expr->call.name) > p->format_level)
         build_mysql_error(p, ER_NOT_SUPPORTED_YET, "this function before the upgrade is finished");
     if (schema == NULL && (name->flags & TOKEN_FLAG_FUNCTION_NAME)) {
         build_error(

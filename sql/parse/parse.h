@@ -50,7 +50,7 @@ struct parse_input {
     struct slice text;
     size_t offset; /* The offset in `text` at which the statement starts. */
     uint32_t mode; /* Bits of enum parse_mode. */
-    /* The cluster's format level for a client's text, and otherwise 0. The name of a collation that
+    /* The cluster's format level for a client's text, and otherwise 0. The name of a function that
      * older daemons lack is refused here, because stored programs keep such names unresolved. */
     uint8_t format_level;
     /* Returns the format level that a built-in function needs. Required with `format_level`. */

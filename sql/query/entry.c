@@ -141,7 +141,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
-    size_t size = query->key.size + database.size + 49 + 3 * (size_t)value_count;
+    size_t size = query->key.size + database.size + 48 + 3 * (size_t)value_count;
     size += types_size(query);
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
@@ -151,7 +151,6 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u64(&writer, session->settings->sql_mode);
     writer_u16(&writer, (uint16_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
-    writer_u8(&writer, cluster_format_level(session_cluster(session)));
     writer_u8(&writer, session->settings->division_scale);
     writer_u8(&writer, query->is_expression || query->has_targets);
     writer_u64(&writer, rules_off_of(session));

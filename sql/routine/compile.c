@@ -98,19 +98,13 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     cache->bytes += routine->cached_bytes;
 }
 
-static struct compiled_routine *find_at_level(struct session *session, struct slice key) {
-    struct compiled_routine *routine = slice_map_find(&session->server->routines->by_key, key);
-    const uint8_t level = cluster_format_level(session_cluster(session));
-    return routine != NULL && routine->format_level == level ? routine : NULL;
-}
-
 /* Returns the cached program if it is valid in the session's dictionary version, or else NULL. It
  * stays valid while its stored bytes are unchanged, except that a trigger is compiled again for
  * each dictionary version (ROUTINE-COMPILE-1). */
 static struct compiled_routine *find(struct session *session, struct slice key,
                                      struct slice bytes) {
     struct routine_cache *cache = session->server->routines;
-    struct compiled_routine *routine = find_at_level(session, key);
+    struct compiled_routine *routine = slice_map_find(&cache->by_key, key);
     if (routine == NULL) return NULL;
     uint32_t version = schema_version(session->schema);
     bool is_same = routine->schema_version == version ||
@@ -123,7 +117,7 @@ static struct compiled_routine *find(struct session *session, struct slice key,
 }
 
 struct compiled_routine *routine_acquire_cached(struct session *session, struct slice key) {
-    struct compiled_routine *routine = find_at_level(session, key);
+    struct compiled_routine *routine = slice_map_find(&session->server->routines->by_key, key);
     if (routine == NULL || routine->schema_version != schema_version(session->schema)) return NULL;
     routine->use_count++;
     return routine;
@@ -141,7 +135,7 @@ enum status routine_type_of(struct session *session, const struct ast_type *ast,
                             struct arena *arena, struct column_type *out) {
     enum status status = bind_type(ast, collation, arena, session->frame->diagnostics, out);
     out->flags &= (uint8_t)~COLUMN_NOT_NULL;
-    out->collation = settings_newest_collation(session, out->collation);
+    out->collation = collation_newest(out->collation);
     return status;
 }
 
@@ -274,7 +268,6 @@ enum status routine_acquire(struct session *session, struct slice database,
         routine->bytes = arena_copy(&routine->arena, bytes);
         routine->database = arena_copy(&routine->arena, database);
         routine->schema_version = schema_version(session->schema);
-        routine->format_level = cluster_format_level(session_cluster(session));
         enum status status = compile(session, routine);
         if (status != STATUS_OK) {
             routine_free(session->server->routines, routine);

@@ -19,7 +19,6 @@ struct compiled_routine {
     uint32_t schema_version;
     uint32_t use_count;
     uint8_t is_kept;
-    uint8_t format_level;  /* It has decided the versions of the variables' collations. */
     uint64_t cached_bytes; /* The bytes that are charged to the cache until the program is freed. */
     struct stored_routine stored;
     struct slice database;

@@ -11,7 +11,6 @@
  */
 #include "sql/session/settings.h"
 
-#include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/transaction.h"
 #include "row/text/collation.h"
@@ -147,16 +146,12 @@ static void load_modes(struct session *session) {
         settings->temporal_flags |= TEMPORAL_TRUNCATE_FRACTION;
 }
 
-uint16_t settings_newest_collation(const struct session *session, uint16_t collation) {
-    return collation_newest(collation, cluster_format_level(session_cluster(session)));
-}
-
 static void load_charsets(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     struct value name = setting(session, VARIABLE_collation_connection);
     const struct collation *collation = collation_find_name(value_slice(&name));
     CHECK(collation != NULL);
-    settings->connection_collation = settings_newest_collation(session, collation->id);
+    settings->connection_collation = collation_newest(collation->id);
     struct value client = setting(session, VARIABLE_character_set_client);
     const struct charset *charset = charset_find_name(value_slice(&client));
     CHECK(charset != NULL);
@@ -284,7 +279,7 @@ static void put_text(struct session *session, enum variable variable, const char
 
 uint16_t settings_default_collation(struct session *session, uint8_t charset) {
     if (charset != CHARSET_UTF8MB4)
-        return settings_newest_collation(session, charset_find(charset)->collation_default);
+        return collation_newest(charset_find(charset)->collation_default);
     const struct value name = setting(session, VARIABLE_default_collation_for_utf8mb4);
     return slice_is_word(value_slice(&name), "utf8mb4_general_ci") ? COLLATION_UTF8MB4_GENERAL_CI
                                                                    : COLLATION_DEFAULT;
@@ -376,10 +371,6 @@ static enum variable partner_of(enum variable variable) {
     return VARIABLE_COUNT;
 }
 
-static bool is_too_new(const struct session *session, const struct collation *collation) {
-    return collation_format_level(collation) > cluster_format_level(session_cluster(session));
-}
-
 /* Replaces the name of a character set or collation by its canonical spelling. Sets *partner_out to
  * the value for the variable that changes with it: the default collation of a character set, or the
  * character set of a collation. */
@@ -399,9 +390,6 @@ static enum status check_charset(struct session *session, enum variable variable
     if (collation == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_COLLATION,
                                  arena_text(session->frame->arena, name));
-    if (is_too_new(session, collation))
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "this collation before the upgrade is finished");
     *value = text_of(collation->name);
     *partner_out = text_of(collation_charset(collation->id)->name);
     return STATUS_OK;
@@ -588,11 +576,6 @@ static enum status check_text(struct session *session, enum variable variable, s
     if (variable == VARIABLE_event_scheduler) return check_scheduler(session, before, value);
     if (variable == VARIABLE_slow_query_log_file || variable == VARIABLE_general_log_file)
         return query_log_check_name(session, variable, value);
-    /* A SQL daemon of release 0.9 would let clients in without running the statements. */
-    if (variable == VARIABLE_init_connect &&
-        cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "init_connect before the upgrade is finished");
     return STATUS_OK;
 }
 
@@ -780,8 +763,7 @@ void settings_open(struct session *session, uint16_t collation_id) {
                       /* SET GLOBAL validated the zone, but its file may have been removed since. */
                       &store->settings.zone) != STATUS_OK)
         store->settings.zone = NULL;
-    bool is_client_charset = collation != NULL && !is_wide(collation_charset(collation->id)) &&
-                             !is_too_new(session, collation);
+    bool is_client_charset = collation != NULL && !is_wide(collation_charset(collation->id));
     if (is_client_charset) put_client_charsets(session, collation);
     if (session->identity->stored_code != STORED_CODE_ALL)
         put_text(session, VARIABLE_tessera_stored_code,

@@ -6,7 +6,6 @@
  *   (ADMIN-2) A statement that only tunes MySQL changes no result, so refusing it would stop a dump
  *       or a script for nothing. It checks its names, and succeeds with a warning.
  */
-#include "base/format_level.h"
 #include "cluster/binlog/client.h"
 #include "cluster/cluster.h"
 #include "cluster/statistics.h"
@@ -482,8 +481,6 @@ static enum status salvage_table(struct session *session, const struct ast_name 
     enum { ATTEMPTS_MAX = 5, PAUSE_US = 200000 };
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct cluster *cluster = session_cluster(session);
-    if (cluster_format_level(cluster) < FORMAT_LEVEL_0_10)
-        return diagnostics_unsupported(diagnostics, "USE_FRM before the upgrade is finished");
     const struct table_definition *names = names_copy(session->frame->arena, table->definition);
     struct ast_alter_table alter = {.table = *name, .algorithm = SLICE_LITERAL("COPY")};
     transaction_begin_reading(session);

@@ -104,7 +104,7 @@ static enum status check_collation(struct session *session, const struct value *
     const struct collation *found =
         value->kind == VALUE_STRING ? collation_find_name(value_slice(value)) : NULL;
     if (found == NULL || ddl_is_repeated(session)) return STATUS_OK;
-    const char *refusal = collation_refusal(found, UINT8_MAX);
+    const char *refusal = collation_refusal(found);
     return refusal == NULL ? STATUS_OK
                            : diagnostics_unsupported(session->frame->diagnostics, refusal);
 }

@@ -308,8 +308,7 @@ static void agent_on_beat(struct store *store, const struct message *message, st
 
 /* Returns the memory that is left for definitions. It adds 1, because 0 means unknown (M6). */
 static uint64_t dictionary_room_bytes(const struct store *store) {
-    const struct cluster_configuration *configuration = store->common.configuration;
-    if (configuration == NULL || configuration->format_level < FORMAT_LEVEL_0_10) return 0;
+    if (store->common.configuration == NULL) return 0;
     const struct memory *memory = &store->common.memory;
     const uint64_t bytes_max = memory_pin_bytes(memory, MEMORY_PINS_MAX);
     return bytes_max - MIN(bytes_max, memory->pinned_bytes) + 1;

@@ -177,7 +177,6 @@ static enum status ops_prepare(const struct fragment_schema *layout, struct slic
 /* A record is applied in one step, so it has the limit of a single row (M4). */
 static bool ops_are_too_heavy(const struct shard *shard, const struct fragment_schema *layout,
                               struct slice ops, struct arena *arena) {
-    if (shard->store->configuration->format_level < FORMAT_LEVEL_0_10) return false;
     struct reader reader = reader_of(ops);
     uint64_t weight = 0;
     for (struct pack_op op; unpack_op(&reader, &op);)

@@ -219,7 +219,7 @@ static void put_locks(struct buffer *out, const struct shard *shard, const struc
         put_entry(out, ENTRY_RANGE, copies.ranges[i].lock_round);
         pack_u32(out, held->place.table_id);
         pack_u32(out, held->place.index_id);
-        buffer_append_byte(out, (uint8_t)MIN(held->row_mode, shard_range_mode_max(shard)));
+        buffer_append_byte(out, (uint8_t)held->row_mode);
         buffer_append_byte(out, (uint8_t)held->lower.side);
         put_bytes(out, held->lower.key);
         buffer_append_byte(out, (uint8_t)held->upper.side);
@@ -227,8 +227,7 @@ static void put_locks(struct buffer *out, const struct shard *shard, const struc
     }
     put_row_locks(out, &copies, versions);
     put_entry(out, ENTRY_ROUND, copies.lock_round);
-    if (copies.replaced.count == 0 || shard->store->configuration->format_level < FORMAT_LEVEL_0_10)
-        return;
+    if (copies.replaced.count == 0) return;
     put_entry(out, ENTRY_REPLACED, copies.replaced.count);
     pack_u32(out, copies.replaced.round_count);
 }

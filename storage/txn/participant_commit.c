@@ -263,7 +263,7 @@ static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
         buffer_append(&key, slice_of(head, sizeof head));
         if (held.lower.key.size > 0) buffer_append(&key, held.lower.key);
         struct record_op op = {.table_id = held.place.table_id,
-                               .kind = kinds[MIN(held.row_mode, shard_range_mode_max(shard))],
+                               .kind = kinds[held.row_mode],
                                .key = buffer_slice(&key),
                                .row = held.upper.key};
         enum status status = part_ops_add(part, &op);
@@ -505,8 +505,7 @@ static bool txn_outruns_binlog(struct shard *shard, struct shard_txn *txn) {
     if (txn->binlog_charge == 0) return false;
     const struct cluster_configuration *configuration = shard->store->configuration;
     const uint64_t now_us = shard->store->now_us;
-    if (configuration->format_level < FORMAT_LEVEL_0_10 ||
-        txn->binlog_charge <=
+    if (txn->binlog_charge <=
             binlog_budget_bytes(&configuration->binlog.limits) / BUDGET_FREE_DIVISOR ||
         !shard_binlog_is_far_behind(shard)) {
         txn->binlog_wait_us = 0;
@@ -522,15 +521,7 @@ static bool txn_outruns_binlog(struct shard *shard, struct shard_txn *txn) {
 static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn, size_t bytes) {
     const uint64_t budget = binlog_budget_bytes(&shard->store->configuration->binlog.limits);
     txn->binlog_charge += (uint64_t)bytes * (txn->other_shard_count + 1u);
-    if (txn->binlog_charge <= budget / BUDGET_FREE_DIVISOR) return false;
-    if (shard->store->configuration->format_level >= FORMAT_LEVEL_0_10)
-        return txn->binlog_wait_us != 0;
-    uint64_t charged = 0;
-    LIST_EACH(link, &shard->participants->transactions) {
-        const struct shard_txn *each = CONTAINER_OF(link, struct shard_txn, link);
-        if (each->machine.state != TXN_STAMPING) charged += each->binlog_charge;
-    }
-    return charged > budget;
+    return txn->binlog_charge > budget / BUDGET_FREE_DIVISOR && txn->binlog_wait_us != 0;
 }
 
 /* Appends the next record of a commit whose lower bound for the timestamp (txn->floor) is known, or

@@ -101,8 +101,7 @@ static enum status parts_follow(struct run *run, struct shard_table *table,
 
 bool parts_are_many(const struct run *run, const struct shard_table *table, struct slice row) {
     const struct store_common *store = run->shard->store;
-    if (!row_needs_fetch(row) || store->configuration->format_level < FORMAT_LEVEL_0_10)
-        return false;
+    if (!row_needs_fetch(row)) return false;
     const struct stub stub = stub_open(row);
     return stub_whole_bytes(&stub, table->layout->row, NULL) > 2 * store->budget.waiting_ops_bytes;
 }
@@ -189,10 +188,9 @@ enum status parts_view(const struct run *run, const struct shard_table *table, s
 /* ---- local stubs ---- */
 
 /* Returns whether the shard tries to store a verified row as a local stub (L13). */
-static bool parts_may_split(const struct shard *shard, const struct fragment_schema *layout,
-                            struct slice row) {
+static bool parts_may_split(const struct fragment_schema *layout, struct slice row) {
     return row.size > LOCAL_INLINE_BYTES_MAX && !layout->is_index_table && !row_is_part(row) &&
-           !row_needs_fetch(row) && shard->store->configuration->format_level >= FORMAT_LEVEL_0_10;
+           !row_needs_fetch(row);
 }
 
 /* `number` must differ from that of every earlier write of the row by this process (STUB-3). */
@@ -299,7 +297,7 @@ enum status parts_write_row(struct run *run, struct shard_table *table,
     struct buffer trailer = buffer_of(run->out->arena);
     struct arena scratch;
     const bool may_split =
-        write->kind != WRITE_DELETE && parts_may_split(run->shard, table->layout, write->row);
+        write->kind != WRITE_DELETE && parts_may_split(table->layout, write->row);
     if (may_split) arena_open(&scratch, run->shard->store->options.source, 0);
     write->replaced_trailer = &trailer;
     enum status status = may_split ? split_write(run, table, write, last_need, &scratch)
@@ -318,7 +316,7 @@ struct slice parts_split_ops(const struct shard *shard, const struct fragment_sc
     struct reader reader = reader_of(ops);
     size_t done = 0, begin = 0; /* The offsets of the first op that `out` lacks, and of this one. */
     for (struct pack_op op; unpack_op(&reader, &op); begin = ops.size - reader_left(&reader)) {
-        if (!parts_may_split(shard, layout, op.row)) continue;
+        if (!parts_may_split(layout, op.row)) continue;
         const struct slice stub = local_stub_of_row(&options, op.key.size, op.row, arena);
         if (stub.data == op.row.data) continue;
         if (done == 0) buffer_reserve(&out, ops.size + ops.size / 32);

@@ -11,7 +11,6 @@
  * A writer waits for a range by requesting its owner's gate, which is an ordinary lock that the
  * owner holds until it ends. Timeouts and deadlock detection thus work as for row locks.
  */
-#include "base/format_level.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
@@ -128,13 +127,6 @@ enum status position_scan_lock_range(struct position_scan *scan, enum scan_stop 
 
 /* ---- lock escalation (X12a) ---- */
 
-enum lock_mode shard_range_mode_max(const struct shard *shard) {
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    const bool has_level =
-        configuration != NULL && configuration->format_level >= FORMAT_LEVEL_0_10;
-    return has_level ? LOCK_EXCLUSIVE : LOCK_SHARED;
-}
-
 static uint64_t store_row_locks_max(const struct store_common *store) {
     if (store->options.row_lock_count != 0) return store->options.row_lock_count;
     const uint64_t shard_count = store->options.step_rows / store->even_rows;
@@ -172,9 +164,7 @@ static enum scan_escalation scan_escalation_of(const struct position_scan *scan)
     const struct run *run = scan->run;
     const struct lock_usage usage = lock_usage_of(run->shard->locks, run->txn->slot);
     const uint32_t count_max = ESCALATION_STEPS * (run->shard->store->even_rows - 1);
-    if (usage.held_count + usage.replaced_count < count_max ||
-        scan->lock_mode > shard_range_mode_max(run->shard))
-        return ESCALATION_NONE;
+    if (usage.held_count + usage.replaced_count < count_max) return ESCALATION_NONE;
     const bool requests_all_rows = scan_requests_all_rows(scan);
     const bool is_exact = requests_all_rows && position_scan_locks_range(scan) &&
                           scan->wait_policy != WAIT_SKIP_LOCKED &&
@@ -196,7 +186,6 @@ enum status txn_escalate_key(const struct run *run, const struct shard_table *ta
                              const struct fragment_key *key) {
     struct lock_table *locks = run->shard->locks;
     const struct lock_name name = {table->table_id, key->hash};
-    if (lock_held(locks, name, run->txn->slot) > shard_range_mode_max(run->shard)) return STATUS_OK;
     const struct range_request request = {.place = {table->table_id, 0},
                                           .lower = {key->bytes, ORDERED_BEFORE},
                                           .upper = {key->bytes, ORDERED_AFTER},

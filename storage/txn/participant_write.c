@@ -275,8 +275,7 @@ static bool write_is_too_heavy(const struct run *run, const struct shard_table *
     const struct slice key = write->key.bytes;
     struct arena *arena = run->out->arena;
     const uint64_t weight = budget_row_weight(table->layout, key, write->row, arena);
-    if (weight <= weight_max || store->configuration->format_level < FORMAT_LEVEL_0_10)
-        return false;
+    if (weight <= weight_max) return false;
     const struct version_view committed = version_view_newest();
     struct version_read read;
     if (fragment_read(table->fragment, &write->key, &committed, &read) != VERSION_VISIBLE)

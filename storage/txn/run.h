@@ -332,9 +332,6 @@ void txn_give_back_awaited(struct run *run, const struct txn_lock *lock);
 enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table *table,
                                             const struct fragment_key *key,
                                             const struct txn_lock *lock);
-/* Returns the strongest mode of a covering range that the cluster's format level can record. A
- * stronger range is recorded in that mode, which still keeps its rows from changing. */
-enum lock_mode shard_range_mode_max(const struct shard *shard);
 /* Returns the mode of the transaction's row lock or implicit lock on a loaded key. */
 enum lock_mode txn_row_lock_mode(const struct run *run, const struct shard_table *table,
                                  const struct fragment_key *key);

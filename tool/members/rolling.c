@@ -240,11 +240,17 @@ static bool rolling_restart_all(struct rolling *rolling) {
 
 /* Returns false after printing why the cluster allows no rolling restart with these programs. */
 static bool rolling_is_possible(const struct json *leader) {
-    struct format_range levels = format_range_of_program();
+    struct format_range levels = format_range_running(0);
     if (leader == NULL)
         log_error("nothing was restarted, because no leading controller answers. See `tessera "
                   "status`.");
-    else if (!format_range_has(levels, json_get_number(leader, "format_level")))
+    else if (json_get_number(leader, "format_level") < levels.lowest)
+        log_error("nothing was restarted, because the cluster has format level %lu, and the "
+                  "installed programs run only beside daemons at level %u or above. Either finish "
+                  "the upgrade to the release between them first, or run `tessera down` on all "
+                  "hosts, and then `tessera up` with these programs.",
+                  (unsigned long)json_get_number(leader, "format_level"), levels.lowest);
+    else if (json_get_number(leader, "format_level") > levels.highest)
         log_error("nothing was restarted, because the cluster has format level %lu, and the "
                   "installed programs read only the levels %u to %u. Install the release that the "
                   "daemons run.",

@@ -25,9 +25,6 @@ static const char *difference_note(const struct json *store, struct arena *arena
 
 static const char *slow_note(const struct json *store, struct arena *arena) {
     const char *note = "has confirmed commits much more slowly than the other replicas.";
-    /* Release 0.9 reports neither figure. */
-    if (json_get(store, "cpu_wait_us") == NULL)
-        return arena_printf(arena, "%s Check its disk.", note);
     return arena_printf(arena,
                         "%s It waits %lu ms for a processor on average, and its last sync took %lu "
                         "ms. See docs/operating/disks.md.",

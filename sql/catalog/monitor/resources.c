@@ -272,11 +272,7 @@ static uint64_t transaction_bytes_of(const struct node_statuses *statuses, struc
         if (!row_memory_add(&memory, &reads, statuses->texts[i], arena)) return 0;
         bytes = MIN(bytes, memory.limit_bytes / TRANSACTION_SHARE);
     }
-    if (!binlog_is_on(&configuration->binlog) || configuration->format_level >= FORMAT_LEVEL_0_10)
-        return bytes;
-    /* One shard may get most rows, and is charged as if each had as many. */
-    const uint32_t share = MAX(configuration->shard_count + 1, TRANSACTION_SHARE);
-    return MIN(bytes, binlog_budget_bytes(&configuration->binlog.limits) / share);
+    return bytes;
 }
 
 uint64_t resources_transaction_bytes(struct session *session) {

@@ -15,7 +15,6 @@
  * catches, execution continues after the whole statement. The step's `resume` field holds that
  * position.
  */
-#include "base/format_level.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
 
@@ -528,8 +527,7 @@ static bool refuses_definition(struct steps_parser *r) {
         build_mysql_error(r->p, ER_EVENT_RECURSION_FORBIDDEN);
         return true;
     }
-    const bool has_older_daemons = p.format_level != 0 && p.format_level < FORMAT_LEVEL_0_10;
-    if (!creates && steps_is(&ahead, "TRIGGER") && !has_older_daemons) return false;
+    if (!creates && steps_is(&ahead, "TRIGGER")) return false;
     static const char *const kinds[] = {"PROCEDURE", "FUNCTION", "TRIGGER"};
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         if (!steps_is(&ahead, kinds[i])) continue;

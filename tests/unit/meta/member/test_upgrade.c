@@ -63,6 +63,12 @@ Test(upgrade, an_old_controller_refuses_a_raised_placement) {
     cr_assert(world.stopped != NULL && strstr(world.stopped, "format level") != NULL);
 }
 
+Test(upgrade, a_program_from_before_the_previous_series_is_refused) {
+    struct register_node request = meta_world_request(&world, A, 103, 0);
+    request.level_lowest = request.level_highest = FORMAT_LEVEL;
+    cr_assert_eq(meta_world_present(&world, &request)->action, NODE_ACTION_REFUSE);
+}
+
 Test(upgrade, other_collation_weights_are_refused) {
     struct register_node request = meta_world_request(&world, A, 103, 0);
     request.weights_version++;

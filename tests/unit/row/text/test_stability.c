@@ -3,6 +3,7 @@
 #include "base/format_level.h"
 #include "base/hash.h"
 #include "base/utf8.h"
+#include "row/text/collation_private.h"
 #include "row/text/unicode.h"
 #include "tests/unit/row/fixture.h"
 
@@ -27,6 +28,12 @@ static struct slice many_characters(struct arena *arena) {
     return buffer_slice(&text);
 }
 
+static uint8_t format_level_of(const struct collation *collation) {
+    const bool is_new = collation->id > COLLATION_REVISED || collation->general != GENERAL_UPPER ||
+                        (collation->ducet != NULL && collation->ducet->version == 9);
+    return is_new ? FORMAT_LEVEL_0_10 : FORMAT_LEVEL;
+}
+
 /* Checks the checksum of the collations that came with a format level. */
 static void check_collations(uint8_t format_level, uint64_t expected) {
     struct fixture fixture;
@@ -35,7 +42,7 @@ static void check_collations(uint8_t format_level, uint64_t expected) {
     uint64_t sum = 0;
     for (size_t i = 0; collation_at(i) != NULL; i++) {
         const struct collation *collation = collation_at(i);
-        if (collation_format_level(collation) != format_level) continue;
+        if (format_level_of(collation) != format_level) continue;
         const struct arena_mark mark = arena_mark(arena);
         struct slice text;
         /* A character that the set lacks becomes a question mark, and changes the status. */

@@ -71,15 +71,14 @@ Test(function, aliases_have_the_same_properties) {
     }
 }
 
-/* The count must never rise, because a daemon of release 0.9 cannot run a view that calls a later
- * function. The binder checks the level for the vector functions. */
+/* The count rises only with FORMAT_LEVEL_RUNNING_MIN, because a daemon of the previous series
+ * cannot run a view that calls a later function. */
 Test(function, a_new_function_has_a_format_level) {
     const struct function *function;
     size_t count = 0;
     for (size_t i = 0; (function = function_at(i)) != NULL; i++)
-        count += function->format_level == 0 && (function->flags & FUNCTION_INTERNAL) == 0 &&
-                 !function_is_of_vectors(function);
-    cr_expect_eq(count, 366, "%zu functions have no format level", count);
+        count += function->format_level == 0 && (function->flags & FUNCTION_INTERNAL) == 0;
+    cr_expect_eq(count, 398, "%zu functions have no format level", count);
 }
 
 Test(function, names_are_found_without_regard_to_case) {

@@ -395,17 +395,13 @@ static struct message *prepare_large(struct shard_world *world, uint32_t txn) {
 }
 
 Test(feed, a_large_transaction_waits_for_the_stream_nodes_or_is_refused) {
-    world_use_old_format();
     struct shard_world *world = world_with_binlog(1);
     world->binlog.limits.log_bytes = 16 * MIB;
     world_publish(world);
-    cr_assert_eq(world_answer(world, prepare_large(world, 1))->prepared.status, STATUS_TOO_LARGE);
     for (int i = 0; i < 2; i++) {
         fill_log(world);
         restart(world);
     }
-    world->format_level = FORMAT_LEVEL_0_10;
-    world_publish(world);
     const struct message *request = prepare_large(world, 2);
     put(world, 2, 1, 1);
     cr_assert_null(world_answer(world, request));

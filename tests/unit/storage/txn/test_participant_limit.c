@@ -15,11 +15,9 @@ static void open_world(void) {
 static void close_world(void) { world_close(world); }
 TestSuite(participant_limit, .init = open_world, .fini = close_world);
 
-Test(participant_limit, no_row_is_too_heavy_for_an_older_format_level) {
+Test(participant_limit, a_row_above_the_limit_is_refused) {
     store->budget.row_weight_max = 1000;
     cr_assert_eq(ask(world, PUT(.id = 1, .note_bytes = 1000)), STATUS_FULL);
-    ((struct cluster_configuration *)store->configuration)->format_level = FORMAT_LEVEL_0_10 - 1;
-    cr_assert_eq(ask(world, PUT(.id = 2, .note_bytes = 1000)), STATUS_OK);
 }
 
 Test(participant_limit, a_write_stops_waiting_for_lent_pages) {
