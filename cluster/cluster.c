@@ -502,7 +502,10 @@ static bool cluster_follow_leader(struct cluster *cluster, const struct message 
 #define CASE_HANDLE(number, NAME, name, REPLY, handler, ...)                                       \
     case MESSAGE_##NAME: handler(cluster, message); return;
 static void on_message(struct cluster *cluster, const struct message *message) {
-    if (leader_is_concerned(message) && !cluster_follow_leader(cluster, message)) return;
+    /* The monitoring tables also ask the controllers that do not lead. */
+    if (leader_is_concerned(message) && message->header.kind != MESSAGE_STATUS_REPLY &&
+        !cluster_follow_leader(cluster, message))
+        return;
     switch (message->header.kind) {
     case MESSAGE_PEER: on_peer(cluster, &message->peer); return;
     case MESSAGE_REGISTERED: on_registered(cluster, &message->registered); return;

@@ -76,6 +76,7 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(
         assert len(hosts_with_rows(hosts[3])) == 2
         assert "indispensable" not in hosts[3].tool("status")
         check_advice_and_round_trips(hosts)
+        assert hosts[3].query("SELECT COUNT(*) FROM tessera.nodes WHERE state = 'unreachable'") == ((0,),)
 
         assert "the token has expired" in hosts[4].join(expired, check=False)
         stranger = [*invitation[:2], "0" * 32 + invitation[2][32:]]
