@@ -55,7 +55,7 @@ void host_options(struct deployment_host *given, struct setting rows_out[HOST_OP
          .greatest = UINT16_MAX - HOST_PORT_NODES - 2,
          .what = "N",
          .help = "The first of the consecutive TCP ports for other hosts. There are three, and one "
-                 "more for each storage or SQL daemon. Default: 7400."},
+                 "more for each storage, SQL or stream daemon. Default: 7400."},
     };
     memcpy(rows_out, rows, sizeof rows);
 }

@@ -130,7 +130,8 @@ static void etcd_print(const struct deployment *deployment) {
 static void host_print(const struct deployment *deployment, const char *data_option) {
     const struct host_record host = deployment_host_record(deployment);
     if (host.address.size == 0) return;
-    printf("other hosts reach this one at %s, on the TCP ports %u to %u\n",
+    printf("other hosts reach this one at %s, on the TCP ports %u to %u, and the next for a stream "
+           "daemon\n",
            deployment->host.address, host.port, host.port + host_port_count(&host.nodes) - 1);
     if (deployment->host.is_joined)
         printf("see all hosts with: tessera status%s\n", data_option);

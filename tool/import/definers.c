@@ -98,6 +98,27 @@ bool definers_warn(struct importer *import) {
     return true;
 }
 
+bool definers_warn_of_namesakes(struct importer *import) {
+    struct arena *arena = import->arena;
+    struct query_result rows = {.column_count = 2};
+    if (!import->has_accounts) return true;
+    if (!query_fetch(&import->target, &rows, "SELECT user, host FROM mysql.user")) return false;
+    const char **titles = arena_array(arena, const char *, rows.count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        titles[count] = arena_printf(arena, "%s@%s", query_name(arena, query_cell(&rows, i, 0)),
+                                     query_name(arena, query_cell(&rows, i, 1)));
+        count += is_imported(&import->catalog, &(struct definer){.title = titles[count]});
+    }
+    if (count > 0)
+        warnings_print_one(
+            import,
+            "These accounts exist here already. Each keeps its password here, but also gets its "
+            "privileges on MySQL. Drop them here first, or use --no-accounts.",
+            titles, count);
+    return true;
+}
+
 /* An object whose definer the source lacks too fails there already, and so is no obstacle. If the
  * command may not read the source's accounts, it assumes that they exist. */
 bool definers_check(struct importer *import, uint32_t *obstacle_count_io) {

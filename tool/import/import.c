@@ -111,7 +111,8 @@ static bool import_check(struct importer *import, const struct import_options *o
                     "that were not written in UTC and with default settings",
                     table->recomputed_indexes, table->listed->title));
     }
-    if (!warnings_print(import) || !definers_warn(import)) return false;
+    if (!warnings_print(import) || !definers_warn(import) || !definers_warn_of_namesakes(import))
+        return false;
     printf("  databases: %u, tables: %u, rows: about %llu MiB\n", catalog->listing.database_count,
            catalog->listing.table_count, (unsigned long long)(bytes / MIB));
     return is_free_of_obstacles(count + existing_count);

@@ -67,7 +67,12 @@ static bool password_read(const char *path, const char *label, struct sql_server
     }
     const char *at = strstr((const char *)text.data, label);
     at = at == NULL ? "" : at + strlen(label);
-    snprintf(servers->password, sizeof servers->password, "%.*s", (int)strcspn(at, "\r\n"), at);
+    const size_t size = strcspn(at, "\r\n");
+    /* MySQL's clients remove the quotes around a value of an option file. */
+    const bool is_quoted =
+        label[0] != '\0' && size >= 2 && strchr("\"'", at[0]) != NULL && at[size - 1] == at[0];
+    snprintf(servers->password, sizeof servers->password, "%.*s", (int)size - 2 * is_quoted,
+             at + is_quoted);
     explicit_bzero((void *)(uintptr_t)text.data, text.size);
     free((void *)(uintptr_t)text.data);
     return true;

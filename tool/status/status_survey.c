@@ -113,10 +113,18 @@ struct inquiry {
     pthread_t thread;
 };
 
+#define EXIT_WAIT_NS 50000000
+
 static void *inquiry_run(void *argument) {
     struct inquiry *inquiry = argument;
     inquiry->status =
         request_status(&inquiry->target, &inquiry->node->arena, &inquiry->node->reply);
+    /* A daemon that is exiting also hangs up, but then refuses the next connection. */
+    if (inquiry->status == STATUS_DENIED || inquiry->status == STATUS_INVALID) {
+        nanosleep(&(struct timespec){.tv_nsec = EXIT_WAIT_NS}, NULL);
+        inquiry->status =
+            request_status(&inquiry->target, &inquiry->node->arena, &inquiry->node->reply);
+    }
     inquiry->node->is_host_empty =
         inquiry->status == STATUS_DENIED && inquiry->node->node.role == ROLE_META &&
         strncmp(inquiry->target.address, "unix:", 5) != 0 &&
