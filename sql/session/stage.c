@@ -23,36 +23,46 @@ void session_stage_open(struct session *session) {
     session->stage = arena_new(&session->arena, struct session_stage);
 }
 
-static void report_log(struct session *session, const char *change, uint64_t wall_us,
-                       uint64_t duration_us) {
-    static const char *const kinds[] = {"backup", "restore", "import"};
-    const struct progress_report *report = session->stage->report;
-    struct workload_event event = {
-        .kind = "operation",
-        .account = session->identity->current_user,
-        .text = slice_of_text(arena_printf(&session->arena, "%s of %s: %s %s", report->kind,
-                                           report->target, report->step, change)),
-        .wall_us = wall_us,
-        .duration_us = duration_us};
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        if (strcmp(report->kind, kinds[i]) == 0) event.kind = kinds[i];
-    workload_log_add_event(session->server->workload, &event);
-}
-
 static uint64_t report_began_us(const struct progress_report *report) {
     return report->wall_us - MIN(report->wall_us, report->elapsed_us);
 }
 
+/* The step of a client's last report ends with "has finished" or "has failed". */
+static bool report_is_last(const struct progress_report *report) {
+    return strstr(report->step, " has f") != NULL;
+}
+
+static void report_log(struct session *session, const char *change, struct workload_event event) {
+    static const char *const kinds[] = {"backup", "restore", "import"};
+    const struct progress_report *report = session->stage->report;
+    event.kind = "operation";
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (strcmp(report->kind, kinds[i]) == 0) event.kind = kinds[i];
+    event.account = session->identity->current_user;
+    event.text = slice_of_text(arena_printf(&session->arena, "%s of %s: %s%s", report->kind,
+                                            report->target, report->step, change));
+    workload_log_add_event(session->server->workload, &event);
+}
+
 void session_stage_note_report(struct session *session) {
-    report_log(session, "has begun", report_began_us(session->stage->report), 0);
+    const struct progress_report *report = session->stage->report;
+    if (!report_is_last(report))
+        report_log(session, " has begun",
+                   (struct workload_event){.wall_us = report_began_us(report)});
 }
 
 void session_stage_close(struct session *session) {
     const struct progress_report *report = session->stage->report;
     const uint64_t wall_us = session->server->wall_us;
-    if (report == NULL || !report->has_continued) return;
-    report_log(session, report->is_cancelled ? "was cancelled" : "has ended", wall_us,
-               wall_us - MIN(wall_us, report_began_us(report)));
+    if (report == NULL) return;
+    const char *change = report->is_cancelled     ? " was cancelled"
+                         : report_is_last(report) ? ""
+                                                  : " has stopped reporting";
+    report_log(
+        session, change,
+        (struct workload_event){.wall_us = wall_us,
+                                .duration_us = wall_us - MIN(wall_us, report_began_us(report)),
+                                .has_failed = strstr(report->step, " has finished") == NULL});
 }
 
 void session_stage_begin(struct session *session, enum stage_kind kind,

@@ -28,9 +28,8 @@ struct progress_report {
     uint64_t done, total;
     /* This run of the command has completed `gained` of the `done` units, in `elapsed_us`. */
     uint64_t gained, elapsed_us;
-    uint64_t wall_us;   /* When the report arrived. */
-    bool has_continued; /* The client has sent more than one report. */
-    bool is_cancelled;  /* KILL QUERY has named the connection, so the next report fails. */
+    uint64_t wall_us;  /* When the report arrived. */
+    bool is_cancelled; /* KILL QUERY has named the connection, so the next report fails. */
 };
 
 struct session_stage {

@@ -114,7 +114,7 @@ void statement_record_begin(struct session *session) {
     history->parameter_count = 0;
     history->diagnostics = session->frame->diagnostics;
     history->error = NULL;
-    history->is_schema_change = false;
+    history->is_schema_change = history->record.is_of_tool = false;
     history->plan_size = 0;
     txn_work_clear(session->work);
 }
@@ -197,7 +197,9 @@ void statement_record_schema_change(struct session *session, const struct ast_st
     const uint64_t wall_us = session->server->wall_us;
     const uint64_t duration_us = wall_us - MIN(wall_us, began_wall_us);
     history_of(session)->is_schema_change |= session->run == NULL;
-    if (status != STATUS_OK && duration_us < FAILED_CHANGE_US_MIN) return;
+    /* An import or a restore has events of its own. */
+    if (session->record->is_of_tool || (status != STATUS_OK && duration_us < FAILED_CHANGE_US_MIN))
+        return;
     struct statement_digest *digest =
         statement_record_digest_of(session, statement, statement->parse_mode);
     const struct workload_event event = {
@@ -207,6 +209,7 @@ void statement_record_schema_change(struct session *session, const struct ast_st
         .text = digest->text,
         .wall_us = began_wall_us,
         .duration_us = duration_us,
+        .has_failed = status != STATUS_OK,
         .error_number = status == STATUS_OK ? 0 : session->frame->diagnostics->error.number};
     workload_log_add_event(session->server->workload, &event);
     digest_release(digest);
@@ -542,12 +545,10 @@ __attribute__((noinline)) static void keep_slow_run(struct session *session,
 
 static void add_to_workload(struct session *session, struct statement_digest *digest) {
     const struct statement_history *history = history_of(session);
-    /* Only the links of the `tessera` command turn all stored code off when they log in. */
-    const bool is_tool = session->identity->stored_code == STORED_CODE_NONE;
     const struct workload_statement statement = {
         .record = &history->record,
         .digest = digest,
-        .kind = is_tool                     ? WORKLOAD_TOOL
+        .kind = history->record.is_of_tool  ? WORKLOAD_TOOL
                 : history->is_schema_change ? WORKLOAD_DDL
                                             : WORKLOAD_APPLICATION,
         .account = session->identity->current_user,

@@ -68,6 +68,7 @@ struct statement_record {
     enum statement_origin origin;
     uint16_t error_number; /* 0 if the statement has succeeded. */
     bool has_rare_counts;  /* A counter from STATEMENT_RARE_COUNTS on may be above 0. */
+    bool is_of_tool;       /* The `tessera` command or the console has made the statement up. */
     /* It is NULL until the statement has been parsed, and so after a syntax error. */
     struct statement_digest *digest;
     uint64_t started_wall_us;

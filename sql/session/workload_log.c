@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "base/list.h"
 #include "row/json/json_build.h"
 #include "sql/session/digest_table.h"
@@ -22,6 +23,7 @@ enum {
     CLOSED_ENTRIES_MAX = 200, /* of one interval */
     PAGE_ENTRIES_MAX = 256,
     MINUTE_EVENTS_MAX = 64,
+    ACCOUNT_BUCKET_COUNT = 256,
 };
 
 struct workload_sums {
@@ -34,7 +36,8 @@ struct workload_entry {
     struct workload_entry *next_of_digest;
     enum workload_kind kind;
     const char *event_kind; /* NULL unless the entry is an event. */
-    uint16_t error_number;  /* Of an event. */
+    bool has_failed;        /* These two are of an event. */
+    uint16_t error_number;
     struct workload_sums sums;
     uint64_t wall_us, serial;
     struct list_link link;
@@ -42,9 +45,9 @@ struct workload_entry {
     size_t size;
 };
 
-/* The number of short events in one minute. */
+/* The numbers of short and of long events in one minute. */
 struct event_count {
-    uint64_t minute, count;
+    uint64_t minute, counts[2];
 };
 
 struct workload_log {
@@ -56,7 +59,7 @@ struct workload_log {
     struct list queue;
     size_t queue_bytes;
     uint64_t last_serial;
-    struct event_count schema_changes, operations;
+    struct event_count schema_changes[ACCOUNT_BUCKET_COUNT], operations;
 };
 
 /* ---- entries ---- */
@@ -207,23 +210,25 @@ void workload_log_add(struct workload_log *log, const struct workload_statement 
 
 /* ---- events ---- */
 
-/* Any tenant can change its schema, so those events are counted apart from the operations. */
+/* Any tenant can change its schema, so each account has its own limit of such events. */
 void workload_log_add_event(struct workload_log *log, const struct workload_event *event) {
-    struct event_count *count =
-        strcmp(event->kind, "schema") == 0 ? &log->schema_changes : &log->operations;
+    const uint64_t bucket = hash_bytes_seeded(event->account, 0) % ACCOUNT_BUCKET_COUNT;
+    struct event_count *limit =
+        strcmp(event->kind, "schema") == 0 ? &log->schema_changes[bucket] : &log->operations;
     const uint64_t minute = (event->wall_us + event->duration_us) / MINUTE_US;
-    struct workload_entry entry = {.event_kind = event->kind, .wall_us = event->wall_us};
-    if (count->minute != minute) *count = (struct event_count){minute, 0};
-    if (event->duration_us >= LONG_EVENT_US || ++count->count <= MINUTE_EVENTS_MAX) {
+    struct workload_entry entry = {
+        .event_kind = event->kind, .wall_us = event->wall_us, .account = event->account};
+    if (limit->minute != minute) *limit = (struct event_count){.minute = minute};
+    const uint64_t count = ++limit->counts[event->duration_us >= LONG_EVENT_US];
+    if (count > MINUTE_EVENTS_MAX + 1) return;
+    if (count <= MINUTE_EVENTS_MAX) {
+        entry.has_failed = event->has_failed;
         entry.error_number = event->error_number;
         entry.sums.ns = event->duration_us * 1000;
-        entry.account = event->account;
         entry.database = event->database;
         entry.text = event->text;
-    } else if (count->count == MINUTE_EVENTS_MAX + 1) {
-        entry.text = SLICE_LITERAL("Further short events of this minute are not listed.");
     } else {
-        return;
+        entry.text = SLICE_LITERAL("Further events of this minute are not listed.");
     }
     queue_append(log, entry_copy(log, entry));
 }
@@ -245,6 +250,7 @@ static void entry_describe(const struct workload_entry *entry, struct json_build
     json_add_slice(&json, "text", entry->text);
     if (entry->event_kind != NULL) {
         json_add_text(&json, "kind", entry->event_kind);
+        json_add_text(&json, "level", entry->has_failed ? "warning" : "info");
         json_add_number(&json, "error", entry->error_number);
     } else {
         json_add_number(&json, "kind", entry->kind);

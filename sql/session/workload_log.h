@@ -45,9 +45,10 @@ struct workload_event {
     const char *kind; /* A constant, such as "schema" or "backup". */
     struct slice account, database, text;
     uint64_t wall_us, duration_us;
-    uint16_t error_number;
+    bool has_failed;
+    uint16_t error_number; /* 0 if the failure has none. */
 };
-/* Of many short events in one minute, only the first ones are kept, with a note on the rest. */
+/* Of many events in one minute, only the first ones are kept, with a note on the rest. */
 void workload_log_add_event(struct workload_log *log, const struct workload_event *event);
 
 /* Adds the members `last_serial` and `is_open`, which tell a reader whether it need ask. */

@@ -226,7 +226,6 @@ static enum status run_report(struct session *session, const struct argument *ar
     report->gained = arguments[6].number;
     report->elapsed_us = arguments[7].number;
     report->wall_us = session->server->wall_us;
-    report->has_continued = !is_first;
     if (is_first) session_stage_note_report(session);
     return STATUS_OK;
 }

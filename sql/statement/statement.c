@@ -369,8 +369,18 @@ static void log_finished(struct session *session) {
     if (query_log_is_on(session->server, QUERY_LOG_SLOW)) slow_log_on_end(session);
 }
 
+/* Only the links of the `tessera` command turn all stored code off when they log in. Any client
+ * could do the same, so that counts only for an administrator. */
+static void note_tool(struct session *session) {
+    const uint64_t privileges = PRIVILEGE(PROCESS) | PRIVILEGE(SUPER) | PRIVILEGE(BACKUP_ADMIN);
+    if (session->identity->stored_code == STORED_CODE_NONE && session->schema != NULL &&
+        session->run == NULL)
+        session->record->is_of_tool = (privilege_global(session) & privileges) != 0;
+}
+
 void statement_end_keeping(struct session *session) {
     CHECK(session->frame == &session->lowest);
+    note_tool(session);
     statement_record_finish(session);
     if (session->record->origin != STATEMENT_INTERNAL) log_finished(session);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
@@ -695,6 +705,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (class == AUDIT_NONE) return dispatch_with_gtid(session, statement);
     if (class == AUDIT_SETTING && sets_audit_log(statement)) audit_log_attempt(session, statement);
     const uint64_t began_wall_us = session->server->wall_us;
+    note_tool(session);
     const enum status status = dispatch_with_gtid(session, statement);
     audit_log_statement(session, statement, class, status);
     if (class == AUDIT_DDL)

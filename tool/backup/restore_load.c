@@ -84,7 +84,7 @@ static bool batch_run(struct batch *batch) {
     batch->progress.began_us = clock_monotonic_us();
     parallel_run(&(struct parallel_work){job_count_of(batch->restore->access), batch_work,
                                          batch_tick, JOB_TICK_MS, batch});
-    progress_link_close(&batch->progress);
+    progress_link_close(&batch->progress, batch->has_failed ? STATUS_ABORTED : STATUS_OK);
     return !batch->has_failed;
 }
 

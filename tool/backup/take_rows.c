@@ -300,6 +300,6 @@ bool take_rows(struct take *take) {
     parallel_run(&(struct parallel_work){job_count_of(take->access), sharing_run, sharing_tick,
                                          JOB_TICK_MS, &sharing});
     LIST_EACH(link, &sharing.tasks) task_remove(CONTAINER_OF(link, struct open_task, link));
-    progress_link_close(&sharing.progress);
+    progress_link_close(&sharing.progress, sharing.has_failed ? STATUS_ABORTED : STATUS_OK);
     return !sharing.has_failed;
 }

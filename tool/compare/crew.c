@@ -229,7 +229,8 @@ bool crew_run(struct crew *crew, const struct crew_work *work) {
                                          .tick = run_on_tick,
                                          .tick_ms = PROGRESS_MS,
                                          .context = &run});
-    progress_link_close(&run.progress);
+    progress_link_close(&run.progress,
+                        run.done_count == crew->chunk_count ? STATUS_OK : STATUS_ABORTED);
     run_print(&run);
     return run.done_count == crew->chunk_count;
 }

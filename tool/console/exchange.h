@@ -18,6 +18,7 @@ struct exchange {
     struct list_link link;      /* For the queue in which the exchange waits. */
     void *owner;                /* For the code that makes it wait. */
     void (*resume)(struct exchange *exchange);
+    void (*after_check)(struct exchange *exchange); /* For login_api_await_check. */
 };
 
 struct exchange *exchange_open(struct console *console, struct web_client *client);

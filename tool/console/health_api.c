@@ -216,7 +216,7 @@ static void health_reply(struct exchange *exchange) {
     const struct monitor *monitor = &exchange->console->monitor;
     if (!health_api_admit(exchange)) return;
     const struct view view = {monitor, monitor->cluster.survey->report, &exchange->arena,
-                              login_api_sees_details(login_api_find(exchange))};
+                              login_api_sees_details(exchange->console, login_api_find(exchange))};
     const struct json_builder json = health_of(&view, monitor->cluster.survey);
     exchange_reply_json(exchange, json_build_text(&json));
 }

@@ -68,7 +68,7 @@ INSERT OR REPLACE INTO sample VALUES (
 -- name: add_events
 INSERT OR IGNORE INTO event VALUES (
     :time_us / 1000, id_of(coalesce(:at_us, :time_us), :text), replace(:kind, 'node', 'daemon'),
-    coalesce(:level, iif(:error, 'warning', 'info')), seal(:text), seal(:account), seal(:database),
+    :level, seal(:text), seal(:account), seal(:database),
     :total_us, :error);
 
 -- name: add_daemons
@@ -106,10 +106,12 @@ UPDATE daemon SET cursor = :cursor WHERE name = :name;
 -- name: expire
 DELETE FROM sample WHERE step IN (1, 300) AND time < :oldest;
 DELETE FROM usage WHERE step IN (1, 60, 3600) AND time < :oldest;
--- Each kind has its own limit, so that no flood of schema changes displaces a failover.
+-- Each kind has its own limit, so that no flood of schema changes displaces a failover. Within a
+-- kind, the account with the most events loses them first.
 DELETE FROM event WHERE time_ms < :oldest * 1000 OR id IN (
     SELECT id FROM (
-        SELECT id, row_number() OVER (PARTITION BY kind ORDER BY time_ms DESC) AS age FROM event)
+        SELECT id, row_number() OVER (PARTITION BY kind ORDER BY own_age, time_ms DESC) AS age FROM (
+            SELECT *, row_number() OVER (PARTITION BY kind, account ORDER BY time_ms DESC) AS own_age FROM event))
     WHERE age > 5000);
 DELETE FROM statement WHERE id > 2 AND id NOT IN (SELECT statement FROM usage);
 DELETE FROM plan WHERE id NOT IN (SELECT plan FROM usage);
@@ -183,7 +185,8 @@ SELECT time_ms, kind, level, unseal(text) AS text, unseal(account) AS account,
 
 -- name: statements
 -- A statement is compared with its calls before the range, or else with the first half of its own
--- time in the range. Its plan has changed if a further one begins in the range.
+-- time in the range. Its plan has changed if a further one begins in the range, or if most of its
+-- calls have a plan that few had before.
 WITH chosen AS (
     SELECT *, time + step > :from AS is_due,
         iif(min(time + step) OVER own <= :from, time + step <= :from,
@@ -199,14 +202,16 @@ by_plan AS (
         max(is_due * longest_us) AS longest_us, sum(is_due * lock_us) AS lock_us,
         sum(is_due * errors) AS errors, sum(is_due * examined) AS examined,
         sum(is_due * returned) AS returned,
-        sum(is_before * calls) AS calls_before, sum(is_before * total_us) AS us_before
-    FROM chosen GROUP BY family, plan),
+        sum(is_before * calls) AS calls_before, sum(is_before * total_us) AS us_before,
+        2 * sum(is_due * calls) > sum(sum(is_due * calls)) OVER own
+            AND 10 * sum(is_before * calls) < sum(sum(is_before * calls)) OVER own AS has_taken_over
+    FROM chosen GROUP BY family, plan WINDOW own AS (PARTITION BY family)),
 by_family AS (
     SELECT min(id) AS id, sum(calls) AS calls, sum(total_us) AS total_us, max(longest_us) AS longest_us,
         sum(lock_us) AS lock_us, sum(errors) AS errors, sum(examined) AS examined,
         sum(returned) AS returned, 1.0 * sum(total_us) / sum(calls) AS mean_us,
         iif(family > 2, 1.0 * sum(us_before) / sum(calls_before), NULL) AS mean_before_us,
-        sum(plan <> 0) > 1 AND max(plan <> 0 AND is_new) AS has_new_plan
+        sum(plan <> 0) > 1 AND max(plan <> 0 AND (is_new OR has_taken_over)) AS has_new_plan
     FROM by_plan GROUP BY family HAVING sum(calls) > 0),
 listed AS (
     SELECT by_family.*, calls * (mean_us - mean_before_us) AS extra_us,

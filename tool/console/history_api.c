@@ -3,7 +3,8 @@
  *   (HISTORY-API-1) Statements, and the events that name accounts or tables, need the PROCESS
  *       privilege, as in the monitoring tables. The account is checked anew before they are read.
  *   (HISTORY-API-2) One thread reads, so the history takes at most one core. Its queue is short,
- *       one login fills only a part of it, and each script has a time limit.
+ *       and each script has a time limit. One login fills only a part of the queue, and so do all
+ *       clients without PROCESS together.
  */
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@
 #define WAIT_US UINT64_C(9000000)
 
 enum { POINTS_MAX = 300, ROWS_MAX = 500, LOGIN_READS_MAX = 3, TEXT_BYTES_MAX = 1024 };
-enum { BASELINE_S_MIN = 86400, ERROR_SPECIFIC_ACCESS_DENIED = 1227 };
+enum { UNPRIVILEGED_READS_MAX = 4, BASELINE_S_MIN = 86400, ERROR_SPECIFIC_ACCESS_DENIED = 1227 };
 
 enum secrecy { SECRECY_NONE, SECRECY_SOME_ROWS, SECRECY_ALL_ROWS };
 
@@ -35,6 +36,7 @@ struct history_read {
     struct console *console;
     struct exchange *exchange; /* NULL once the client has left. */
     uint32_t slot;
+    bool sees_details;
     uint64_t login_id, deadline_us;
     struct history_file file;
     const char *script, *error;
@@ -110,21 +112,23 @@ static void filters_add(struct json_builder *json, const struct json *body) {
 }
 
 /* Returns HISTORY_READS_MAX if the read must not wait now (HISTORY-API-2). */
-static uint32_t slot_for(const struct console *console, uint64_t login_id) {
-    uint32_t slot = HISTORY_READS_MAX, of_login = 0;
+static uint32_t slot_for(const struct console *console, const struct web_login *login) {
+    uint32_t slot = HISTORY_READS_MAX, of_login = 0, unprivileged = 0;
     for (uint32_t i = 0; i < HISTORY_READS_MAX; i++) {
         const struct history_read *read = console->history_reads[i];
         if (read == NULL) slot = i;
-        of_login += read != NULL && read->login_id == login_id;
+        of_login += read != NULL && login != NULL && read->login_id == login->id;
+        unprivileged += read != NULL && !read->sees_details;
     }
-    return of_login < LOGIN_READS_MAX ? slot : HISTORY_READS_MAX;
+    const bool has_room = of_login < LOGIN_READS_MAX && (login_api_sees_details(console, login) ||
+                                                         unprivileged < UNPRIVILEGED_READS_MAX);
+    return has_room ? slot : HISTORY_READS_MAX;
 }
 
 static void read_start(struct exchange *exchange, const char *script, const struct json *body,
                        const struct web_login *login) {
     struct console *console = exchange->console;
-    const uint64_t login_id = login == NULL ? 0 : login->id;
-    const uint32_t slot = slot_for(console, login_id);
+    const uint32_t slot = slot_for(console, login);
     if (slot == HISTORY_READS_MAX) {
         exchange_fail_busy(exchange);
         return;
@@ -135,14 +139,15 @@ static void read_start(struct exchange *exchange, const char *script, const stru
                                   .console = console,
                                   .exchange = exchange,
                                   .slot = slot,
-                                  .login_id = login_id,
+                                  .sees_details = login_api_sees_details(console, login),
+                                  .login_id = login == NULL ? 0 : login->id,
                                   .deadline_us = clock_monotonic_us() + WAIT_US,
                                   .file = console->monitor.recorder.file,
                                   .script = script};
     heap_open(&read->heap);
     arena_open(&read->arena, &read->heap.source, 0);
     read->parameters = json_build_object(&read->arena);
-    json_add_number(&read->parameters, "sees_details", login_api_sees_details(login));
+    json_add_number(&read->parameters, "sees_details", read->sees_details);
     range_add(&read->parameters, body);
     filters_add(&read->parameters, body);
     console->history_reads[slot] = exchange->owner = read;
@@ -166,7 +171,8 @@ static void history_reply(struct exchange *exchange) {
         exchange_fail(exchange, HTTP_BAD_REQUEST, 0, "The member `query` names no query.");
     else if (script->secrecy == SECRECY_ALL_ROWS && login == NULL)
         login_api_refuse(exchange);
-    else if (script->secrecy == SECRECY_ALL_ROWS && !login_api_sees_details(login))
+    else if (script->secrecy == SECRECY_ALL_ROWS &&
+             !login_api_sees_details(exchange->console, login))
         exchange_fail(exchange, HTTP_FORBIDDEN, ERROR_SPECIFIC_ACCESS_DENIED,
                       "Past statements need the PROCESS privilege.");
     else if (recorder->file.path[0] == '\0')

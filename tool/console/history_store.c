@@ -130,7 +130,7 @@ static void row_add(sqlite3_stmt *statement, struct json_builder *rows) {
         if (type == SQLITE_FLOAT)
             value = (struct json){.kind = JSON_DOUBLE, .d = sqlite3_column_double(statement, i)};
         if (type == SQLITE_TEXT)
-            json_add_text(&row, NULL, (const char *)sqlite3_column_text(statement, i));
+            json_add_slice(&row, NULL, value_bytes(sqlite3_column_value(statement, i)));
         else
             json_add(&row, NULL, &value);
     }

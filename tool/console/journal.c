@@ -6,11 +6,11 @@
  */
 #include "tool/console/journal.h"
 
-static void health_add(struct json_builder *events, const struct console_survey *survey,
-                       const char *level, const char *text) {
+static void event_add(struct json_builder *events, const struct console_survey *survey,
+                      const char *kind, const char *level, const char *text) {
     struct json_builder json = json_build_object(events->arena);
     json_add_number(&json, "time_us", survey->wall_us);
-    json_add_text(&json, "kind", "health");
+    json_add_text(&json, "kind", kind);
     json_add_text(&json, "level", level);
     json_add_text(&json, "text", text);
     json_add(events, NULL, &json.value);
@@ -26,10 +26,10 @@ static void state_add(struct json_builder *events, const struct console_survey *
                       const struct node_state *node) {
     const bool is_good = strcmp(node->state, "serving") == 0 || strcmp(node->state, "spare") == 0;
     const char *verb = strcmp(node->state, "exited") == 0 ? "has" : "is";
-    health_add(events, survey, is_good ? "info" : "warning",
-               strcmp(node->state, "no-reply") == 0
-                   ? arena_printf(events->arena, "%s does not answer", node->name)
-                   : arena_printf(events->arena, "%s %s %s", node->name, verb, node->state));
+    event_add(events, survey, "health", is_good ? "info" : "warning",
+              strcmp(node->state, "no-reply") == 0
+                  ? arena_printf(events->arena, "%s does not answer", node->name)
+                  : arena_printf(events->arena, "%s %s %s", node->name, verb, node->state));
 }
 
 /* `old` is the same daemon in the previous survey, or NULL. */
@@ -55,6 +55,23 @@ static void controller_events_add(struct json_builder *events, const struct node
     }
 }
 
+void journal_copy(const struct console_survey *before, const struct console_survey *now,
+                  struct json_builder *events) {
+    for (uint32_t i = 0; i < now->report->count; i++) {
+        const struct node_state *node = &now->report->nodes[i];
+        controller_events_add(events, node,
+                              before == NULL ? NULL : node_named(before->report, node->name));
+    }
+}
+
+void journal_note_stop(const struct console_survey *now, struct json_builder *events) {
+    const char *host = now->deployment.host.name;
+    event_add(events, now, "restart", "info",
+              arena_printf(events->arena,
+                           "a command such as `tessera down` stops %s, or only its console",
+                           host[0] == '\0' ? "this host" : host));
+}
+
 void journal_compare(const struct console_survey *before, const struct console_survey *now,
                      struct json_builder *events) {
     static const char *const levels[] = {[HEALTH_HEALTHY] = "info",
@@ -67,10 +84,9 @@ void journal_compare(const struct console_survey *before, const struct console_s
         const struct node_state *old =
             before == NULL ? NULL : node_named(before->report, node->name);
         if (old != NULL && strcmp(old->state, node->state) != 0) state_add(events, now, node);
-        controller_events_add(events, node, old);
     }
     if (before == NULL || before->verdict.health != verdict->health)
-        health_add(events, now, levels[verdict->health],
-                   arena_printf(events->arena, "the cluster%s: %s", health_phrase(verdict->health),
-                                verdict->reason));
+        event_add(events, now, "health", levels[verdict->health],
+                  arena_printf(events->arena, "the cluster%s: %s", health_phrase(verdict->health),
+                               verdict->reason));
 }

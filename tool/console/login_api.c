@@ -3,9 +3,10 @@
  *   (LOGIN-API-1) The cookie is a random token. Scripts cannot read it, and browsers send it only
  *       over TLS and only from the console's own site. Its name has the port, because browsers
  *       share cookies between the ports of a host.
- *   (LOGIN-API-2) Each SQL request proves the password again. The Health page runs no SQL, so its
- *       requests start a check in the background instead. A refusal ends the login, and an outage
- *       does not. An account can exhaust its own limits at will, so that counts as no check.
+ *   (LOGIN-API-2) Each SQL request proves the password again. Health and the history run no SQL, so
+ *       their requests start a check of the account instead. A refusal ends the login. A check that
+ *       fails otherwise proves nothing, because an account can kill it or exhaust its own limits.
+ *       Only in an outage does the last result stay valid.
  *   (LOGIN-API-3) Behind a proxy on this host, every browser would count as localhost. A request
  *       that a proxy has marked can therefore not log in with an empty password.
  */
@@ -18,7 +19,7 @@
 #define MARK "/* console */ "
 
 #define RECHECK_US        5000000
-#define CHECK_PATIENCE_US 2000000
+#define CHECK_PATIENCE_US 3000000
 /* A login that has not been checked for this long sees no details until its next check. */
 #define TRUST_US 120000000
 
@@ -100,22 +101,35 @@ static struct sql_job *check_open(struct console *console, void (*finish)(struct
 }
 
 static void login_note_check(struct web_login *login, const struct account_facts *facts) {
-    login->checked_us = clock_monotonic_us();
     if (!facts->are_known) return;
+    login->checked_us = clock_monotonic_us();
     strcpy(login->account, facts->account);
     login->has_process_privilege = facts->has_process_privilege;
 }
 
+static void check_on_failure(struct exchange *exchange) {
+    exchange_fail(exchange, HTTP_UNAVAILABLE, 0, "The account could not be checked. Try again.");
+}
+
 static void recheck_finish(struct sql_job *job) {
+    const struct account_facts *facts = job->work;
     struct web_login *login = logins_find_id(&job->console->logins, job->login_id);
     if (login != NULL && job->outcome == SQL_JOB_DENIED)
         login_remove(login);
-    else if (login != NULL && !sql_job_met_account_limit(job))
-        login_note_check(login, job->work);
+    else if (login != NULL)
+        login_note_check(login, facts);
     LIST_EACH(link, &job->console->awaiting_checks) {
         struct exchange *exchange = CONTAINER_OF(link, struct exchange, link);
-        if (exchange->owner == login) exchange_resume(exchange);
+        if (exchange->owner != login) continue;
+        if (facts->are_known || job->outcome == SQL_JOB_DENIED)
+            exchange->resume = exchange->after_check;
+        exchange_resume(exchange);
     }
+}
+
+static bool has_outage(const struct console *console) {
+    const struct console_survey *survey = console->monitor.cluster.survey;
+    return survey != NULL && !survey->can_log_in;
 }
 
 /* Returns whether a check is running afterwards. */
@@ -133,22 +147,22 @@ void login_api_recheck(struct console *console, struct web_login *login) {
 
 void login_api_await_check(struct exchange *exchange, void (*resume)(struct exchange *exchange)) {
     struct console *console = exchange->console;
-    const struct console_survey *survey = console->monitor.cluster.survey;
     struct web_login *login = login_api_find(exchange);
-    if (login != NULL && !recheck_start(console, login)) {
-        exchange_fail_busy(exchange);
-    } else if (login == NULL || survey == NULL || !survey->can_log_in) {
+    if (login == NULL || has_outage(console)) {
         resume(exchange);
+    } else if (!recheck_start(console, login)) {
+        exchange_fail_busy(exchange);
     } else {
         exchange->owner = login;
+        exchange->after_check = resume;
         list_push_last(&console->awaiting_checks, &exchange->link);
-        exchange_wait(exchange, CHECK_PATIENCE_US, resume);
+        exchange_wait(exchange, CHECK_PATIENCE_US, check_on_failure);
     }
 }
 
-bool login_api_sees_details(const struct web_login *login) {
+bool login_api_sees_details(const struct console *console, const struct web_login *login) {
     return login != NULL && login->has_process_privilege &&
-           clock_monotonic_us() < login->checked_us + TRUST_US;
+           (clock_monotonic_us() < login->checked_us + TRUST_US || has_outage(console));
 }
 
 /* ---- the routes ---- */

@@ -46,7 +46,7 @@ void login_api_recheck(struct console *console, struct web_login *login);
  * briefly, and not at all in an outage. It may also refuse the request instead. */
 void login_api_await_check(struct exchange *exchange, void (*resume)(struct exchange *exchange));
 /* Returns whether the login may see the details of the cluster's health. It may be NULL. */
-bool login_api_sees_details(const struct web_login *login);
+bool login_api_sees_details(const struct console *console, const struct web_login *login);
 
 void sql_api_run(struct exchange *exchange);
 

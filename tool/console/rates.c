@@ -15,7 +15,7 @@ enum {
     /* The first points may follow each other sooner, so that a new console soon has charts. */
     EARLY_STEP_S = 1,
     EARLY_COUNT = 10,
-    /* A console that has missed several of its own surveys did not run. */
+    /* A console that has missed several of its own surveys was paused. */
     GAP_STEPS = 8,
 };
 
@@ -128,7 +128,7 @@ void rates_add(struct rates *rates, const struct status_report *report, uint64_t
     for (uint32_t i = 0; i < host_count; i++) {
         struct json_builder json = json_build_object(samples->arena);
         json_add_number(&json, "time", wall_us / 1000000);
-        json_add_number(&json, "gap", GAP_STEPS * step_s);
+        json_add_number(&json, "gap", rates->point_count == 1 ? 1 : GAP_STEPS * step_s);
         host_describe(rates, report, hosts[i], &json);
         json_add(samples, NULL, &json.value);
     }

@@ -204,6 +204,9 @@ void recorder_add(struct history_recorder *recorder, const struct console_survey
     recording->interval_us = recorder->is_last ? 0 : host_count * INTERVAL_PER_HOST_US;
     rates_add(&recorder->rates, report, survey->began_us, survey->wall_us, &recording->samples);
     journal_compare(before, survey, &recording->events);
+    /* A recording that has failed has lost its events. */
+    journal_copy(recorder->problem == NULL ? before : NULL, survey, &recording->events);
+    if (recorder->is_last) journal_note_stop(survey, &recording->events);
     recording->daemons = json_build_array(&recording->arena);
     for (uint32_t i = 0; i < report->count; i++)
         if (node_number(&report->nodes[i], "started_wall_us") != 0)

@@ -35,15 +35,10 @@ enum {
 
 /* ---- on the job's thread ---- */
 
-bool sql_job_met_account_limit(const struct sql_job *job) {
-    const uint32_t number = job->link.error_number;
-    return number == ERROR_TOO_MANY_USER_CONNECTIONS || number == ERROR_USER_LIMIT_REACHED;
-}
-
-static bool refusal_is_temporary(const struct sql_job *job) {
-    const uint32_t number = job->link.error_number;
+static bool refusal_is_temporary(uint32_t number) {
     return number == ERROR_TOO_MANY_CONNECTIONS || number == ERROR_SERVER_SHUTDOWN ||
-           number == ERROR_OFFLINE_MODE || sql_job_met_account_limit(job);
+           number == ERROR_TOO_MANY_USER_CONNECTIONS || number == ERROR_USER_LIMIT_REACHED ||
+           number == ERROR_OFFLINE_MODE;
 }
 
 static enum sql_job_outcome job_connect(struct sql_job *job, struct sql_servers *servers) {
@@ -57,7 +52,8 @@ static enum sql_job_outcome job_connect(struct sql_job *job, struct sql_servers 
         /* The link's own timeout comes later than that of the exchange. */
         enum status status = sql_link_open(&job->link, servers, i, job->timeout_s + 1);
         if (status == STATUS_OK) return SQL_JOB_RAN;
-        if (status == STATUS_ABORTED && !refusal_is_temporary(job)) return SQL_JOB_DENIED;
+        if (status == STATUS_ABORTED && !refusal_is_temporary(job->link.error_number))
+            return SQL_JOB_DENIED;
     }
     return SQL_JOB_UNAVAILABLE;
 }

@@ -62,8 +62,6 @@ bool sql_job_start(struct sql_job *job, struct exchange *exchange);
 bool sql_jobs_have(const struct sql_jobs *jobs, uint64_t login_id, void (*run)(struct sql_job *));
 /* Cancels the statements of a login. */
 void sql_jobs_cancel(struct sql_jobs *jobs, uint64_t login_id);
-/* Returns whether the link's last error is a resource limit of the account. */
-bool sql_job_met_account_limit(const struct sql_job *job);
 /* Returns the text of the link's last error, in the job's arena. */
 const char *sql_job_error_text(struct sql_job *job);
 /* Replies with the reason for an outcome other than SQL_JOB_RAN. */

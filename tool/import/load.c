@@ -593,7 +593,7 @@ static bool load_run(struct file_load *load) {
     parallel_run(
         &(struct parallel_work){worker_count + 1, thread_run, load_on_tick, TICK_MS, load});
     job_close(&queue->ticker);
-    progress_link_close(&queue->progress);
+    progress_link_close(&queue->progress, queue->has_failed ? STATUS_ABORTED : STATUS_OK);
     return true;
 }
 

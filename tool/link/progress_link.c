@@ -45,15 +45,16 @@ bool progress_link_report(struct progress_link *progress, uint64_t done, uint64_
     return !is_cancelled;
 }
 
-void progress_link_close(struct progress_link *progress) {
-    if (progress->server == 0) {
-        struct heap heap;
-        struct arena arena;
-        heap_open(&heap);
-        arena_open(&arena, &heap.source, 0);
-        (void)progress_link_report(progress, 0, 0, &arena);
-        arena_close(&arena);
-        heap_close(&heap);
-    }
+void progress_link_close(struct progress_link *progress, enum status outcome) {
+    struct heap heap;
+    struct arena arena;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    progress->step = arena_printf(&arena, "%s has %s", progress->step,
+                                  outcome == STATUS_OK ? "finished" : "failed");
+    (void)progress_link_report(progress, 0, 0, &arena);
     sql_link_close(&progress->link);
+    progress->step = NULL;
+    arena_close(&arena);
+    heap_close(&heap);
 }

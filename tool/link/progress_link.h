@@ -23,7 +23,7 @@ struct progress_link {
  * administrator has cancelled the operation with KILL QUERY. */
 bool progress_link_report(struct progress_link *progress, uint64_t done, uint64_t total,
                           struct arena *arena);
-/* Reports once if the work was too short for any report, so that the console's history has it. */
-void progress_link_close(struct progress_link *progress);
+/* Reports whether the work has succeeded, for the console's history, and closes the connection. */
+void progress_link_close(struct progress_link *progress, enum status outcome);
 
 #endif

@@ -3,6 +3,7 @@ import collections
 import http.client
 import json
 import ssl
+import time
 import urllib.parse
 
 Reply = collections.namedtuple("Reply", "status headers body")
@@ -69,7 +70,13 @@ class Console:
 
     def history(self, query, **parameters):
         """Returns the rows of a query of the last hour, as dictionaries."""
-        result = self.ok("/api/history", {"query": query, "last_s": 3600, **parameters})
+        deadline = time.monotonic() + 60
+        # As the pages do, it asks again while the console cannot check the account and has not seen an outage yet.
+        while (reply := self.request("/api/history", {"query": query, "last_s": 3600, **parameters})).status == 503 and time.monotonic() < deadline:
+            self.health()
+            time.sleep(0.1)
+        assert reply.status == 200, reply.body
+        result = reply.body
         return [dict(zip(result["columns"], row)) for row in result["rows"]]
 
     def events(self, kind=None):

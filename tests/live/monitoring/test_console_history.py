@@ -1,9 +1,11 @@
 """Tests the console's history through its API: what it records, who may read it, and what it survives."""
+import contextlib
 import json
 import os
 import secrets
 from pathlib import Path
 
+import pymysql
 import pytest
 
 from console import Console
@@ -62,8 +64,10 @@ def test_backups_restores_imports_and_moves_are_events(cluster, tmp_path):
     cluster.mysql("DROP DATABASE loaded")
     cluster.tool("restore", str(tmp_path / "store"), "--database", "loaded")
     cluster.tool("scale", "--storage", "4")
-    for kind in ("import", "backup", "restore", "move"):
-        recorded(console, lambda: console.events(kind))
+    (tmp_path / "wrong.sql").write_text("INSERT INTO loaded.t VALUES (1);")
+    cluster.tool("import", str(tmp_path / "wrong.sql"), check=False)
+    for kind, words in (("import", "has finished"), ("import", "has failed"), ("backup", "has finished"), ("restore", "has finished"), ("move", "")):
+        recorded(console, lambda: [text for text in console.events(kind) if words in text])
 
 
 def test_only_an_account_with_process_reads_statements_and_schema_changes(cluster):
@@ -77,6 +81,30 @@ def test_only_an_account_with_process_reads_statements_and_schema_changes(cluste
             assert console.request("/api/history", {"query": query, "last_s": 60, "digest": row["digest"], "sees_details": 1}).status == 403
         assert "hidden" not in str(console.history("events", sees_details=1)) and console.history("samples")
         assert "schema" not in str(console.history("marks"))
+
+
+def test_an_account_cannot_keep_a_revoked_privilege_by_blocking_its_check(cluster):
+    cluster.mysql("CREATE USER former WITH MAX_USER_CONNECTIONS 2; GRANT PROCESS ON *.* TO former")
+    console = open_console(cluster, "former")
+    console.statements("")
+    assert wait_until(lambda: cluster.mysql("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'former'", "-N") == "0\n")
+    cluster.mysql("REVOKE PROCESS ON *.* FROM former")
+    with contextlib.ExitStack() as stack:
+        for port in cluster.sql_ports() * 2:
+            with contextlib.suppress(pymysql.MySQLError):
+                stack.enter_context(connect(port, user="former"))
+        assert console.request("/api/history", {"query": "statements", "last_s": 60}).status == 503
+
+
+def test_a_tenant_hides_nothing_by_posing_as_a_tool_or_by_a_nul(cluster):
+    console = open_console(cluster)
+    connection = connect(cluster.port, user="app", database="shop", defer_connect=True)
+    connection._connect_attrs["tessera_stored_code"] = "none"
+    connection.connect()
+    with connection:
+        run_all(connection, "DO 1 AS posing\nDROP TABLE IF EXISTS `x\0`, after_the_nul")
+    recorded(console, lambda: console.statements("posing"))
+    assert "after_the_nul" in str(console.events("schema"))
 
 
 @pytest.mark.parametrize("body", [{}, {"query": "expire"}, {"query": "create"}, {"query": ["samples"]}, b"[", b""])
@@ -109,6 +137,7 @@ def test_the_history_survives_crashes_and_counts_nothing_twice():
         console = open_console(cluster)
         recorded(console, lambda: [text for text in console.events("restart") if text == "sql1 has restarted"])
         assert [row["calls"] for row in console.statements("counted")] == [7]
+        assert "a command such as `tessera down` stops" in str(console.events("restart"))
         failovers = console.events("failover")
         cluster.kill()
         cluster.up()

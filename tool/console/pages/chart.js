@@ -8,7 +8,7 @@ import { h, redraw } from './dom.js';
 import * as format from './format.js';
 import { setTimes } from './range.js';
 
-const LEGEND_SERIES_MAX = 2;
+const LEGEND_SERIES_MAX = 3;
 /* Each colour is visible in both themes. */
 const COLOURS = ['#3d7bf5', '#ee9412', '#12a474', '#e5484d', '#a56ee8', '#12a5c4', '#e668b3',
     '#8aa322', '#b5794a', '#7c8aa5', '#5b54d6', '#c9b208'];
@@ -32,7 +32,8 @@ function timeLabel(date, granularity) {
 
 /* A mark is a thin line under a triangle. */
 function drawMarks(marks, context, area, graph) {
-    for (const { time_ms: timeMs, colour } of marks) {
+    const isOnTop = ({ kind }) => kind === 'failover';
+    for (const { time_ms: timeMs, colour } of marks.toSorted((a, b) => isOnTop(a) - isOnTop(b))) {
         const x = Math.round(graph.toDomXCoord(timeMs));
         Object.assign(context, { fillStyle: colour, globalAlpha: marks.length > 12 ? 0.12 : 0.5 });
         context.fillRect(x, area.y, 1, area.h);
@@ -120,7 +121,8 @@ function pointedText({ marks = [] }) {
 export function lineChart(chart) {
     const index = chart.times.indexOf(pointed?.timeMs);
     const valueOf = ({ values }) => values.at(index);
-    const highest = chart.series.toSorted((a, b) => valueOf(b) - valueOf(a));
+    const highest = chart.series.filter((line) => valueOf(line) != null)
+        .sort((a, b) => valueOf(b) - valueOf(a));
     return h('section.card.chart', { key: chart.title },
         h('header', h('h2', chart.title), index >= 0 && h('span.muted', pointedText(chart))),
         h('div.legend', highest.slice(0, LEGEND_SERIES_MAX).map((line) =>

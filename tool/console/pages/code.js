@@ -29,7 +29,8 @@ function coloured(text, charactersMax) {
 /* Removes the quotes and spaces of a digest's text that a person would not write. */
 export function readableDigest(text) {
     const plain = (name) => /^[a-z_]\w*$/i.test(name) && !KEYWORDS.has(name.toUpperCase());
-    return text.replace(DIGEST_NOISE, (all, name, word) => {
+    const usual = text.replace(/^(CREATE|ALTER|DROP|RENAME) SYSTEM_USER /, '$1 USER ');
+    return usual.replace(DIGEST_NOISE, (all, name, word) => {
         if (name !== undefined) return plain(name) ? name : all;
         return KEYWORDS.has(word) ? all : all.trim();
     });

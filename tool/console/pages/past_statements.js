@@ -103,24 +103,25 @@ export function pastStatements({ kind: asked, database, account, search }) {
     ];
 }
 
+const minuteOf = (timeS) => muted(format.moment(timeS * 1000).slice(0, -':00'.length));
 const perCall = (name, valueFormat) => (row) => valueFormat(row[name] / row.calls);
 
 const plansView = listOr(emptyState('neutral', 'It has not run in this range or the day before'), [
     { title: 'Plan', kind: 'wide', cell: ({ plan }) => plan ?? muted('none') },
     { title: 'Account', cell: (row) => row.account },
-    { title: 'First', cell: (row) => muted(format.moment(row.first_time * 1000)) },
-    { title: 'Last', cell: (row) => muted(format.moment(row.last_time * 1000)) },
+    { title: 'First', cell: (row) => minuteOf(row.first_time) },
+    { title: 'Last', cell: (row) => minuteOf(row.last_time) },
     numberColumn('Calls', (row) => format.count(row.calls)),
     numberColumn('Mean', perCall('total_us', format.microseconds)),
     timeColumn('Longest', 'longest_us'),
     numberColumn('Examined / call', perCall('examined', format.compact)),
 ]);
 
-function statementCharts({ data: { rows, baseline, to }, loadedMs }) {
+function statementCharts({ data: { rows, baseline, from, to }, loadedMs }) {
     const marks = chartMarks();
     const chart = (title, column, valueFormat, floor) => lineChart({
         title, floor, marks, to,
-        from: Math.max(baseline, rows[0].time - 60),
+        from: Math.max(baseline, rows[0].time - Math.max(60, (to - from) / 200)),
         times: rows.map(({ time }) => time * 1000),
         series: [{ colour: seriesColour(0), values: rows.map((row) => row[column]) }],
         format: valueFormat,

@@ -96,7 +96,7 @@ Test(workload_log, without_a_reader_the_memory_has_a_bound) {
     cr_assert_lt(chunks.out_bytes - before_bytes, 3 * MIB);
 }
 
-Test(workload_log, a_flood_of_schema_changes_hides_no_long_one_and_no_backup) {
+Test(workload_log, a_flood_of_schema_changes_hides_no_long_one_no_backup_and_no_other_account) {
     struct workload_event event = {.kind = "schema", .wall_us = START_US};
     for (int i = 0; i < 1000; i++) workload_log_add_event(workload, &event);
     cr_assert_eq(read_news().event_count, 65);
@@ -104,5 +104,10 @@ Test(workload_log, a_flood_of_schema_changes_hides_no_long_one_and_no_backup) {
     workload_log_add_event(workload, &event);
     workload_log_add_event(workload,
                            &(struct workload_event){.kind = "backup", .wall_us = START_US});
-    cr_assert_eq(read_news().event_count, 2);
+    workload_log_add_event(workload, &(struct workload_event){.kind = "schema",
+                                                              .account = SLICE_LITERAL("b"),
+                                                              .wall_us = START_US});
+    cr_assert_eq(read_news().event_count, 3);
+    for (int i = 0; i < 1000; i++) workload_log_add_event(workload, &event);
+    cr_assert_eq(read_news().event_count, 64);
 }

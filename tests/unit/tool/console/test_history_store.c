@@ -130,6 +130,24 @@ Test(history_store, a_slower_statement_and_its_new_plan_are_found) {
     cr_assert_float_eq(cell(&whole, 0, "mean_before_us")->d, 100000, 1);
 }
 
+Test(history_store, a_flood_of_events_displaces_only_those_of_its_account) {
+    history_store_run(&history, "begin", NULL);
+    for (uint64_t i = 0; i < 5100; i++) {
+        struct json_builder json = json_build_object(&arena);
+        json_add_number(&json, "time_us", (START_S + i) * 1000000);
+        json_add_text(&json, "kind", "schema");
+        json_add_text(&json, "account", i == 0 ? "quiet" : "loud");
+        history_store_run(&history, "add_events", &json.value);
+    }
+    history_store_run(&history, "commit", NULL);
+    history_store_thin(&history, START_S + DAY_S, &arena);
+    struct json_builder parameters = range_of(START_S, START_S + 100);
+    json_add_number(&parameters, "sees_details", 1);
+    const struct json_builder result = query("events", parameters);
+    cr_assert_eq(row_count(&result), 1);
+    cr_assert(json_is_text(cell(&result, 0, "account"), "quiet"));
+}
+
 Test(history_store, old_samples_keep_their_spikes_and_gaps) {
     for (uint64_t time_s = 0; time_s < 2 * HOUR_S; time_s += time_s == 590 ? HOUR_S + 10 : 10) {
         struct json_builder json = json_build_object(&arena);
