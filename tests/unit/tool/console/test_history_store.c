@@ -141,7 +141,10 @@ Test(history_store, a_flood_of_events_displaces_only_those_of_its_account) {
     }
     history_store_run(&history, "commit", NULL);
     history_store_thin(&history, START_S + DAY_S, &arena);
-    struct json_builder parameters = range_of(START_S, START_S + 100);
+    struct json_builder parameters = json_build_object(&arena);
+    json_add_number(&parameters, "from", START_S);
+    json_add_number(&parameters, "to", START_S + 100);
+    json_add_number(&parameters, "rows", 500);
     json_add_number(&parameters, "sees_details", 1);
     const struct json_builder result = query("events", parameters);
     cr_assert_eq(row_count(&result), 1);
