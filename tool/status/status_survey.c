@@ -119,15 +119,16 @@ static void *inquiry_run(void *argument) {
     struct inquiry *inquiry = argument;
     inquiry->status =
         request_status(&inquiry->target, &inquiry->node->arena, &inquiry->node->reply);
-    /* A daemon that is exiting also hangs up, but then refuses the next connection. */
-    if (inquiry->status == STATUS_DENIED || inquiry->status == STATUS_INVALID) {
+    const bool is_remote = strncmp(inquiry->target.address, "unix:", 5) != 0;
+    /* A daemon that is exiting also hangs up, but then refuses the next connection. For a daemon of
+     * this host, its pid file tells that (local_node_finish). */
+    if (is_remote && (inquiry->status == STATUS_DENIED || inquiry->status == STATUS_INVALID)) {
         nanosleep(&(struct timespec){.tv_nsec = EXIT_WAIT_NS}, NULL);
         inquiry->status =
             request_status(&inquiry->target, &inquiry->node->arena, &inquiry->node->reply);
     }
     inquiry->node->is_host_empty =
-        inquiry->status == STATUS_DENIED && inquiry->node->node.role == ROLE_META &&
-        strncmp(inquiry->target.address, "unix:", 5) != 0 &&
+        inquiry->status == STATUS_DENIED && inquiry->node->node.role == ROLE_META && is_remote &&
         request_finds_empty_host(&inquiry->target, &inquiry->node->arena);
     return NULL;
 }
