@@ -309,7 +309,9 @@ static void shard_on_confirm(struct shard *shard, const struct message *message,
 
 static void shard_on_inquired(struct shard *shard, const struct message *message,
                               struct effects *out) {
-    if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
+    /* The reply to an earlier primary may arrive while this one restores the transaction. This one
+     * asks again when it has done so. */
+    if (shard->role.state >= SHARD_FENCING) orphan_resolver_on_inquired(shard, message, out);
 }
 
 static void shard_on_expedite(struct shard *shard, const struct message *message,

@@ -306,7 +306,7 @@ void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct e
 /* Handles the reply of an XA branch's first shard, which alone decides the branch. */
 static void on_first_answered(struct shard *shard, struct shard_txn *txn,
                               const struct inquired *inquired, struct effects *out) {
-    if (inquired->answering_shard != txn->first_shard || txn->slot == WRITER_NONE) return;
+    if (inquired->answering_shard != txn->first_shard) return;
     switch (inquired->state) {
     case OUTCOME_COMMITTED:
         if (inquired->timestamp >= txn->timestamp)
@@ -319,7 +319,7 @@ static void on_first_answered(struct shard *shard, struct shard_txn *txn,
 
 void orphan_resolver_on_inquired(struct shard *shard, const struct message *message,
                                  struct effects *out) {
-    CHECK(shard_leads(shard));
+    CHECK(shard->role.state >= SHARD_FENCING);
     const struct inquired *inquired = &message->inquired;
     struct writer_id id = {inquired->incarnation, inquired->txn_number};
     struct shard_txn *txn = participant_find(shard, id);
@@ -333,7 +333,7 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
     }
     /* A new system shard does not know what the lost one has committed (R16). */
     if (inquired->answering_shard == SHARD_SYSTEM && inquired->state == OUTCOME_ABORTED &&
-        txn->slot != WRITER_NONE && orphan_may_have_lost_shard(shard, txn)) {
+        orphan_may_have_lost_shard(shard, txn)) {
         orphan_poll_survivors(shard, txn, out);
         return;
     }

@@ -513,6 +513,32 @@ Test(participant_load, a_new_primary_restores_a_prepared_transaction_on_cold_row
     world_close(world);
 }
 
+Test(participant_load, a_late_answer_about_a_half_restored_branch_is_ignored) {
+    struct shard_world *world = world_with_rows(2, 2);
+    evict_always(world, 1);
+    const struct world_write update = {.txn = ANN, .kind = WRITE_UPDATE, .k = 1};
+    ask_ok(world, write_many(world, update, ROW_COUNT / 4, 8));
+    struct message *prepare = world_prepare_message(world, 1, ANN);
+    prepare->prepare.first_shard = 2;
+    prepare->prepare.participants = SLICE_EMPTY;
+    prepare->prepare.branch = SLICE_LITERAL("xid");
+    ask_ok(world, prepare);
+    hold_reads(world, 1);
+    world_kill(world, 0);
+    world_run_for(world, SECOND_US / 2);
+    for (uint8_t state = OUTCOME_PREPARED; state <= OUTCOME_ABORTED; state++) {
+        struct message *answer = world_request(world, MESSAGE_INQUIRED, 1);
+        answer->inquired = (struct inquired){WORLD_INCARNATION, ANN, 2, state, 1 << 30, {0}};
+        world_send(world, answer);
+        world_run(world);
+        cr_assert_eq(world_shard(world, 1, 1)->role.state, SHARD_RESTORING);
+    }
+    release_reads(world, 1);
+    world_run_for(world, 5 * SECOND_US);
+    cr_assert_eq(world_read(world, 1, 200, 0), 200); /* Shard 2 has never prepared it. */
+    world_close(world);
+}
+
 Test(participant_load, a_slow_disk_of_the_successor_aborts_no_transaction) {
     struct shard_world *world = world_with_rows(2, 1);
     evict_always(world, 1);
