@@ -24,7 +24,8 @@ sys.path.insert(0, str(FOLDER.parent / "live" / "lib"))
 import resp  # noqa: E402
 from live import Cluster, expect, wait_until  # noqa: E402
 
-DEPLOYMENTS = {"replicated": ("--storage", "2", "--shards", "2", "--memory", "256M"), "encrypted": ("--embedded", "--memory", "128M")}
+DEPLOYMENTS = {"replicated": ("--storage", "2", "--shards", "2", "--memory", "256M"),
+               "encrypted": ("--embedded", "--memory", "128M", "--lower-case-table-names", "1")}
 # The redo log and the placement name the daemons' sockets, so the directory must not tell where it was written.
 PLACE = "/tmp/tessera-fixture"
 # These are the files that docs/reference/data-directory.md asks a copy to have, and those of the binlog.
@@ -88,6 +89,11 @@ def redis_port(cluster):
 
 def key_options(directory):
     return ("--master-key", f"{directory}/master.key") if os.path.exists(f"{directory}/master.key") else ()
+
+
+def name_case(directory):
+    """Returns the lower_case_table_names of an unpacked archive."""
+    return "1" if "lower-case-table-names = 1" in pathlib.Path(directory, "data/cluster.conf").read_text() else "0"
 
 
 def stored_files(hosts):

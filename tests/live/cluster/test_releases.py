@@ -86,6 +86,7 @@ def test_a_directory_of_a_release_opens(archive):
         level = start(cluster, archive, stack)
         session = stack.enter_context(fixtures.Session(cluster))
         session.check(archive.parent / "answers.txt")
+        assert session.answer("SELECT @@lower_case_table_names") == [fixtures.name_case(cluster.directory)]
         assert session.answer("XA RECOVER") == ["1|9|0|undecided"]
         assert session.answer("SELECT COUNT(*) FROM shop.latest") == ["1"]
         if level > 17:
@@ -113,7 +114,7 @@ def test_old_indexes_and_generated_columns_keep_their_values_until_they_are_rebu
 @each_archive
 def test_a_backup_of_a_release_is_restored_to_a_moment(archive, tmp_path):
     unpack(archive, tmp_path)
-    cluster = Cluster("--storage", "2", "--shards", "3", "--memory", "512M", "--no-console")
+    cluster = Cluster("--storage", "2", "--shards", "3", "--memory", "512M", "--no-console", "--lower-case-table-names", fixtures.name_case(tmp_path))
     cluster.options += ("--redis-port", str(fixtures.redis_port(cluster)))
     with cluster:
         cluster.tool("restore", f"{tmp_path}/backup", "--until", (tmp_path / "until").read_text(), *fixtures.key_options(tmp_path))
