@@ -1,7 +1,8 @@
 """The load of upgrade_from_release.py. Each client keeps to one host, so that both releases get all kinds of statements.
 
 A SQL daemon that restarts closes its connections between transactions (docs/operating/restarts.md). A client then
-connects again and repeats its statement, as a connection pool would. Every other error fails the test.
+connects again and repeats its statement, as a connection pool would. Every other error fails the test, except that a restart
+may abort the Archivist's transaction.
 """
 import functools
 import time
@@ -20,6 +21,7 @@ TABLES = (
     "CREATE TABLE payment (card INT, number INT, cents DECIMAL(8, 2), shop INT, at DATETIME, PRIMARY KEY (card, number), KEY (shop), "
     "FOREIGN KEY (card) REFERENCES card (id)) SHARD_KEY = (card)",
     "CREATE TABLE receipt (id BIGINT PRIMARY KEY, copies INT, body LONGTEXT)",
+    "CREATE TABLE counter (id INT PRIMARY KEY, twin INT, n BIGINT, UNIQUE (twin))",
     "INSERT INTO card SELECT id, CONCAT('Owner ', id % 20), id / 10 FROM account WHERE id < 100",
     "INSERT INTO payment SELECT id % 100, id, id % 97 / 4, id % 31, '2026-01-01' + INTERVAL id HOUR FROM account WHERE id < 2000",
     "ANALYZE TABLE card, payment, account")
@@ -117,10 +119,65 @@ class Clerk(Reconnecting):
         expect(not self.query("SELECT id FROM receipt WHERE NOT body <=> REPEAT(MD5(copies), copies)"), "a long value has changed")
 
 
+class Counter(Reconnecting):
+    """Reads the counters that the other hosts' Counters have raised, in each way that a lease may serve. It then raises one of its own."""
+    pause = 0.02
+    acknowledged_counts = {}  # All Counters share it.
+
+    def work(self):
+        for read in ("SELECT n FROM counter WHERE id = %s", "SELECT n FROM counter WHERE twin = %s", "SELECT MAX(n) FROM counter WHERE id + 0 = %s"):
+            for has_snapshot in (False, True):
+                key, count = self.random.choice(list(self.acknowledged_counts.items()) or [(0, 0)])
+                if has_snapshot:
+                    self.query("BEGIN")
+                rows = self.query(read, key)
+                self.query("COMMIT")
+                expect(count == 0 or (rows and (rows[0][0] or 0) >= count), f"{read % key} is stale: {rows} after the commit of {count}")
+        key = self.number * 100 + self.next_id % 4
+        self.query("INSERT INTO counter VALUES (%s, %s, %s) ON DUPLICATE KEY UPDATE n = VALUES(n)", key, key, self.next_id)
+        self.acknowledged_counts[key] = self.next_id
+
+
+class Accountant(Reconnecting):
+    """Nearly always has a large transaction open, which is small enough to move with a primary."""
+    row_count, hold_seconds, commit_count = 7 * bank.ACCOUNT_COUNT, 3, 0
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.table = type(self).__name__.lower()
+        self.query(f"CREATE TABLE {self.table} (id INT PRIMARY KEY, n INT) SELECT a.id * {bank.ACCOUNT_COUNT} + b.id AS id, 0 AS n "
+                   f"FROM account a, account b WHERE a.id < {self.row_count // bank.ACCOUNT_COUNT}")
+
+    def change_all(self):
+        self.query("BEGIN")
+        self.query(f"UPDATE {self.table} SET n = n + 1")
+        time.sleep(self.hold_seconds)
+        self.query("COMMIT")
+        self.commit_count += 1
+
+    def work(self):
+        self.change_all()
+        rows = self.query(f"SELECT COUNT(*), MIN(n), MAX(n) FROM {self.table}")
+        expect(rows == ((self.row_count, self.commit_count, self.commit_count),), f"{self.table} has {rows} after {self.commit_count} commits")
+
+
+class Archivist(Accountant):
+    """Its transactions are too large to move (docs/reference/failures.md), so each must commit or abort as a whole."""
+    row_count = 50 * bank.ACCOUNT_COUNT
+
+    def change_all(self):
+        try:
+            super().change_all()
+        except pymysql.OperationalError as error:
+            if error.args[0] != bank.DEADLOCK:
+                raise
+            self.connection.rollback()
+
+
 def start(load, hosts):
     with connect(hosts[0]) as connection:
         bank.create(connection, ARCHIVE_ROWS)
         for statement in TABLES:
             run(connection, statement)
-    for host, kind in zip(hosts, (Booker, Rival, Auditor)):
-        load.start(functools.partial(connect, host), Teller, Analyst, Clerk, kind)
+    for host, kinds in zip(hosts, ((Booker, Accountant), (Rival, Archivist), (Auditor,))):
+        load.start(functools.partial(connect, host), Teller, Analyst, Clerk, Counter, *kinds)

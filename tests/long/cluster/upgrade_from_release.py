@@ -23,7 +23,8 @@ import queries  # noqa: E402
 import upgrade_clients  # noqa: E402
 from cluster.test_join import Machine  # noqa: E402
 from cluster.test_upgrade import programs, with_release  # noqa: E402
-from live import BUILD, CRASH, Cases, Cluster, expect, wait_until  # noqa: E402
+from console import Console  # noqa: E402
+from live import BUILD, CRASH, Cases, Cluster, expect, free_port, wait_until  # noqa: E402
 from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, install, last_release, outdated_commands, skip  # noqa: E402
 
 CURRENT = f"{BUILD}/bin"
@@ -56,7 +57,7 @@ class Site(contextlib.ExitStack):
 
     def form(self):
         def options(host):
-            return "--storage", "1", "--memory", "512M", "--timeout-scale", "10", "--no-console", "--redis-port", str(fixtures.redis_port(host))
+            return "--storage", "1", "--memory", "512M", "--timeout-scale", "10", "--console-port", str(free_port()), "--redis-port", str(fixtures.redis_port(host))
 
         first = self.first
         first.create("up", "--background", "--port", str(first.port), "--binlog", "--shards", "3", "--sql", "2", *first.host, *options(first))
@@ -116,6 +117,11 @@ class Site(contextlib.ExitStack):
         self.load.__exit__()
         expect(not self.load.errors(), self.load.errors()[:5])
         self.load.verify(functools.partial(query, self.first), upgrade_clients.ARCHIVE_ROWS)
+
+    def verify_history(self):
+        for host in self.hosts:
+            console = Console(host.console_url()).log_in()
+            expect(console.statements("updatearchivist") and console.events("upgrade"), f"a console lacks the upgrade: {console.events()}")
 
     def verify_logs(self):
         lines = [line for host in self.hosts for line in host.log_tails(10**6).splitlines() if CRASH.search(line)]
@@ -193,6 +199,7 @@ def main():
         if cases.failed:
             print(*(host.log_tails() for host in site.hosts))
         else:
+            cases.run("each host's console has recorded the load and the upgrade", site.verify_history)
             cases.run("both stream daemons have written the same binlog", site.compare_binlogs)
             cases.run("the release's backup is restored to a moment of its binlog", site.restore_moment)
             cases.run("that backup and the binlog of the whole upgrade equal the cluster", site.restore_all)
