@@ -1,8 +1,7 @@
 """The load of upgrade_from_release.py. Each client keeps to one host, so that both releases get all kinds of statements.
 
 A SQL daemon that restarts closes its connections between transactions (docs/operating/restarts.md). A client then
-connects again and repeats its statement, as a connection pool would. Every other error fails the test, except that a restart
-may abort the Archivist's transaction.
+connects again and repeats its statement, as a connection pool would. Every other error fails the test.
 """
 import functools
 import time
@@ -139,8 +138,8 @@ class Counter(Reconnecting):
 
 
 class Accountant(Reconnecting):
-    """Nearly always has a large transaction open, which is small enough to move with a primary."""
-    row_count, hold_seconds, commit_count = 7 * bank.ACCOUNT_COUNT, 3, 0
+    """Nearly always has a large transaction open, which is small enough to move with a primary (CARRY_PROMPT_ITEMS_MAX)."""
+    row_count, hold_seconds, commit_count = 2 * bank.ACCOUNT_COUNT, 3, 0
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -148,30 +147,19 @@ class Accountant(Reconnecting):
         self.query(f"CREATE TABLE {self.table} (id INT PRIMARY KEY, n INT) SELECT a.id * {bank.ACCOUNT_COUNT} + b.id AS id, 0 AS n "
                    f"FROM account a, account b WHERE a.id < {self.row_count // bank.ACCOUNT_COUNT}")
 
-    def change_all(self):
+    def work(self):
         self.query("BEGIN")
         self.query(f"UPDATE {self.table} SET n = n + 1")
         time.sleep(self.hold_seconds)
         self.query("COMMIT")
         self.commit_count += 1
-
-    def work(self):
-        self.change_all()
         rows = self.query(f"SELECT COUNT(*), MIN(n), MAX(n) FROM {self.table}")
         expect(rows == ((self.row_count, self.commit_count, self.commit_count),), f"{self.table} has {rows} after {self.commit_count} commits")
 
 
 class Archivist(Accountant):
-    """Its transactions are too large to move (docs/reference/failures.md), so each must commit or abort as a whole."""
-    row_count = 50 * bank.ACCOUNT_COUNT
-
-    def change_all(self):
-        try:
-            super().change_all()
-        except pymysql.OperationalError as error:
-            if error.args[0] != bank.DEADLOCK:
-                raise
-            self.connection.rollback()
+    """Its transactions are too large to move, so a rolling restart waits for one of its pauses (docs/reference/failures.md)."""
+    row_count, pause = 50 * bank.ACCOUNT_COUNT, 4
 
 
 def start(load, hosts):
