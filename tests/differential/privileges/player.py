@@ -22,9 +22,9 @@ def outcome_of_rows(rows, sql):
     return "rows " + " ; ".join(sorted(texts)) if rows else NO_ROWS
 
 
-def outcome_of_error(error, sql):
+def outcome_of_error(error, message, sql):
     """Returns the error number and the object names that the message reveals. The name of a missing table reveals no object."""
-    revealed = set() if error.number == NO_SUCH_TABLE else set(OBJECT_NAME.findall(str(error))) - set(OBJECT_NAME.findall(sql))
+    revealed = set() if error.number == NO_SUCH_TABLE else set(OBJECT_NAME.findall(message)) - set(OBJECT_NAME.findall(sql))
     return " ".join([f"error {error.number}", *sorted(revealed)])
 
 
@@ -85,17 +85,18 @@ class Server:
         try:
             answer = self.sessions[step.account].query(launch.in_mixed_case(step.sql, FOLDED_NAME) if self.mixes_case else step.sql)
         except SqlError as error:
-            return outcome_of_error(error, step.sql)
+            return outcome_of_error(error, self.folded(str(error)), step.sql)
         finally:
             self.disconnect(self.stale_sessions(step))
         if step.runs_event:
             if not self.await_events():
                 return ENDLESS_EVENT
             answer = list(self.table_rows() ^ before)
-        outcome = outcome_of_rows(answer, step.sql) if isinstance(answer, list) else OK
-        if self.mixes_case:  # The text of a stored program keeps the spelling that was sent.
-            outcome = re.sub(FOLDED_NAME, lambda match: match[0].lower(), outcome, flags=re.IGNORECASE)
-        return outcome
+        return self.folded(outcome_of_rows(answer, step.sql)) if isinstance(answer, list) else OK
+
+    def folded(self, text):
+        """The text of a stored program keeps the spelling that was sent, and so do some of MySQL's messages."""
+        return re.sub(FOLDED_NAME, lambda match: match[0].lower(), text, flags=re.IGNORECASE) if self.mixes_case else text
 
     @staticmethod
     def stale_sessions(step):

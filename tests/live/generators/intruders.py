@@ -162,7 +162,9 @@ class IntruderRunner(CaseRunner):
                 self.as_root(sql)
             self.protected = [self.as_root(sql) for sql in PROTECTED]
         self.as_root("USE zq7hush_database")  # The process list must not reveal this name to the intruder.
-        self.as_root("DROP DATABASE IF EXISTS f")
+        if self.as_root("SHOW DATABASES LIKE 'f'"):
+            self.as_root("ALTER DATABASE f READ ONLY = 0")  # A tenant may have set it.
+            self.as_root("DROP DATABASE f")
         self.connection = self.watched.connect(user="intruder", connection_type=TappedConnection, read_timeout=PATIENCE_SECONDS)
         with self.connection.cursor() as cursor:
             for sql in self.schema:
