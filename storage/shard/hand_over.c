@@ -184,7 +184,6 @@ static bool check_advance(struct shard *shard, struct successor_check *check) {
     if (status == STATUS_NOT_CACHED) check->ticket = shard_take_ticket(shard);
     if (status == STATUS_END) store_want_turn_end(shard->store);
     if (status != STATUS_OK) return false;
-    check->written = SLICE_EMPTY;
     return shard->log.applied >= check->position || !shard_awaits_ticket(shard, shard->log.ticket);
 }
 

@@ -73,6 +73,7 @@ static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes
     const bool had_retired = !fragments_step_end(shard->fragments, 0);
     enum status status = record_load_undecided(shard, &record);
     if (status == STATUS_OK) status = shard_apply_record(shard, &record, bytes);
+    if (status == STATUS_OK) shard->log.done_bytes = 0;
     if (status != STATUS_FULL && status != STATUS_BUSY) return status;
     /* Freeing the remains of this attempt must not count as progress, or it would repeat
      * forever. */

@@ -124,7 +124,6 @@ enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_b
         shard_prefetch_ops(shard, ops_after(ops, *done_bytes_io), &budget);
         return STATUS_NOT_CACHED;
     }
-    *done_bytes_io = 0;
     return STATUS_OK;
 }
 

@@ -25,7 +25,8 @@ void shard_prefetch_row(struct shard *shard, uint32_t table_id, struct slice key
 void shard_prefetch_ops(struct shard *shard, struct slice ops, uint32_t *budget_io);
 /* Loads the rows that the operations after the first *done_bytes_io change, because they will soon
  * be needed. It skips those that it cannot load. Returns OK after the last, END after a step's
- * work, or NOT_CACHED, after which the caller must take a ticket. */
+ * work, or NOT_CACHED, after which the caller must take a ticket. A call after OK loads nothing, so
+ * a record that then waits for something else does not load its rows again in each turn. */
 MUST_USE enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_bytes_io);
 
 /* Works like fragment_apply, but does without the previous version if that is damaged (R13). */

@@ -8,6 +8,7 @@
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/intent.h"
+#include "storage/state/rows.h"
 #include "tests/unit/storage/txn/two_shards.h"
 
 #define SECOND_US ((uint64_t)1000000)
@@ -510,6 +511,24 @@ Test(participant_load, a_new_primary_restores_a_prepared_transaction_on_cold_row
     for (int32_t id = 0; id < ID_END; id += 200)
         cr_assert_eq(world_read(world, 1, (uint32_t)id, 0), id + 1);
     cr_assert_eq(fragment_row_count(fragment_on(world, 1)), ROW_COUNT);
+    world_close(world);
+}
+
+/* A record that waits for room after its rows are loaded is tried again in each turn. */
+Test(participant_load, the_rows_of_a_record_are_loaded_only_once) {
+    struct shard_world *world = world_with_rows(2, 1);
+    evict_always(world, 1);
+    struct buffer ops = buffer_of(&world->arena);
+    for (uint32_t id = 0; id < ID_END; id += 2) {
+        const struct record_op op = {
+            .kind = RECORD_OP_DELETE, .table_id = WORLD_TABLE, .key = world_key(world, id)};
+        record_op_append(&ops, &op);
+    }
+    struct shard *shard = world_shard(world, 1, 1);
+    size_t done_bytes = 0;
+    while (shard_load_ops(shard, buffer_slice(&ops), &done_bytes) != STATUS_OK)
+        world_run_for(world, SECOND_US / 10);
+    cr_assert_eq(shard_load_ops(shard, buffer_slice(&ops), &done_bytes), STATUS_OK);
     world_close(world);
 }
 
