@@ -212,6 +212,7 @@ def test_a_host_takes_more_rows_than_its_memory_holds():
             for first in range(0, 16 * ROW_COUNT, ROW_COUNT):  # Half of these rows exceed the memory of the small host.
                 cluster.mysql(f"INSERT INTO s.b SELECT {first} + a.i * 64 + b.i, REPEAT('x', 4000) FROM s.n a, s.n b")
         assert wait_until(lambda: rebalancing()["is_complete"], 120), rebalancing()
+        cluster.wait_until_quiescent()  # The large host counts the moved rows until it has purged them.
         old, new = rows_by_daemon(cluster)
         assert new > 0.6 * old > 0
         assert cluster.mysql("SELECT COUNT(*) FROM s.b", "-N") == f"{16 * ROW_COUNT}\n"
