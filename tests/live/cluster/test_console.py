@@ -1,5 +1,6 @@
 """Tests the web console's server without a browser: its process and port, SQL, and the Health page's documents.
 security/test_console_access.py tests who may use it."""
+import contextlib
 import json
 import os
 import re
@@ -154,12 +155,17 @@ def test_health_works_through_a_failover_and_an_outage():
         assert wait_until(lambda: stranger.request("/api/health").status == 401)
 
 
-def test_the_console_is_supervised_and_keeps_its_port(cluster):
-    url, pid = cluster.console_url(), cluster.pid("console")
-    os.kill(pid, signal.SIGKILL)
-    assert wait_until(lambda: cluster.tool("pid", "console", check=False).strip() != str(pid) and "console is at" in cluster.tool("status"))
-    assert cluster.console_url() in (url, "https://127.0.0.1:3380")
-    Console(cluster.console_url()).log_in()
+def test_the_console_is_supervised_and_keeps_its_port():
+    """The console must not have the default port, because another test's cluster could take that during the restart."""
+    with contextlib.ExitStack() as stack:
+        with contextlib.suppress(OSError):
+            stack.enter_context(socket.create_server(("127.0.0.1", 3380)))
+        cluster = stack.enter_context(Cluster(*EMBEDDED))
+        url, pid = cluster.console_url(), cluster.pid("console")
+        os.kill(pid, signal.SIGKILL)
+        assert wait_until(lambda: cluster.tool("pid", "console", check=False).strip() != str(pid) and "console is at" in cluster.tool("status"))
+        assert cluster.console_url() in (url, "https://127.0.0.1:3380")
+        Console(cluster.console_url()).log_in()
 
 
 def test_options_move_the_console_and_a_taken_port_stops_nothing():
