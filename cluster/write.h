@@ -84,6 +84,8 @@ struct write_spec {
     struct write_upsert *upsert;
     /* A row that the statement has deleted to insert these writes. A quota counts it as free. */
     struct slice replaced_row;
+    /* A row has the next number of its ring, which is free as long as the ring's lock holds. */
+    bool has_generated_number;
 };
 /* Returns whether it is possible and useful to send the writes as spec->upsert asks. The table must
  * have no index tables. txn_write may still return UNSUPPORTED, and has then written nothing. */

@@ -38,7 +38,7 @@
  *   (WRITE-13) A locking read makes no leader check (T10), so a deposed primary may return a row
  *       whose index entries are gone from the other shards. A write that finds no row therefore
  *       checks the transaction's primaries, and reports an abort if one has been replaced. So does
- *       a duplicate number in a ring, which the loss of the ring's lock allows (DML-RING-2).
+ *       a duplicate of a generated number, which the loss of a ring's lock allows (DML-RING-2).
  *   (WRITE-14) Old rows that lack VIRTUAL values for the binlog are first restated with them, in a
  *       batch of their own (S3a).
  *   (WRITE-15) The inserts of an upsert are puts, whose replies count the rows that they found
@@ -325,7 +325,7 @@ static enum status batch_meet_refusal(struct write_batch *batch, const struct wr
         return batch_fail(batch, group, group->status);
     }
     const bool is_taken_number = group->status == STATUS_DUPLICATE && group->target->index == 0 &&
-                                 table_has_rings(table->definition);
+                                 batch->spec->has_generated_number;
     if ((group->status == STATUS_NOT_FOUND || is_taken_number) &&
         batch_check_primaries(batch, group->target->table_id) == STATUS_ABORTED)
         return STATUS_ABORTED;

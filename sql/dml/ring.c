@@ -261,13 +261,14 @@ static enum status refuse_overflow(const struct ring_writer *writer) {
 }
 
 /* Gives a new row the next number of its ring, or checks the one that it has (DML-RING-1). */
-static enum status arrival_number(const struct ring_writer *writer, const struct arrival *arrival,
+static enum status arrival_number(struct ring_writer *writer, const struct arrival *arrival,
                                   struct value *values) {
     struct ring *ring = arrival->ring;
     int64_t number = number_of(writer->spec.table, arrival->write->row, writer->sending->arena);
     const bool is_generated = number == 0 && writer->may_evict;
     if (is_generated && ring->newest == number_max(writer)) return refuse_overflow(writer);
     if (is_generated) number = ring->newest + 1;
+    writer->spec.has_generated_number |= is_generated;
     const enum status status = is_generated
                                    ? row_set_number(writer, number, values, &arrival->write->row)
                                    : check_positive(writer->batch, number);
@@ -280,7 +281,7 @@ static enum status arrival_number(const struct ring_writer *writer, const struct
     return exec_yield(writer->batch->execution);
 }
 
-static enum status arrivals_number(const struct ring_writer *writer) {
+static enum status arrivals_number(struct ring_writer *writer) {
     struct value *values =
         arena_array(writer->sending->arena, struct value, writer->spec.table->layout->column_count);
     enum status status = STATUS_OK;
