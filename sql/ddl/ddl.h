@@ -272,6 +272,11 @@ bool ddl_string_is_recoded(const struct ddl_table *table, const struct ast_expr 
 /* Returns the text in which an expression of a table is stored. Its strings keep the bytes that
  * they have in the character set of the session's connection. */
 struct slice ddl_expression_text(struct ddl_table *table, const struct ast_expr *ast);
+/* Refuses a rename after which an expression of the table would not find its columns. Releases
+ * before 0.11 stored a column as it was written, which may be with the table's name. */
+MUST_USE enum status ddl_expressions_check_rename(struct session *session,
+                                                  const struct table_definition *table,
+                                                  const struct ddl_rename *rename);
 /* Returns the function's name as errors about a definition print it. */
 const char *ddl_call_name(const struct ast_expr *call, struct arena *arena);
 /* Returns the column of a key part, which may be the hidden column of an expression. */

@@ -370,6 +370,9 @@ static enum status rename_object(struct session *session, const struct ddl_chang
     if (!is_view && changes_shards(session, &from, rename))
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "renaming a table into or out of the database mysql");
+    const struct table *table = schema_table(session->schema, from.schema, from.object);
+    if (table != NULL) status = ddl_expressions_check_rename(session, table->definition, rename);
+    if (status != STATUS_OK) return status;
     struct slice last;
     if (follow_renames(change, place, &last))
         *out = is_view ? ddl_view_move(session, rename, last)

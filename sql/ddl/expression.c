@@ -370,6 +370,44 @@ struct slice ddl_expression_text(struct ddl_table *table, const struct ast_expr 
     return buffer_slice(&text);
 }
 
+static bool names_other_table(const struct ast_expr *expr, const struct ddl_rename *rename) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (names_other_table(expr->args[i], rename)) return true;
+    if (expr->kind != AST_EXPR_COLUMN || expr->column.table.size == 0) return false;
+    return !slice_equal(expr->column.table, rename->new_name) ||
+           (expr->column.schema.size > 0 &&
+            !slice_equal(expr->column.schema, rename->new_database));
+}
+
+static enum status check_renamed_text(struct session *session, const struct ddl_rename *rename,
+                                      struct slice text) {
+    struct arena *arena = session->frame->arena;
+    const struct parse_input input = {.text = text, .waiter = session->waiter};
+    struct parse_result result;
+    if (parse_expression(arena, &input, &result) != STATUS_OK ||
+        !names_other_table(result.expr, rename))
+        return STATUS_OK;
+    return diagnostics_error_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                                  "Table '%s' cannot be renamed, because an earlier release stored "
+                                  "its name in an expression. Use ALTER TABLE to define this "
+                                  "expression again: %s",
+                                  arena_text(arena, rename->name), arena_text(arena, text));
+}
+
+enum status ddl_expressions_check_rename(struct session *session,
+                                         const struct table_definition *table,
+                                         const struct ddl_rename *rename) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < table->column_count && status == STATUS_OK; i++) {
+        const struct column_definition *column = &table->columns[i];
+        if ((column->options & COLUMN_GENERATED) || column->default_kind == DEFAULT_EXPRESSION)
+            status = check_renamed_text(session, rename, column->default_text);
+    }
+    for (uint32_t i = 0; i < table->check_count && status == STATUS_OK; i++)
+        status = check_renamed_text(session, rename, table->checks[i].text);
+    return status;
+}
+
 enum status ddl_expression_add(struct ddl_table *table, const struct ast_expr *ast,
                                struct slice key, uint16_t *place_out) {
     if (ast->kind == AST_EXPR_COLUMN)

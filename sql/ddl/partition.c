@@ -24,7 +24,6 @@
 
 #include "sql/catalog/partition.h"
 #include "sql/expr/function.h"
-#include "sql/parse/ast_print.h"
 #include "sql/parse/parse.h"
 
 static enum status refuse(const struct ddl_table *table, enum mysql_error error) {
@@ -236,7 +235,7 @@ static enum status by_expression(struct ddl_table *table, const struct ast_expr 
     enum status status = value_varies(ast) ? refuse_varying(table) : check_expression(table, ast);
     if (status != STATUS_OK) return status;
     if (!names_column(ast)) return refuse(table, ER_WRONG_EXPR_IN_PARTITION_FUNC_ERROR);
-    ast_print_expr(&text, ast);
+    buffer_append(&text, ddl_expression_text(table, ast));
     out->expression = lower_text(&text);
     return type_expression(table, out);
 }

@@ -19,6 +19,8 @@ ARCHIVES = sorted(fixtures.FOLDER.glob("*/*.tar.xz"))
 ER_NO_SUCH_TABLE = 1146
 # A directory in which release 0.9.0 has run corrected-in-0.10.txt.
 CORRECTED = fixtures.FOLDER / "corrected-in-0.10.tar.xz"
+# A directory in which release 0.10.0 has run corrected-in-0.11.txt.
+QUALIFIED = fixtures.FOLDER / "corrected-in-0.11.tar.xz"
 SWEDISH = ("(name VARCHAR(9) COLLATE utf8mb4_sv_0900_ai_ci PRIMARY KEY, city VARCHAR(9), KEY ((city COLLATE utf8mb4_sv_0900_ai_ci))) "
            "SELECT 'wasa' AS name, 'wik' AS city UNION SELECT 'visby', 'ale'")
 each_archive = pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: f"{path.parent.name}-{path.name.split('.')[0]}")
@@ -77,6 +79,23 @@ def test_old_columns_keep_their_collation_until_they_are_converted(corrected):
         answer("SHOW CREATE TABLE shop.earlier")
         assert len(answer("SHOW WARNINGS")) == warning_count
     assert (found("earlier"), answer("SELECT name FROM shop.earlier ORDER BY name")) == ([], ["visby", "wasa"])
+
+
+def test_a_rename_never_breaks_an_old_expression_that_names_its_table():
+    cluster = Cluster()
+    with contextlib.ExitStack() as stack:
+        start(cluster, QUALIFIED, stack)
+        answer = stack.enter_context(fixtures.Session(cluster)).answer
+        assert answer("CREATE DATABASE other") == answer("USE shop") == []
+        for table in "checked", "doubled", "defaulted", "indexed", "hashed":
+            assert answer(f"RENAME TABLE {table} TO renamed") == answer(f"ALTER TABLE {table} ADD m INT, RENAME TO renamed") == ["ERROR 1235"]
+            assert answer(f"INSERT INTO {table} (n) VALUES (1)") == []
+        assert answer("RENAME TABLE doubled TO other.doubled") == ["ERROR 1235"]
+        for statement in ("RENAME TABLE indexed TO other.indexed", "INSERT INTO other.indexed VALUES (2)",
+                          "RENAME TABLE second_name TO first_name", "INSERT INTO first_name VALUES (2)",
+                          "ALTER TABLE checked DROP CHECK checked_chk_1, ADD CHECK (checked.n > 0)", "RENAME TABLE checked TO renamed",
+                          "INSERT INTO renamed VALUES (2)"):
+            assert answer(statement) == [], statement
 
 
 @each_archive
