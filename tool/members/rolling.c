@@ -246,9 +246,9 @@ static bool rolling_is_possible(const struct json *leader) {
                   "status`.");
     else if (json_get_number(leader, "format_level") < levels.lowest)
         log_error("nothing was restarted, because the cluster has format level %lu, and the "
-                  "installed programs run only beside daemons at level %u or above. Either finish "
-                  "the upgrade to the release between them first, or run `tessera down` on all "
-                  "hosts, and then `tessera up` with these programs.",
+                  "installed programs run only beside daemons at level %u or above. Either install "
+                  "the release between them and finish the upgrade to it, or run `tessera down` on "
+                  "all hosts, and then `tessera up` with these programs.",
                   (unsigned long)json_get_number(leader, "format_level"), levels.lowest);
     else if (json_get_number(leader, "format_level") > levels.highest)
         log_error("nothing was restarted, because the cluster has format level %lu, and the "

@@ -59,7 +59,7 @@ static int upgrade_conclude(const struct deployment *deployment) {
     if (exit_status != 0)
         log_error("these daemons still run other programs than this command: %s. Install the "
                   "programs on their hosts in place of the old ones, and run `tessera upgrade` "
-                  "again.",
+                  "again. If they are in another directory, run this command on those hosts.",
                   behind);
     else
         printf("all daemons run release " TESSERA_VERSION ", and the format level is %u\n", level);
@@ -84,7 +84,8 @@ static bool level_raise(const struct deployment *deployment, struct arena *arena
         return false;
     }
     unsigned level = level_now(deployment, arena);
-    if (level != 0 && level < format_range_of_program().highest) {
+    const bool is_latest = level == 0 || level >= format_range_of_program().highest;
+    if (!is_latest && level == before) {
         log_error("the format level stays %u, because no daemon runs the new programs yet. Run "
                   "`tessera upgrade` first.",
                   level);
@@ -94,9 +95,12 @@ static bool level_raise(const struct deployment *deployment, struct arena *arena
         printf("the format level is already %u\n", level);
     else
         printf("the format level is now %u, and older programs are refused\n"
-               "Run CHECK TABLE .. FOR UPGRADE on tables with generated columns, functional "
-               "indexes or CHECK constraints.\n",
+               "If release 0.9 has written tables with generated columns, functional indexes or "
+               "CHECK constraints, run CHECK TABLE .. FOR UPGRADE on them.\n",
                level);
+    if (!is_latest)
+        printf("That has finished an earlier upgrade. Run `tessera upgrade` to change to "
+               "release " TESSERA_VERSION ".\n");
     return true;
 }
 
