@@ -307,7 +307,8 @@ def test_explain_shows_the_cached_plan(one_shard):
     "SELECT * FROM vj WHERE id IN (same(7), 9)",
     "SELECT * FROM vj WHERE id BETWEEN same(7) AND 9",
     "SELECT * FROM ve WHERE id = 7 OR (id = 9 AND usr + 1 > 0)",
-    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4",
+    # The planner guesses 400 posts for each range. With four ranges and cold rows, it scans the users even without a view.
+    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 2",
     "SELECT * FROM ve WHERE id = 7 AND usr + 1 > 0",
     "SELECT * FROM vpair WHERE id = 7 OR (id = 9 AND LOWER(title) <> '' AND COALESCE(YEAR(made), 0) > 0)",
     "SELECT * FROM vu WHERE id = '7' AND id + 1 > 0",

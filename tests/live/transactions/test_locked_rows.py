@@ -284,6 +284,9 @@ def test_full_memory_fails_the_statement_and_not_the_transaction():
         done = 0
         with pytest.raises(pymysql.MySQLError) as caught:
             for done in range(1000):
+                # The failed INSERT has freed some memory, and versions that overwrite each other do not fill it.
+                with contextlib.suppress(pymysql.MySQLError):
+                    bob(f"INSERT INTO t (id, pad) VALUES ({-1 - done}, REPEAT('x', 4000))")
                 ann(f"UPDATE t SET v = v + 1, pad = '{'x' * 4000}' WHERE id = 1")
         assert caught.value.args[0] == ER_RECORD_FILE_FULL and done > 0
         assert ann("COMMIT", "SELECT v FROM t WHERE id = 1") == [done]
