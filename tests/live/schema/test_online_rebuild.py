@@ -11,6 +11,7 @@ import pytest
 
 from live import Cluster, wait_until
 
+ER_NO_SUCH_TABLE = 1146
 ROWS = 4000
 COLUMNS = "id INT NOT NULL, code INT NOT NULL, n INT, note VARCHAR(20)"
 
@@ -66,7 +67,7 @@ class Alter(threading.Thread):
 
 
 def make_table(client, elements):
-    client("DROP TABLE IF EXISTS t, model")
+    client("DROP TABLE IF EXISTS t, model, renamed")
     for name in ("t", "model"):
         client(f"CREATE TABLE {name} ({COLUMNS}{elements})",
                f"INSERT INTO {name} (id, code, n, note) VALUES " + ",".join(f"({i}, {i}, {i % 100}, 'n{i}')" for i in range(1, ROWS + 1)))
@@ -82,7 +83,10 @@ def rebuilding(connect, change, elements=", PRIMARY KEY (id)", settings=()):
         alter = Alter(changer, change)
         while alter.is_alive() and not alter.state(holder).startswith("copy to tmp table"):
             pass
-        holder("BEGIN", "SELECT 1 FROM t LIMIT 1")
+        try:
+            holder("BEGIN", "SELECT 1 FROM t LIMIT 1")
+        except pymysql.err.ProgrammingError as error:  # A late holder also misses a table that the ALTER has renamed.
+            assert error.args[0] == ER_NO_SUCH_TABLE and "RENAME TO" in change
         assert wait_until(lambda: not alter.is_alive() or alter.state(holder) == "Waiting for table metadata lock", 120)
         if alter.is_alive():
             break

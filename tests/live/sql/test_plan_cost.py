@@ -307,8 +307,7 @@ def test_explain_shows_the_cached_plan(one_shard):
     "SELECT * FROM vj WHERE id IN (same(7), 9)",
     "SELECT * FROM vj WHERE id BETWEEN same(7) AND 9",
     "SELECT * FROM ve WHERE id = 7 OR (id = 9 AND usr + 1 > 0)",
-    # The planner guesses 400 posts for each range. With four ranges and cold rows, it scans the users even without a view.
-    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 2",
+    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 1",
     "SELECT * FROM ve WHERE id = 7 AND usr + 1 > 0",
     "SELECT * FROM vpair WHERE id = 7 OR (id = 9 AND LOWER(title) <> '' AND COALESCE(YEAR(made), 0) > 0)",
     "SELECT * FROM vu WHERE id = '7' AND id + 1 > 0",
@@ -328,6 +327,15 @@ def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement
     for switch in ("off", "on"):  # The account may read all tables (BARRIER-4).
         one_shard.execute(f"SET tessera_switch = 'barrier_removal={switch}'")
         assert rows_examined(one_shard, statement) < 50, switch
+
+
+def test_each_outer_row_reads_its_own_range_through_a_security_barrier(one_shard):
+    """Without the barrier, the plan depends on the cache. The planner guesses 400 posts for each range, so it scans cold users."""
+    one_shard.execute("SET tessera_switch = 'barrier_removal=off'")
+    try:
+        assert rows_examined(one_shard, "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4") < 50
+    finally:
+        one_shard.execute("SET tessera_switch = 'barrier_removal=on'")
 
 
 @pytest.mark.parametrize("group", STATEMENTS)

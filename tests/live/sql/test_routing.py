@@ -152,7 +152,7 @@ def test_estimates_allow_for_runs(cursor):
 def test_the_run_length_changes_only_with_a_rebuild(cursor):
     def has_runs(table):
         assert run(cursor, f"SELECT COUNT(*) FROM n STRAIGHT_JOIN {table} t ON t.id = n.i + 1") == ((50,),)
-        return requests(cursor, f"SELECT * FROM {table} WHERE id BETWEEN 1 AND 50") == 1
+        return shards_asked(cursor, f"SELECT * FROM {table} WHERE id BETWEEN 1 AND 50") == 1
 
     def shown(table):
         return run(cursor, f"SHOW CREATE TABLE {table}")[0][1]
