@@ -3,6 +3,7 @@
 The work is counted on one shard, where reading a table costs a request for each 1,000 rows. The answers are also checked on
 eight shards, and under SERIALIZABLE, where a loose index scan reads the whole index."""
 import concurrent.futures
+import os
 import re
 
 import pymysql
@@ -331,11 +332,13 @@ def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement
 
 def test_each_outer_row_reads_its_own_range_through_a_security_barrier(one_shard):
     """Without the barrier, the plan depends on the cache. The planner guesses 400 posts for each range, so it scans cold users."""
+    statement = "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4"
     one_shard.execute("SET tessera_switch = 'barrier_removal=off'")
-    try:
-        assert rows_examined(one_shard, "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4") < 50
-    finally:
-        one_shard.execute("SET tessera_switch = 'barrier_removal=on'")
+    examined = rows_examined(one_shard, statement)
+    one_shard.execute("SET tessera_switch = 'barrier_removal=on'")
+    assert examined < 50
+    if not os.environ.get("TESSERA_TEST_EVICTION"):
+        assert rows_examined(one_shard, statement) < 50
 
 
 @pytest.mark.parametrize("group", STATEMENTS)
