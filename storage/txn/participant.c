@@ -277,7 +277,7 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     if (outcome == LOCK_REFUSED) outcome = lock_await_ending(run, &request);
     if (outcome != LOCK_QUEUED) return outcome;
     run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count,
-                                              blocker_stage_of(shard, &request)};
+                                              .blocker_stage = blocker_stage_of(shard, &request)};
     run->txn->awaited_key = (struct awaited_key){0};
     return LOCK_QUEUED;
 }
@@ -460,8 +460,10 @@ static bool roll_back_some(struct shard *shard, struct shard_txn *txn) {
     bool is_done = txn_undo_writes(shard, txn, txn->undo_from, MAX(*left, 1u));
     searched = fragments_search_work(shard->fragments) - searched;
     *left -= (uint32_t)MIN(*left, before - writer->write_count + searched);
-    if (is_done) txn->undo_from = 0;
-    return is_done;
+    if (!is_done) return false;
+    txn_wake_entry_waiters(shard, txn, txn->undo_from);
+    txn->undo_from = 0;
+    return true;
 }
 
 /* Without memory for those locks, only an abort keeps the statement from being committed. */
@@ -533,6 +535,8 @@ static void txn_break_deadlocks(struct shard *shard, const struct shard_txn *txn
 static void run_wait_for_lock(const struct run *run, struct request *request) {
     struct awaited_key *awaited = &run->txn->awaited_key;
     request->wait = REQUEST_LOCK;
+    if (run->txn->awaited.entry_request_number != 0)
+        list_push_last(&run->shard->participants->entry_waiting, &request->link);
     awaited->key = arena_copy(&request->request_arena, awaited->key);
     request_begin_long_wait(&run->shard->participants->requests, request);
     hot_keys_count_wait(run->shard, awaited);

@@ -83,6 +83,10 @@ struct awaited_lock {
      * lock early. */
     uint32_t request_number;
     enum blocker_stage blocker_stage; /* The stage when the wait began. */
+    /* The transaction and the request of the uncommitted write whose index entry has led a scan to
+     * the row (PARTICIPANT-ENTRY-3). entry_request_number is 0 in all other waits. */
+    struct writer_id entry_writer;
+    uint32_t entry_request_number;
 };
 /* The key for which a request waits. Only the reports to administrators read it. */
 struct awaited_key {
@@ -269,6 +273,7 @@ struct participants {
     /* When a cleanup that has met a damaged file tries again, and when a cleanup or a restoring
      * that waits for memory does. 0 means that none waits. */
     uint64_t damage_retry_us, eviction_retry_us;
+    struct list entry_waiting;  /* lock waits that an undo may end (PARTICIPANT-ENTRY-3) */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     /* The requests in memory_waiting are retried when the used memory falls below
      * memory_used_bytes, or when compaction has made room, but not before memory_retry_us. */

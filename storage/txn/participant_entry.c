@@ -1,4 +1,4 @@
-/* participant_entry.c: locks on the entries of a secondary index, for foreign key checks.
+/* participant_entry.c: locks and lock waits that concern the entries of a secondary index.
  *
  * A RESTRICT check that finds a child row depends only on the child's foreign key. InnoDB locks the
  * child's index entry there, and other transactions may still update the other columns. A shared
@@ -9,6 +9,11 @@
  *       lock and the index id. Only tables with a foreign key have such locks.
  *   (PARTICIPANT-ENTRY-2) A write that removes an entry waits for the entry's lock. It takes that
  *       lock only if it has to wait, because later checks see the write and wait for the row.
+ *   (PARTICIPANT-ENTRY-3) In any table, a scan that meets an uncommitted entry waits for the row's
+ *       lock. If an undo removes the entry, the scan leaves the lock's queue and runs again, as in
+ *       InnoDB. The row may stay locked, so a longer wait could deadlock. For example, a
+ *       transaction undoes its write of a child before it waits for the parent (FOREIGN-KEY-7),
+ *       which the scan's transaction may hold.
  */
 #include "base/hash.h"
 #include "row/format/stub.h"
@@ -53,4 +58,48 @@ enum lock_outcome txn_pass_entries(struct run *run, const struct shard_table *ta
             outcome = txn_lock(run, &lock);
     }
     return outcome;
+}
+
+/* ---- waits for uncommitted entries (PARTICIPANT-ENTRY-3) ---- */
+
+#define VERSIONS_SEARCHED_MAX 16 /* Missing an older version may only wake a scan in vain. */
+
+void txn_note_awaited_entry(struct run *run, const struct shard_table *table, uint32_t ordinal,
+                            const struct fragment_key *key, struct slice entry) {
+    struct version_view view = version_view_snapshot(SNAPSHOT_DECIDED);
+    view.writer = fragment_key_writer(table->fragment, key);
+    if (ordinal == 0 || view.writer == WRITER_NONE) return;
+    /* The entry stays until the oldest version that has it is undone. */
+    uint32_t request_number = 0;
+    for (uint32_t i = 0; i < VERSIONS_SEARCHED_MAX; i++) {
+        struct version_read read;
+        const bool has_entry =
+            fragment_read(table->fragment, key, &view, &read) == VERSION_VISIBLE &&
+            fragment_entry_matches(table->fragment, ordinal, version_row(read.version), entry,
+                                   run->out->arena);
+        if (read.version == NULL || !version_is_pending(read.version) ||
+            version_writer(read.version) != view.writer) {
+            if (has_entry) return; /* The committed row has the entry, so no undo removes it. */
+            break;
+        }
+        view.statement_below = version_statement(read.version);
+        if (has_entry) request_number = view.statement_below;
+    }
+    run->txn->awaited.entry_writer = writer_at(run->shard->writers, view.writer)->id;
+    run->txn->awaited.entry_request_number = request_number;
+}
+
+void txn_wake_entry_waiters(struct shard *shard, const struct shard_txn *txn, uint32_t undo_from) {
+    struct participants *participants = shard->participants;
+    LIST_EACH(link, &participants->entry_waiting) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        const struct awaited_lock *awaited = &participants->by_slot[request->writer_slot]->awaited;
+        if (awaited->entry_writer.incarnation != txn->id.incarnation ||
+            awaited->entry_writer.txn_number != txn->id.txn_number ||
+            awaited->entry_request_number < undo_from)
+            continue;
+        (void)lock_cancel(shard->locks, request->writer_slot);
+        request_make_ready(&participants->requests, request);
+        store_want_turn_end(shard->store);
+    }
 }

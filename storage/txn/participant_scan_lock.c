@@ -222,6 +222,14 @@ static enum scan_stop scan_read_locked(struct position_scan *scan, const struct 
     return SCAN_STOP_NONE;
 }
 
+/* Records why the scan has queued for the lock of a row. */
+static void scan_note_wait(const struct position_scan *scan, const struct fragment_key *key,
+                           struct slice entry) {
+    txn_note_awaited_row(scan->run->txn, key->bytes);
+    if (!scan->is_row_cold)
+        txn_note_awaited_entry(scan->run, scan->table, scan->ordinal, key, entry);
+}
+
 /* Passes a row that keeps no lock. */
 static enum scan_stop scan_skip_row(struct position_scan *scan, struct slice entry) {
     if (scan->escalation != ESCALATION_RUNS) return SCAN_STOP_NONE;
@@ -239,7 +247,7 @@ enum scan_stop scan_locked_key(struct position_scan *scan, struct fragment_row r
     enum scan_stop stop = locks_entry && scan_trusts_entry(scan, &key, row.entry)
                               ? SCAN_STOP_NONE
                               : scan_lock_key(scan, &name, &key, &skip);
-    if (stop == SCAN_STOP_LOCK) txn_note_awaited_row(scan->run->txn, row.key);
+    if (stop == SCAN_STOP_LOCK) scan_note_wait(scan, &key, row.entry);
     if (skip) return scan_skip_row(scan, row.entry);
     if (stop == SCAN_STOP_NONE && !scan->is_row_cold)
         stop = scan_read_locked(scan, &key, row.entry, &row.row);

@@ -163,6 +163,7 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
 static bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
     CHECK(txn->machine.state == TXN_STAMPING);
     if (!txn_stamp_rows(shard, txn->slot, budget)) return false;
+    if (txn_writer(shard, txn)->state != WRITER_COMMITTED) txn_wake_entry_waiters(shard, txn, 0);
     shard->is_collect_due = true;
     if (txn_is_anonymous(txn) || /* PARTICIPANT-STAMP-2 */
         fragments_can_collect(shard->fragments, shard->horizon.complete_below))

@@ -300,6 +300,13 @@ MUST_USE bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32
 
 /* ---- participant_entry.c: locks on secondary index entries ---- */
 
+/* Records the write that has added `entry` to the index, if that write is uncommitted. A scan has
+ * just queued for the lock of the row, whose key must be loaded (PARTICIPANT-ENTRY-3). */
+void txn_note_awaited_entry(struct run *run, const struct shard_table *table, uint32_t ordinal,
+                            const struct fragment_key *key, struct slice entry);
+/* Resumes the scans that wait because of an entry which the transaction has undone. It has undone
+ * the writes of request `undo_from` and of all later ones. */
+void txn_wake_entry_waiters(struct shard *shard, const struct shard_txn *txn, uint32_t undo_from);
 /* Returns the name of the lock on the row's entry in the secondary index `ordinal`. */
 struct lock_name txn_entry_lock_name(const struct shard_table *table,
                                      const struct fragment_key *key, uint32_t ordinal);

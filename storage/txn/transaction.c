@@ -59,6 +59,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     list_open(&participants->delayed);
     list_open(&participants->awaiting_log);
     list_open(&participants->stamping);
+    list_open(&participants->entry_waiting);
     list_open(&participants->memory_waiting);
     for (uint32_t i = 0; i < WORK_CLASS_COUNT; i++) list_open(&participants->disk_waiting[i]);
     list_open(&participants->held);

@@ -180,10 +180,10 @@ def test_a_waiter_on_a_second_table_holds_only_earlier_rows(ports, sql, expected
         assert waiter.result() == expected, f"the statement returned {waiter.result()}"
 
 
-def await_waiter(run):
-    waits = "SELECT 1 FROM performance_schema.data_lock_waits" if "MYSQL_PORT" in os.environ else (
+def await_waiter(run, count=1):
+    waits = "SELECT DISTINCT requesting_thread_id FROM performance_schema.data_lock_waits" if "MYSQL_PORT" in os.environ else (
         "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for row lock'")
-    assert wait_until(lambda: run(waits), 30), "no statement waits"
+    assert wait_until(lambda: len(run(waits)) >= count, 30), "too few statements wait"
 
 
 def test_a_statement_restart_is_invisible(ports):
@@ -222,6 +222,53 @@ def test_a_child_row_that_waits_for_its_parent_is_not_written_yet(ports):
             "the child's key is free"
         a("COMMIT")
         assert waiter.result() == 1, "the child was not inserted"
+
+
+def test_a_parent_does_not_deadlock_with_a_child_that_moves_to_it(ports):
+    """The child is written for a moment before it waits for its parent (FOREIGN-KEY-7), and a search may meet it then."""
+    with ThreadPoolExecutor(1) as pool, client(ports[0]) as a, client(ports[-1]) as b:
+        a("CREATE TABLE author (id INT PRIMARY KEY)")
+        a("CREATE TABLE book (id INT PRIMARY KEY, author INT, FOREIGN KEY (author) REFERENCES author (id))")
+        a("INSERT INTO author VALUES (1), (2)")
+        a("INSERT INTO book VALUES (1, 1)")
+        a(f"SET SESSION TRANSACTION ISOLATION LEVEL {COMMITTED}")  # A range lock would keep the child out.
+        for _ in range(200):
+            a("BEGIN")
+            a("SELECT id FROM author WHERE id = 2 FOR UPDATE")
+            b("BEGIN")
+            move = pool.submit(b, "UPDATE book SET author = 2 WHERE id = 1")
+            assert not any(a("SELECT id FROM book FORCE INDEX (author) WHERE author = 2 FOR UPDATE") for _ in range(5))
+            a("ROLLBACK")
+            assert move.result() == 1
+            b("ROLLBACK")
+
+
+SEARCHES = ["SELECT id FROM t WHERE state = 7 FOR UPDATE", "SELECT v FROM t WHERE state > 5 ORDER BY state LIMIT 1 FOR SHARE",
+            "DELETE FROM t WHERE state = 7"]
+
+
+@pytest.mark.parametrize("level", [REPEATABLE, COMMITTED])
+@pytest.mark.parametrize("undo", ["ROLLBACK", "ROLLBACK TO before_update"])
+@pytest.mark.parametrize("sql", SEARCHES)
+def test_a_scan_stops_waiting_for_a_row_whose_index_entry_is_undone(ports, sql, undo, level):
+    """Row 3 stays locked after the undo, either by its writer or by the transaction that was first in its queue."""
+    with ThreadPoolExecutor(2) as pool, client(ports[0]) as writer, client(ports[0]) as first, client(ports[-1]) as scanner:
+        fill(writer, "t", 40)
+        for step in "BEGIN", "UPDATE t SET v = 0 WHERE id = 3", "SAVEPOINT before_update", "UPDATE t SET state = 7 WHERE id = 3":
+            writer(step)
+        first("BEGIN")
+        queued = pool.submit(first, "SELECT v FROM t WHERE id = 3 FOR UPDATE")
+        await_waiter(writer)
+        scanner(f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+        scan = pool.submit(scanner, sql)
+        await_waiter(writer, 2)
+        writer(undo)
+        has_ended = wait_until(scan.done, 10)
+        writer("ROLLBACK")
+        assert queued.result() == [3]
+        first("ROLLBACK")
+        assert not scan.result()
+        assert has_ended, "the scan has waited for a row that is not in its range"
 
 
 @pytest.mark.parametrize("autocommit", [0, 1])

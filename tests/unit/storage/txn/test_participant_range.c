@@ -6,6 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "storage/rows/range_lock.h"
+#include "storage/txn/participant.h"
 
 static struct shard_world *world_with_table(void) {
     struct shard_world *world = world_open(1, 1);
@@ -349,5 +350,46 @@ Test(participant_range, a_pending_version_goes_before_the_locks_and_ranges_of_ot
     cr_assert_eq(world_commit(world, 1, 5, 6), STATUS_OK);
     world_run(world);
     cr_assert_eq(status_of(world_answer(world, late)), STATUS_OK);
+    world_close(world);
+}
+
+/* ---- waits for uncommitted entries (PARTICIPANT-ENTRY-3) ---- */
+
+/* Transaction 5 updates row 1 in a statement that has only this request. */
+static void set_k(struct shard_world *world, uint32_t request, int32_t k) {
+    const struct world_write write = {1, 5, request, request, WRITE_UPDATE, 1, .k = k};
+    cr_assert_eq(world_write(world, &write), STATUS_OK);
+}
+
+static void undo_from(struct shard_world *world, uint32_t request, uint32_t statement) {
+    struct message *undo = world_request(world, MESSAGE_ROLL_BACK, 1);
+    undo->roll_back = (struct roll_back){WORLD_INCARNATION, 5, request, statement};
+    cr_assert_eq(world_ask(world, undo)->done.status, STATUS_OK);
+}
+
+static uint64_t wait_id_of(struct shard_world *world, uint64_t txn) {
+    const struct shard *shard = world_shard(world, 0, 1);
+    const struct writer_id id = {WORLD_INCARNATION, txn};
+    struct lock_waiting wait;
+    return lock_wait_of(shard->locks, participant_find(shard, id)->slot, &wait) ? wait.wait_id : 0;
+}
+
+Test(participant_range, only_the_undo_of_its_entry_takes_a_scan_out_of_the_queue) {
+    struct shard_world *world = world_with_table();
+    cr_assert_eq(put(world, WRITE_INSERT, 1, 10), STATUS_OK);
+    set_k(world, 1, 50);
+    set_k(world, 2, 50);
+    struct message *new_key = look(world, 6, 1, 50), *old_key = look(world, 7, 1, 10);
+    cr_assert_null(world_ask(world, new_key));
+    cr_assert_null(world_ask(world, old_key));
+    const uint64_t new_wait = wait_id_of(world, 6), old_wait = wait_id_of(world, 7);
+    undo_from(world, 3, 2);
+    cr_assert_eq(wait_id_of(world, 6), new_wait);
+    undo_from(world, 4, 1);
+    cr_assert_not_null(world_answer(world, new_key));
+    cr_assert_eq(world_answer(world, new_key)->rows.row_count, 0);
+    cr_assert_eq(wait_id_of(world, 7), old_wait);
+    cr_assert_eq(world_commit(world, 1, 5, 4), STATUS_OK);
+    cr_assert_eq(world_answer(world, old_key)->rows.row_count, 1);
     world_close(world);
 }
