@@ -83,8 +83,9 @@ static void path_estimate_by_statistics(struct access_path *path,
     path->is_sampled = !is_empty && access_selectivity(path, input, &size);
     bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
                      path->part_count < path->table->definition->indexes[path->index].part_count;
-    if (!path->is_sampled && is_prefix && rows > ASSUMED_TABLE_ROWS)
-        path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
+    if (!path->is_sampled && rows > ASSUMED_TABLE_ROWS)
+        path->rows = path->weight = is_prefix ? MAX(path->rows, rows_of_prefix(path, input))
+                                              : MIN(path->rows, access_band_rows(path, input));
     if (!path->is_sampled) return;
     const double selectivity = size.selectivity;
     path->histogram_rows = rows * selectivity;

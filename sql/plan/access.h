@@ -162,6 +162,19 @@ struct access_ranges {
     uint32_t count;
 };
 
+/* The width of a band join's range (RANGE-6). It is the sum of `constant` and of up to two
+ * parameters, each multiplied by its sign. A sign of 0 means that there is no such parameter. */
+struct access_band {
+    double constant;
+    uint32_t ordinals[2];
+    int32_t signs[2];
+};
+#define ACCESS_BANDS_MAX 4
+struct access_bands {
+    struct access_band items[ACCESS_BANDS_MAX];
+    uint32_t count;
+};
+
 /* The rows that an unfinished execution has read from one table, a lower bound for the next plan.
  */
 struct access_observation {
@@ -189,6 +202,8 @@ struct access_input {
     /* If not NULL, access_best adds the paths whose size it estimated from the statement's values
      * and a sample of keys. The plan is cached only for values that give similar sizes. */
     struct access_ranges *weighed;
+    /* Receives the bands whose width an estimate has used. If it is NULL, no width is used. */
+    struct access_bands *bands;
     /* Counts the conjuncts examined for the arms of ORs, to bound the planning time (ACCESS-7). It
      * is NULL outside an OR. */
     uint32_t *arm_work;
@@ -238,6 +253,10 @@ struct access_size {
  * ranges, or if the index has no sample. */
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
                         struct access_size *size_out);
+/* Estimates the rows in a range such as `c BETWEEN x AND x + 3` (RANGE-6), and returns INFINITY for
+ * any other path. It assumes that every integer of the range occurs, so it tends to overestimate.
+ * The table must have statistics and rows. */
+double access_band_rows(const struct access_path *path, const struct access_input *input);
 /* Returns whether each index column that the path uses equals a single value. The keys of two outer
  * rows are then equal or disjoint, so even a locking request can carry those of many outer rows. */
 bool access_is_batched(const struct access_path *path);

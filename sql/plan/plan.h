@@ -458,8 +458,8 @@ struct plan {
      * changes */
     struct plan_size *sizes;
     uint32_t size_count;
-    /* The plan's choices depended on the values in these key ranges, guards, filters
-     * and constants. `classes` holds a coarse estimate for each of them, in this order. The plan is
+    /* The plan's choices depended on the values in these key ranges, guards, filters, constants
+     * and bands. `classes` holds a coarse estimate for each of them, in this order. The plan is
      * reused only for values that give the same classes (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
@@ -468,6 +468,8 @@ struct plan {
     uint32_t filter_count;
     const struct expr **constants; /* Their class says whether they raise a condition (RANGE-4). */
     uint32_t constant_count;
+    struct access_band *bands;
+    uint32_t band_count;
     bool has_views; /* A class says whether the plan lacks the views' barriers (BARRIER-4). */
     /* If not NULL, the plan also depended on the size of this LIMIT. The last entry of `classes` is
      * its order of magnitude at planning (FIRST-ROWS-3). */

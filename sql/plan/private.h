@@ -84,6 +84,8 @@ struct planner {
     const uint64_t *apply_results;
     uint64_t rules_used;
     struct value_dependencies dependencies;
+    /* plan_release keeps these, because the width of a band may have ruled out a trial plan. */
+    struct access_bands bands;
     const struct scan_barrier *barriers; /* the merged views whose filters scans enforce */
     /* The results of the subqueries that run before their block's tables are read, as a set of
      * slots. Scans can send these values to the shards as parameters. */

@@ -24,11 +24,15 @@
  *       statement which writes would push down (plan_has_raising_branch).
  *   (RANGE-5) The shards count the rows of equalities if average values would give many rows, but
  *       the histogram does not show these values. An index with so few values has few such counts,
- *       so they stay cached. A key with many values never causes one. */
+ *       so they stay cached. A key with many values never causes one.
+ *   (RANGE-6) The range of a band join, as in `c BETWEEN x - 2 AND x + 3`, has no keys until its
+ *       outer row is read. Its offsets still tell how many integers it contains. That width has a
+ *       class even if the plan does not use the range, because a narrower range might be used. */
 #include <math.h>
 
 #include "base/grow.h"
 #include "cluster/statistics.h"
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
 #define POSITIONS_WEIGHED 64 /* a path with more keys is not estimated from the sample */
@@ -170,6 +174,79 @@ bool access_selectivity(const struct access_path *path, const struct access_inpu
     return is_known;
 }
 
+/* ---- band joins (RANGE-6) ---- */
+
+static bool is_literal(const struct expr *expr) {
+    return expr->kind == EXPR_CONSTANT || expr->kind == EXPR_PARAMETER;
+}
+
+/* Returns NaN unless the value is an integer. */
+static double integer_of(const struct value *value) {
+    if (value->kind == VALUE_UINT) return (double)value->u;
+    return value->kind == VALUE_INT ? (double)value->i : NAN;
+}
+
+/* Returns the x of `x + 5`, `5 + x` or `x - 5`, and any other bound as it is. The offset is added
+ * to the width if `side` is 1 (the upper bound), and subtracted if `side` is 0. */
+static const struct expr *band_take_offset(struct access_band *band, uint32_t side,
+                                           const struct expr *bound) {
+    const bool adds = bound->operation == ARITHMETIC_ADD;
+    if (bound->kind != EXPR_ARITHMETIC || !(adds || bound->operation == ARITHMETIC_SUB))
+        return bound;
+    const uint32_t at = adds && is_literal(bound->args[0]) ? 0 : 1;
+    const struct expr *offset = bound->args[at];
+    const int32_t sign = adds == (side == 1) ? 1 : -1;
+    if (!is_literal(offset)) return bound;
+    if (offset->kind == EXPR_CONSTANT) {
+        band->constant += sign * integer_of(&offset->value);
+    } else {
+        band->ordinals[side] = offset->ordinal;
+        band->signs[side] = sign;
+    }
+    return bound->args[1 - at];
+}
+
+/* Returns how many integers the band contains, but at least 1, or INFINITY if that is unknown. */
+static double band_values(const struct access_band *band, const struct eval_context *eval) {
+    double width = band->constant;
+    for (uint32_t i = 0; i < ARRAY_COUNT(band->signs); i++) {
+        if (band->signs[i] == 0) continue;
+        if (eval == NULL) return INFINITY;
+        CHECK(band->ordinals[i] < eval->parameter_count);
+        width += band->signs[i] * integer_of(&eval->parameters[band->ordinals[i]]);
+    }
+    return isnan(width) ? INFINITY : 1 + MAX(width, 0.0);
+}
+
+/* Records that the plan depends on the band's width. Returns false if the list is full. */
+static bool bands_add(struct access_bands *bands, const struct access_band *band) {
+    if (band->signs[0] == 0 && band->signs[1] == 0) return true;
+    for (uint32_t i = 0; i < bands->count; i++)
+        if (slice_equal(slice_of(&bands->items[i], sizeof *band), slice_of(band, sizeof *band)))
+            return true;
+    if (bands->count == ACCESS_BANDS_MAX) return false;
+    bands->items[bands->count++] = *band;
+    return true;
+}
+
+double access_band_rows(const struct access_path *path, const struct access_input *input) {
+    if (input->bands == NULL || path->part_count != 1 || path->parts[0].is_points ||
+        path->parts[0].interval_count != 1)
+        return INFINITY;
+    const struct access_interval *interval = path->parts[0].intervals;
+    const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
+    struct access_band band = {0};
+    if (interval->low == NULL || interval->high == NULL ||
+        !column_kind_is_integer(path->table->layout->columns[column].type.kind) ||
+        !expr_equal(band_take_offset(&band, 0, interval->low),
+                    band_take_offset(&band, 1, interval->high)) ||
+        !bands_add(input->bands, &band))
+        return INFINITY;
+    const double rows = (double)input->statistics->rows;
+    return band_values(&band, input->eval) * rows /
+           distinct_values(path->table, input->statistics, column, rows);
+}
+
 /* ---- classes ---- */
 
 static uint8_t class_of(double selectivity) {
@@ -234,6 +311,8 @@ void plan_classify(const struct plan *plan, const struct plan_input *input,
         *next++ = class_of_filter(plan, input, &plan->filters[i]);
     for (uint32_t i = 0; i < plan->constant_count; i++)
         *next++ = constant_raises(plan->constants[i], input);
+    for (uint32_t i = 0; i < plan->band_count; i++)
+        *next++ = class_of(1 / band_values(&plan->bands[i], input->eval));
     if (plan->has_views) *next++ = input->reads_view_tables;
     if (plan->limit != NULL) *next = plan_limit_class(plan->limit, plan->offset, input->eval);
     for (uint32_t i = 0; i < plan->range_count; i++) {
@@ -276,9 +355,13 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     plan->filter_count = planner->dependencies.filter_count;
     plan->constants = planner->dependencies.constants;
     plan->constant_count = planner->dependencies.constant_count;
+    plan->band_count = planner->bands.count;
     plan->class_count = plan->range_count + plan->guards.count + plan->filter_count +
-                        plan->constant_count + plan->has_views + (plan->limit != NULL);
+                        plan->constant_count + plan->band_count + plan->has_views +
+                        (plan->limit != NULL);
     if (plan->class_count == 0) return;
+    plan->bands = arena_array(planner->arena, struct access_band, plan->band_count);
+    memcpy(plan->bands, planner->bands.items, plan->band_count * sizeof *plan->bands);
     plan->ranges = arena_array(planner->arena, const struct access_path *, plan->range_count);
     memcpy(plan->ranges, ranges->items, plan->range_count * sizeof *plan->ranges);
     plan->classes = arena_alloc_zeroed(planner->arena, plan->class_count);

@@ -38,6 +38,7 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
         .eval = planner->input->eval,
         .observed = plan_observed(planner, want->table),
         .counter = rule_is_on(planner, RULE_INDEX_DIVES) ? planner->input->counter : NULL,
+        .bands = &planner->bands,
         .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
         .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),
         .locks = plan_may_lock(planner, want->table),

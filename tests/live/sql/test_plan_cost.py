@@ -3,7 +3,6 @@
 The work is counted on one shard, where reading a table costs a request for each 1,000 rows. The answers are also checked on
 eight shards, and under SERIALIZABLE, where a loose index scan reads the whole index."""
 import concurrent.futures
-import os
 import re
 
 import pymysql
@@ -308,7 +307,7 @@ def test_explain_shows_the_cached_plan(one_shard):
     "SELECT * FROM vj WHERE id IN (same(7), 9)",
     "SELECT * FROM vj WHERE id BETWEEN same(7) AND 9",
     "SELECT * FROM ve WHERE id = 7 OR (id = 9 AND usr + 1 > 0)",
-    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 1",
+    "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4",
     "SELECT * FROM ve WHERE id = 7 AND usr + 1 > 0",
     "SELECT * FROM vpair WHERE id = 7 OR (id = 9 AND LOWER(title) <> '' AND COALESCE(YEAR(made), 0) > 0)",
     "SELECT * FROM vu WHERE id = '7' AND id + 1 > 0",
@@ -330,15 +329,32 @@ def test_a_lookup_through_a_security_barrier_stays_a_lookup(one_shard, statement
         assert rows_examined(one_shard, statement) < 50, switch
 
 
-def test_each_outer_row_reads_its_own_range_through_a_security_barrier(one_shard):
-    """Without the barrier, the plan depends on the cache. The planner guesses 400 posts for each range, so it scans cold users."""
-    statement = "SELECT v.t FROM reply r JOIN vj v ON v.id BETWEEN r.post AND r.post + 1 WHERE r.id < 4"
-    one_shard.execute("SET tessera_switch = 'barrier_removal=off'")
-    examined = rows_examined(one_shard, statement)
-    one_shard.execute("SET tessera_switch = 'barrier_removal=on'")
-    assert examined < 50
-    if not os.environ.get("TESSERA_TEST_EVICTION"):
-        assert rows_examined(one_shard, statement) < 50
+@pytest.mark.parametrize("condition, rows", (
+    ("p.id BETWEEN n.i AND n.i + 1", 2),
+    ("p.id >= n.i - 2 AND p.id <= 3 + n.i", 6),
+    ("p.id BETWEEN n.i + 1000 AND n.i + 1001", 2),
+    ("p.id BETWEEN n.i - 1002 AND n.i - 1000", 3),
+    ("p.id BETWEEN n.i AND n.i + NULL", 400),
+    ("p.usr BETWEEN n.i AND n.i + 4", 10),
+    ("p.id BETWEEN n.i AND n.i + 9000", 400),
+    ("p.id BETWEEN n.i AND n.i * 2 + 1", 400),
+))
+def test_the_offsets_of_a_band_join_limit_its_estimate(one_shard, condition, rows):
+    one_shard.execute(f"EXPLAIN SELECT p.title FROM n STRAIGHT_JOIN post p ON {condition} WHERE n.i < 3")
+    estimate = one_shard.fetchall()[1][[column[0] for column in one_shard.description].index("rows")]
+    assert estimate == pytest.approx(rows, rel=0.25)
+
+
+@pytest.mark.parametrize("statement", (
+    "SELECT COUNT(u.name) {} FROM n JOIN post p ON p.id BETWEEN n.i AND n.i + {} JOIN usr u ON u.id = p.usr",
+    "SELECT COUNT(p.title) {} FROM n STRAIGHT_JOIN post p ON p.usr BETWEEN n.i AND n.i + {} WHERE p.id < 300",
+))
+def test_the_plan_of_a_band_join_is_not_reused_for_another_width(one_shard, statement):
+    """The two aliases keep the two orders of execution from sharing their plans."""
+    narrow_first = {width: rows_examined(one_shard, statement.format("a", width)) for width in (1, 399)}
+    wide_first = {width: rows_examined(one_shard, statement.format("b", width)) for width in (399, 1)}
+    assert narrow_first == wide_first
+    assert narrow_first[1] < 2000
 
 
 @pytest.mark.parametrize("group", STATEMENTS)
