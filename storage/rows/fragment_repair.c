@@ -9,6 +9,9 @@
  *
  * A patch without losses also knows the keys that it lacks, which have no row. One with losses
  * knows that only of the rows that are newer than those losses.
+ *
+ * A patch may lack a resident row, because its source has already purged the row's bucket (E4).
+ * The counts still include that row, so the files must get it back too.
  */
 #include "storage/rows/fragment_repair.h"
 
@@ -323,6 +326,23 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
     return STATUS_OK;
 }
 
+/* Returns the next resident key of the patch's range, or an empty slice if there is none. */
+static struct slice resident_key_next(const struct fragment *fragment,
+                                      const struct fragment_patching *patching) {
+    const struct ordered_point start =
+        patching->resume.size > 0 ? ordered_point_of(buffer_slice(&patching->resume), ORDERED_AFTER)
+                                  : ordered_point_of(patching->patch.keys.lower, ORDERED_BEFORE);
+    struct ordered_cursor cursor;
+    if (!ordered_seek_right(&fragment->indexes[0].tree, &start, &cursor)) return SLICE_EMPTY;
+    const struct slice key = row_key(row_at(fragment_memory(fragment), ordered_row(&cursor)));
+    return lsm_key_is_below(key, patching->patch.keys.upper) ? key : SLICE_EMPTY;
+}
+
+/* Returns the lower of two keys. An empty slice stands for no key. */
+static struct slice key_least(struct slice a, struct slice b) {
+    return a.size > 0 && lsm_key_is_below(a, b) ? a : b;
+}
+
 enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patching *patching,
                                  uint32_t budget, struct arena *scratch) {
     if (fragment->residency == RESIDENCY_BULK) return STATUS_BUSY;
@@ -337,23 +357,25 @@ enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patc
     struct lsm_history stored;
     enum status moved = lsm_cursor_next(cursor, &stored);
     for (; budget > 0; budget--) {
-        if (moved != STATUS_OK && (moved != STATUS_END || patching->patch.rows.size == 0))
-            return moved;
+        if (moved != STATUS_OK && moved != STATUS_END) return moved;
         struct reader rows = reader_of(patching->patch.rows);
-        const struct lsm_history unstored = {.key.bytes = reader_slice(&rows)};
-        int order = moved == STATUS_END ? 1 : -1;
-        if (moved == STATUS_OK && !rows.failed)
-            order = slice_compare(stored.key.bytes, unstored.key.bytes);
+        const struct slice patched_key = reader_slice(&rows);
+        const struct slice stored_key = moved == STATUS_OK ? stored.key.bytes : SLICE_EMPTY;
+        const struct slice key =
+            key_least(key_least(stored_key, patched_key), resident_key_next(fragment, patching));
+        if (key.size == 0) return STATUS_END;
+        const bool is_stored = slice_equal(key, stored_key);
+        const bool is_patched = slice_equal(key, patched_key);
         struct version_list patched = {.arena = scratch};
-        for (uint64_t left = order < 0 ? 0 : reader_varint(&rows); left > 0; left--)
+        for (uint64_t left = is_patched ? reader_varint(&rows) : 0; left > 0; left--)
             versions_add(&patched, version_read(&rows));
-        const struct lsm_history *own = order > 0 ? &unstored : &stored;
-        const enum status status =
-            key_restore(fragment, patching, own, order < 0 ? NULL : &patched, scratch);
+        const struct lsm_history unstored = {.key.bytes = key};
+        const enum status status = key_restore(fragment, patching, is_stored ? &stored : &unstored,
+                                               is_patched ? &patched : NULL, scratch);
         if (status != STATUS_OK) return status;
-        buffer_replace(&patching->resume, own->key.bytes);
-        if (order >= 0) patching->patch.rows = reader_take(&rows, reader_left(&rows));
-        if (order <= 0) moved = lsm_cursor_next(cursor, &stored);
+        buffer_replace(&patching->resume, key);
+        if (is_patched) patching->patch.rows = reader_take(&rows, reader_left(&rows));
+        if (is_stored) moved = lsm_cursor_next(cursor, &stored);
     }
     return STATUS_OK;
 }

@@ -11,6 +11,8 @@
 #include "storage/lsm/private.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_repair.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/ghost_list.h"
 #include "storage/rows/lock.h"
@@ -851,5 +853,26 @@ Test(fragment_cache, scans_rid_the_head_of_a_queue_of_its_tombstones) {
     for (uint32_t i = 0; i < 100; i++) (void)queue_head_cost(model);
     tree_world_run(model->world, 1000000);
     cr_assert_eq(queue_head_cost(model), 1);
+    model_close(model);
+}
+
+/* A peer that has purged the rows of ceded buckets sends such a patch (R13). */
+Test(fragment_cache, a_repair_restores_the_resident_rows_that_its_patch_lacks) {
+    struct model *model = model_open(1, 40, MIB);
+    struct fragment *fragment = model->table.fragment;
+    for (uint32_t id = 0; id < model->id_count; id++) apply(model, id, version_new(model, id, 1));
+    model->world->timestamp = model->now;
+    lsm_space_drop(model->world->tree, fragment->indexes[0].space); /* The files lose all rows. */
+    fragment->indexes[0].space = lsm_space_create(model->world->tree);
+    struct fragment_patching patching = {.hole = &(struct lsm_hole){0},
+                                         .resume = buffer_of(&model->action_arena),
+                                         .position = model->now};
+    enum status status = STATUS_OK;
+    while (has_waited(model, status) || status == STATUS_OK)
+        status = fragment_apply_patch(fragment, &patching, 7, &model->table.scratch);
+    flush(model);
+    evict_all(model);
+    act_verify(model);
+    all_rows_check(model);
     model_close(model);
 }
