@@ -93,6 +93,17 @@ void fragments_end_reindex(struct fragments *fragments) {
     fragments->reindex = NULL;
 }
 
+/* FRAGMENT-REINDEX-4 */
+static void stale_row_rewrite(struct fragment *fragment, uint32_t row,
+                              const struct lsm_history *history) {
+    const struct bucket_set *kept = fragment->owner->reindex->kept_buckets;
+    if (kept == NULL || !fragment->schema->is_movable ||
+        bucket_set_has(kept, fragment_bucket_of(fragment->schema, history->key.bytes)))
+        return;
+    row_note_appended(fragment, row);
+    fragment_rewrite_row(fragment, history);
+}
+
 static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct arena *scratch) {
     struct fragments *owner = fragment->owner;
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
@@ -109,6 +120,8 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
         if (status != STATUS_OK) return status;
         if (is_recount && cursor.row != MEMORY_NONE)
             fragment_rescue_row(fragment, &history, scratch);
+        else if (cursor.row != MEMORY_NONE)
+            stale_row_rewrite(fragment, cursor.row, &history);
         struct committed_change change = {.key = buffer_slice(&cursor.key)};
         for (uint32_t i = history_needed_count(&history, &horizon); i-- > 0;) {
             change.before = change.after;

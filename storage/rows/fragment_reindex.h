@@ -6,6 +6,9 @@
  *   (FRAGMENT-REINDEX-2) The change of a row that the pass has left behind goes to both.
  *   (FRAGMENT-REINDEX-3) A recount is such a pass that skips holes and only counts. It first checks
  *       that each readable row is current, so equal counts prove that the holes had no other.
+ *   (FRAGMENT-REINDEX-4) The pass writes each resident row that awaits its purge to the tree again.
+ *       A repair erases such a row while it is cold, but a block that is readable again may supply
+ *       it afterwards. The counts would then include a row that an eviction or a restart loses.
  */
 #ifndef STORAGE_ROWS_FRAGMENT_REINDEX_H
 #define STORAGE_ROWS_FRAGMENT_REINDEX_H
@@ -41,6 +44,9 @@ struct fragment_reindex {
     struct buffer resume;
     uint64_t generation; /* The flush that follows the last row, or 0. */
     bool is_spoiled;
+    /* The rows of all other buckets await their purge. The caller sets it for each step, and NULL
+     * means that there are no such rows. */
+    const struct bucket_set *kept_buckets;
     bool keeps_counts; /* The caller sets it if the fragment must stay INDEXES_STALE. */
 };
 /* Begins a shard's only reindex. Returns false if some rows are in holes. */

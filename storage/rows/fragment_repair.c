@@ -420,12 +420,15 @@ enum status fragment_check_doubts(const struct fragment *fragment, struct buffer
     return keys.upper.size == 0 ? STATUS_END : STATUS_OK;
 }
 
-void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,
-                         struct arena *scratch) {
+void fragment_rewrite_row(struct fragment *fragment, const struct lsm_history *row) {
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
     const uint32_t count = history_needed_count(row, &horizon);
-    if (count > 0 && key_is_in_hole(fragment, row->key.bytes, scratch))
-        history_replace(fragment, row->versions[0].position, row, count);
+    if (count > 0) history_replace(fragment, row->versions[0].position, row, count);
+}
+
+void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,
+                         struct arena *scratch) {
+    if (key_is_in_hole(fragment, row->key.bytes, scratch)) fragment_rewrite_row(fragment, row);
 }
 
 /* ---- lost rows ---- */

@@ -60,6 +60,8 @@ MUST_USE enum status fragment_apply_patch(struct fragment *fragment,
  * changed one of those rows, END after the last, OK or NOT_CACHED. */
 MUST_USE enum status fragment_check_doubts(const struct fragment *fragment, struct buffer *lower_io,
                                            uint32_t budget, struct arena *scratch);
+/* Replaces what the tree has for a resident row by the versions that snapshots need. */
+void fragment_rewrite_row(struct fragment *fragment, const struct lsm_history *row);
 /* Appends a resident row if it lies in a hole, because only memory may have it. */
 void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,
                          struct arena *scratch);

@@ -461,8 +461,11 @@ static enum status reindex_continue(struct shard *shard, uint32_t budget) {
     const struct shard_table *table = schema_find(&shard->schema, repair->reindex.table_id);
     enum status status = STATUS_ABORTED;
     repair->reindex.keeps_counts = may_hide_stale_rows(shard);
+    const struct bucket_set kept = move_kept_buckets(shard);
+    repair->reindex.kept_buckets = move_has_stale_rows(shard) ? &kept : NULL;
     if (table != NULL && table->version == repair->reindex_version && table->backfill_index_id == 0)
         status = fragment_reindex_continue(table->fragment, budget);
+    repair->reindex.kept_buckets = NULL;
     if (status == STATUS_OK || status == STATUS_NOT_CACHED) return status;
     if (repair->reindex.work != REINDEX_BUILDS) recount_end(shard, status);
     fragments_end_reindex(shard->fragments);
