@@ -94,13 +94,11 @@ void fragments_end_reindex(struct fragments *fragments) {
 }
 
 /* FRAGMENT-REINDEX-4 */
-static void stale_row_rewrite(struct fragment *fragment, uint32_t row,
-                              const struct lsm_history *history) {
+static void stale_row_rewrite(struct fragment *fragment, const struct lsm_history *history) {
     const struct bucket_set *kept = fragment->owner->reindex->kept_buckets;
     if (kept == NULL || !fragment->schema->is_movable ||
         bucket_set_has(kept, fragment_bucket_of(fragment->schema, history->key.bytes)))
         return;
-    row_note_appended(fragment, row);
     fragment_rewrite_row(fragment, history);
 }
 
@@ -121,7 +119,7 @@ static enum status rows_pass(struct fragment *fragment, uint32_t budget, struct 
         if (is_recount && cursor.row != MEMORY_NONE)
             fragment_rescue_row(fragment, &history, scratch);
         else if (cursor.row != MEMORY_NONE)
-            stale_row_rewrite(fragment, cursor.row, &history);
+            stale_row_rewrite(fragment, &history);
         struct committed_change change = {.key = buffer_slice(&cursor.key)};
         for (uint32_t i = history_needed_count(&history, &horizon); i-- > 0;) {
             change.before = change.after;

@@ -44,8 +44,8 @@ struct fragment_reindex {
     struct buffer resume;
     uint64_t generation; /* The flush that follows the last row, or 0. */
     bool is_spoiled;
-    /* The rows of all other buckets await their purge. The caller sets it for each step, and NULL
-     * means that there are no such rows. */
+    /* The buckets whose rows the shard keeps, or NULL if no row awaits its purge. The caller sets
+     * the pointer for one call of fragment_reindex_continue. */
     const struct bucket_set *kept_buckets;
     bool keeps_counts; /* The caller sets it if the fragment must stay INDEXES_STALE. */
 };

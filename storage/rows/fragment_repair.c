@@ -254,18 +254,24 @@ static bool histories_agree(const struct lsm_history *a, const struct lsm_histor
     return agree;
 }
 
-/* Replaces the history of a key by the first `count` versions of `truth`. */
-static void history_replace(struct fragment *fragment, uint64_t position,
-                            const struct lsm_history *truth, uint32_t count) {
+/* Replaces the history of a key by the first `count` versions of `truth`, and returns their bytes.
+ * A resident row then stays in memory until the flush, because the files are not current (L4). */
+static size_t history_replace(struct fragment *fragment, uint64_t position,
+                              const struct lsm_history *truth, uint32_t count) {
     const struct slice key = truth->key.bytes;
     struct lsm_entry entry = {
         {fragment->indexes[0].space, key, (uint16_t)key.size},
         {.timestamp = TIMESTAMP_LOWEST, .position = position, .is_tombstone = true}};
     if (!PLANTED(REVIVE_DELETED)) lsm_append(fragment->owner->tree, &entry); /* LSM-ENTRY-2 */
+    size_t bytes = 0;
     for (uint32_t i = count; i-- > 0;) {
         entry.version = truth->versions[i];
         lsm_append(fragment->owner->tree, &entry);
+        bytes += entry.version.value.size;
     }
+    const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
+    if (row != MEMORY_NONE) row_note_appended(fragment, row);
+    return bytes;
 }
 
 static bool key_may_have_row(const struct fragment *fragment,
@@ -322,7 +328,8 @@ static enum status key_restore(struct fragment *fragment, struct fragment_patchi
         if (status != STATUS_DAMAGED) return status;
     }
     patching->has_restored |= row == MEMORY_NONE && !is_erased;
-    history_replace(fragment, patching->position, &truth, history_needed_count(&truth, &horizon));
+    patching->step_bytes += history_replace(fragment, patching->position, &truth,
+                                            history_needed_count(&truth, &horizon));
     return STATUS_OK;
 }
 
@@ -338,7 +345,7 @@ static struct slice resident_key_next(const struct fragment *fragment,
     return lsm_key_is_below(key, patching->patch.keys.upper) ? key : SLICE_EMPTY;
 }
 
-/* Returns the lower of two keys. An empty slice stands for no key. */
+/* Returns the lower of two keys. An empty slice stands for no key, and so is the higher one. */
 static struct slice key_least(struct slice a, struct slice b) {
     return a.size > 0 && lsm_key_is_below(a, b) ? a : b;
 }
@@ -356,7 +363,7 @@ enum status fragment_apply_patch(struct fragment *fragment, struct fragment_patc
     struct lsm_cursor *cursor = lsm_cursor_open(fragment->owner->tree, &range, scratch);
     struct lsm_history stored;
     enum status moved = lsm_cursor_next(cursor, &stored);
-    for (; budget > 0; budget--) {
+    for (patching->step_bytes = 0; budget > 0 && patching->step_bytes < PATCH_BYTES; budget--) {
         if (moved != STATUS_OK && moved != STATUS_END) return moved;
         struct reader rows = reader_of(patching->patch.rows);
         const struct slice patched_key = reader_slice(&rows);

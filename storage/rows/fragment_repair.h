@@ -46,6 +46,7 @@ struct fragment_patching {
     const struct bucket_set *buckets; /* The rows of all others are erased, unless it is NULL. */
     /* The hole is likely to stay, so even unchanged rows are appended if it puts them in doubt. */
     bool rescues;
+    size_t step_bytes;  /* The bytes that the current call has appended, which limit its work. */
     bool has_restored;  /* It is set when a cold row is appended. */
     bool is_sufficient; /* It is cleared if the hole may have had more than the patch tells. */
 };
@@ -60,7 +61,8 @@ MUST_USE enum status fragment_apply_patch(struct fragment *fragment,
  * changed one of those rows, END after the last, OK or NOT_CACHED. */
 MUST_USE enum status fragment_check_doubts(const struct fragment *fragment, struct buffer *lower_io,
                                            uint32_t budget, struct arena *scratch);
-/* Replaces what the tree has for a resident row by the versions that snapshots need. */
+/* Appends the versions of a resident row that snapshots need, in place of those in the tree. It
+ * does nothing if no snapshot sees the row. */
 void fragment_rewrite_row(struct fragment *fragment, const struct lsm_history *row);
 /* Appends a resident row if it lies in a hole, because only memory may have it. */
 void fragment_rescue_row(struct fragment *fragment, const struct lsm_history *row,

@@ -876,3 +876,26 @@ Test(fragment_cache, a_repair_restores_the_resident_rows_that_its_patch_lacks) {
     all_rows_check(model);
     model_close(model);
 }
+
+/* Applies an empty patch to a table whose files have lost all rows. Returns the first status. */
+static enum status repair_one_step(struct model *model, uint32_t budget) {
+    struct fragment *fragment = model->table.fragment;
+    lsm_space_drop(model->world->tree, fragment->indexes[0].space);
+    fragment->indexes[0].space = lsm_space_create(model->world->tree);
+    struct fragment_patching patching = {.hole = &(struct lsm_hole){0},
+                                         .resume = buffer_of(&model->action_arena),
+                                         .position = model->now};
+    return fragment_apply_patch(fragment, &patching, budget, &model->table.scratch);
+}
+
+Test(fragment_cache, a_restored_row_is_not_evicted_before_its_flush) {
+    struct model *model = cold_model();
+    load(model, 100);
+    cr_assert_eq(repair_one_step(model, 10), STATUS_END);
+    evict_all(model);
+    cr_assert_eq(fragment_resident_count(model->table.fragment), 1);
+    flush(model);
+    evict_all(model);
+    cr_assert_eq(fragment_resident_count(model->table.fragment), 0);
+    model_close(model);
+}
