@@ -13,6 +13,8 @@
 /* Removing a replica from the in-sync set is costly to undo, so it waits this much longer. */
 #define REMOVAL_SETTLE_US 100000
 #define AVOID_US          30000000
+/* A suspected node gets a heartbeat at once, so a live one usually answers within this time. */
+#define POSTPONE_US 20000
 /* The longest time from a node's first report that a peer is silent to one that it is
  * unreachable. */
 #define REPORT_DUE_US 1200000
@@ -95,6 +97,11 @@ void reachability_on_suspect(struct controller *controller, const struct suspect
 bool reachability_is_settled(const struct controller *controller) {
     return controller->now_us < controller->reachability->reports_until_us &&
            controller->now_us >= controller->reachability->settled_us;
+}
+
+void reachability_postpone(struct controller *controller) {
+    controller->reachability->settled_us = controller->now_us + POSTPONE_US;
+    controller->reachability->is_decision_due = true;
 }
 
 bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t other) {

@@ -14,6 +14,10 @@
  *   (REACHABILITY-4) A primary misses its backup sooner than their connection closes. While both
  *       answer the controller, the removal of the last backup on another host waits for the
  *       reports, because the primary may be the isolated one and would have no successor.
+ *   (REACHABILITY-5) A suspected successor may be dead, so its move waits until it has answered or
+ *       is declared dead. The moves of later shards and the removals wait too. They would otherwise
+ *       follow a system primary that is about to be replaced, and drop the replicas that they need
+ *       to come back.
  */
 #ifndef META_MEMBER_REACHABILITY_H
 #define META_MEMBER_REACHABILITY_H
@@ -46,6 +50,8 @@ void reachability_on_report(struct controller *controller, const struct message 
 void reachability_on_suspect(struct controller *controller, const struct suspect *suspect);
 /* Returns whether a partition is reported, and all nodes have had time to send their reports. */
 bool reachability_is_settled(const struct controller *controller);
+/* Makes the reports count as unsettled for a moment, and schedules another decision for then. */
+void reachability_postpone(struct controller *controller);
 /* Returns whether either of two storage nodes reports that it cannot reach the other. */
 bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t other);
 /* Returns a penalty for making `node` the shard's primary: the number of hosts that cannot reach

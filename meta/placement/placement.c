@@ -199,9 +199,13 @@ static void shard_follow_reachability(struct controller *controller, struct deci
     bool is_any_live;
     const struct configuration_replica *best =
         shard_candidate(controller, decision, shard, &is_any_live);
-    if (best == NULL || member_of(controller, best->node)->suspect_since_us != UINT64_MAX ||
+    if (best == NULL ||
         reachability_isolation(controller, proposed, shard->shard, best->node) >= isolation)
         return;
+    if (member_of(controller, best->node)->suspect_since_us != UINT64_MAX) {
+        reachability_postpone(controller); /* REACHABILITY-5 */
+        return;
+    }
     const struct configuration_replica chosen = *best;
     uint8_t kept = 0;
     for (uint32_t i = 0; i < shard->replica_count; i++)
@@ -383,7 +387,7 @@ bool placement_is_unbalanced(const struct placement *placement) {
     return false;
 }
 
-/* The system shard is first in the list, so its failover is decided first. */
+/* The system shard is first in the list, so the other shards are ranked by its new primary. */
 void placement_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     if (controller->now_us >= controller->reachability->settled_us)

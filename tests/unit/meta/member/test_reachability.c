@@ -21,13 +21,15 @@ static void open_hosts(void) {
     cr_assert_eq(meta_world_shard(&world, 2)->primary, B);
 }
 
+static void send_heartbeat(uint16_t from) {
+    meta_world_send(&world, &(struct message){.header = {.kind = MESSAGE_BEAT, .from_node = from}});
+}
+
 /* Advances the clock while all nodes answer the controller. */
 static void pass(uint64_t us) {
     for (uint64_t passed = 0; passed < us; passed += 100000) {
         meta_world_live(&world, 50000, A, B);
-        for (uint16_t node = S; node <= T; node++)
-            meta_world_send(&world,
-                            &(struct message){.header = {.kind = MESSAGE_BEAT, .from_node = node}});
+        for (uint16_t node = S; node <= T; node++) send_heartbeat(node);
     }
 }
 
@@ -91,5 +93,44 @@ Test(reachability, the_last_backup_stays_until_the_reports_are_due) {
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, incarnation), STATUS_BUSY);
     pass(1100000);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, incarnation), STATUS_OK);
+    meta_world_close(&world);
+}
+
+/* Cuts A off from the other hosts. A suspects B just before the reports have settled. */
+static void isolate_system_primary(void) {
+    open_hosts();
+    report(A, B);
+    report(B, A);
+    report(S, A);
+    pass(200000);
+    meta_world_pass(&world, 90000);
+    meta_world_suspect(&world, A, B, 0);
+}
+
+Test(reachability, no_primary_joins_a_system_primary_whose_successor_is_suspected) {
+    isolate_system_primary();
+    meta_world_pass(&world, 20000);
+    cr_assert(primary_of(1) == A && primary_of(2) == B);
+    pass(200000);
+    cr_assert(primary_of(1) == B && primary_of(2) == B);
+    meta_world_close(&world);
+}
+
+Test(reachability, a_suspected_successor_stays_in_sync_until_it_answers) {
+    isolate_system_primary();
+    uint32_t incarnation = meta_world_incarnation(&world, B);
+    meta_world_pass(&world, 150000);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, incarnation), STATUS_BUSY);
+    send_heartbeat(B);
+    pass(100000);
+    cr_assert_eq(primary_of(1), B);
+    meta_world_close(&world);
+}
+
+Test(reachability, the_primaries_gather_if_the_suspected_successor_is_dead) {
+    isolate_system_primary();
+    meta_world_live(&world, 1000000, A, S);
+    cr_assert_not(meta_world_is_live(&world, B));
+    cr_assert(primary_of(1) == A && primary_of(2) == A);
     meta_world_close(&world);
 }
