@@ -131,12 +131,14 @@ enum loan_action { LOAN_REQUEST = 1, LOAN_RETURN = 2 };
 /* REPAIR_READ: replica -> any other replica. It asks for the rows of a table from the primary key
  * `lower` to just before `upper`, which is empty for the table's end (R13). They must include all
  * changes up to the log position `position`. The sender still has all tombstones after that, and
- * all other versions after `kept_after`.
+ * all other versions after `kept_after`. header.map_version is the sender's ownership version, or 0
+ * in 0.11.0 and earlier releases.
  *
  * The reply, REPAIR_ROWS, has the status BUSY if the replica cannot tell them now. Otherwise it
  * repeats the request, but may have a lower `upper`.
  *
  *     reach, reach_term  The rows have no change from after this record.
+ *     ownership_version  The rows hold for a replica of this version, which may be the request's.
  *     lost_position      Unless it is 0, rows are missing whose log positions are at most this.
  *     lost_written       The rows then include all tombstones from after this position.
  *     history_start      Snapshots below it may need versions that are missing.

@@ -10,7 +10,7 @@
  * A patch without losses also knows the keys that it lacks, which have no row. One with losses
  * knows that only of the rows that are newer than those losses.
  *
- * A patch may lack a resident row, because its source has already purged the row's bucket (E4).
+ * A patch may lack a resident row, because its source has given up the row's bucket (E4).
  * The counts still include that row, so the files must get it back too.
  */
 #include "storage/rows/fragment_repair.h"
@@ -162,9 +162,16 @@ static enum status history_confirm(const struct fragment *fragment, struct fragm
     return STATUS_OK;
 }
 
-/* Adds the cursor's row to the patch, unless it is uncertain. */
+/* Returns whether the key lies in one of the buckets. NULL stands for all of them. */
+static bool key_is_in_buckets(const struct fragment *fragment, const struct bucket_set *buckets,
+                              struct slice key) {
+    return buckets == NULL || bucket_set_has(buckets, fragment_bucket_of(fragment->schema, key));
+}
+
+/* Adds the cursor's row to the patch, unless it is uncertain or awaits its purge. */
 static enum status patch_add_row(struct fragment *fragment, const struct merge_cursor *cursor,
                                  struct buffer *rows, struct fragment_patch *patch) {
+    if (!key_is_in_buckets(fragment, patch->buckets, buffer_slice(&cursor->key))) return STATUS_OK;
     struct lsm_history history = cursor->history;
     enum status status = STATUS_OK;
     if (cursor->row != MEMORY_NONE)
@@ -279,8 +286,7 @@ static bool key_may_have_row(const struct fragment *fragment,
     const struct ordered_point place = ordered_point_of(key, ORDERED_BEFORE);
     return fragment_has_cold_rows(fragment) &&
            ordered_index_meets_gap(&fragment->indexes[0].tree, &place, 1, 1) &&
-           (patching->buckets == NULL ||
-            bucket_set_has(patching->buckets, fragment_bucket_of(fragment->schema, key)));
+           key_is_in_buckets(fragment, patching->buckets, key);
 }
 
 /* Handles a readable row that the source may have lost, or may have deleted without a trace. */

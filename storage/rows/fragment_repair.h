@@ -26,6 +26,7 @@ struct lsm_loss fragment_loss_of(const struct fragment *fragment, struct lsm_int
 struct fragment_patch {
     struct lsm_loss wanted; /* That of the receiver. */
     struct lsm_interval keys;
+    const struct bucket_set *buckets; /* The source omits all others, unless it is NULL. */
     struct slice rows;
     struct lsm_loss loss;   /* Rows may be missing unless its position is 0. */
     bool may_shorten;       /* A row whose older versions are lost is sent without them. */

@@ -18,6 +18,10 @@
  *   (RANGE-REPAIR-5) A filled hole may hide rows that await their purge, and that no source has any
  *       longer. They return if the block is readable after a restart, and the purge then subtracts
  *       them from the counts. No reindex therefore lowers the counts until the file is rewritten.
+ *   (RANGE-REPAIR-6) A source omits the rows that await its purge, because their buckets may have
+ *       returned to the receiver. Its patch then also holds for later ownership versions, since the
+ *       receiver has the tombstones of all later purges. A lagging source needs that, because it
+ *       cannot get a full copy until the primary is repaired.
  */
 #include "storage/shard/range_repair.h"
 
@@ -132,15 +136,30 @@ static uint64_t reach_of(const struct shard *shard) {
 
 /* ---- the source ---- */
 
+/* Returns the ownership version for which a patch holds (RANGE-REPAIR-6). A patch with losses
+ * promises the tombstones of deleted rows, but an unfinished purge has not written them all. */
+static uint32_t patch_ownership_version(const struct shard *shard,
+                                        const struct fragment_patch *patch) {
+    const struct message *request = shard->range_repair->request;
+    if (request == NULL || (patch->buckets != NULL && patch->loss.position != 0))
+        return shard->ownership.version;
+    return MAX(shard->ownership.version, request->header.map_version);
+}
+
 /* Returns a reply with the status OK, BUSY or NOT_CACHED. */
 static struct repair_rows patch_read(struct shard *shard, const struct repair_read *read,
                                      uint32_t budget, struct arena *arena) {
     const struct shard_table *table = schema_find(&shard->schema, read->table_id);
+    const bool is_for_peer = shard->range_repair->request != NULL;
+    const bool omits_stale_rows =
+        is_for_peer && table != NULL && table->layout->is_movable && move_has_stale_rows(shard);
+    const struct bucket_set kept = move_kept_buckets(shard);
     struct fragment_patch patch = {
         .keys = {arena_copy(arena, read->lower), arena_copy(arena, read->upper)},
         .wanted = {.position = read->kept_after, .written = read->position},
+        .buckets = omits_stale_rows ? &kept : NULL,
         /* A peer may have the versions that this replica cannot supply to itself. */
-        .may_shorten = shard->range_repair->request != NULL,
+        .may_shorten = is_for_peer,
         .history_start = shard->times.history_start};
     enum status status = STATUS_BUSY;
     if (table != NULL && has_stamped(shard, read->position)) /* RANGE-REPAIR-1 */
@@ -155,7 +174,7 @@ static struct repair_rows patch_read(struct shard *shard, const struct repair_re
                                               : STATUS_BUSY,
                                 .reach = reach_of(shard),
                                 .reach_term = shard_log_term(shard, reach_of(shard)),
-                                .ownership_version = shard->ownership.version,
+                                .ownership_version = patch_ownership_version(shard, &patch),
                                 .lost_position = patch.loss.position,
                                 .lost_written = patch.loss.written,
                                 .history_start = patch.history_start,
@@ -359,8 +378,10 @@ static enum status patch_request(struct shard *shard, uint32_t budget, struct ef
     const struct repair_read read = {repair->table_id, repair->loss.written, repair->loss.position,
                                      keys.lower, keys.upper};
     if (repair->source > 0) {
-        shard_message(shard, MESSAGE_REPAIR_READ, repair->sources[repair->source], shard->id, out)
-            ->repair_read = read;
+        struct message *request = shard_message(shard, MESSAGE_REPAIR_READ,
+                                                repair->sources[repair->source], shard->id, out);
+        request->header.map_version = shard->ownership.version;
+        request->repair_read = read;
         repair_move(shard, ASKING);
         return STATUS_OK;
     }

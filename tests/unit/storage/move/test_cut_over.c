@@ -170,3 +170,25 @@ Test(cut_over, a_move_ends_whichever_node_dies_whenever) {
         }
     }
 }
+
+/* Asks the source's primary for a patch of the whole table, as a replica with that version does. */
+static struct repair_rows source_patch(struct move_world *test, uint32_t ownership_version) {
+    struct message *request = world_request(test->world, MESSAGE_REPAIR_READ, SOURCE);
+    request->header.map_version = ownership_version;
+    request->repair_read = (struct repair_read){.table_id = WORLD_TABLE};
+    const struct repair_rows reply = world_ask(test->world, request)->repair_rows;
+    cr_assert_eq(reply.status, STATUS_OK);
+    return reply;
+}
+
+Test(cut_over, a_patch_omits_ceded_rows_and_holds_for_later_ownership_versions) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    cr_assert_gt(source_patch(&test, 0).rows.size, 0);
+    cr_assert_eq(source_patch(&test, 7).ownership_version, 7);
+    while (move_owned_count(&test, SOURCE) > 0) move_order(&test, SOURCE, TARGET, TICK_US);
+    cr_assert_eq(source_patch(&test, 0).rows.size, 0);
+    cr_assert_eq(source_patch(&test, 0).ownership_version, 1);
+    move_assert_rows(&test, SOURCE, ROWS); /* The purge has not begun. */
+    world_close(test.world);
+}
