@@ -94,13 +94,17 @@ void reachability_on_suspect(struct controller *controller, const struct suspect
     reach->last_suspected_us = controller->now_us;
 }
 
+uint64_t reachability_settled_at(const struct controller *controller) {
+    return MAX(controller->reachability->settled_us, controller->reachability->postponed_us);
+}
+
 bool reachability_is_settled(const struct controller *controller) {
     return controller->now_us < controller->reachability->reports_until_us &&
-           controller->now_us >= controller->reachability->settled_us;
+           controller->now_us >= reachability_settled_at(controller);
 }
 
 void reachability_postpone(struct controller *controller) {
-    controller->reachability->settled_us = controller->now_us + POSTPONE_US;
+    controller->reachability->postponed_us = controller->now_us + POSTPONE_US;
     controller->reachability->is_decision_due = true;
 }
 
@@ -147,6 +151,6 @@ bool reachability_keeps_backup(struct controller *controller, uint16_t primary, 
     if (controller->now_us > of_backup->heard_us + HEARTBEAT_GAP_US) return false;
     if (reachability_is_cut(controller, primary, backup))
         return !reachability_is_settled(controller) ||
-               controller->now_us < controller->reachability->settled_us + REMOVAL_SETTLE_US;
+               controller->now_us < reachability_settled_at(controller) + REMOVAL_SETTLE_US;
     return is_newly_suspected(controller, of_primary) || is_newly_suspected(controller, of_backup);
 }

@@ -14,10 +14,10 @@
  *   (REACHABILITY-4) A primary misses its backup sooner than their connection closes. While both
  *       answer the controller, the removal of the last backup on another host waits for the
  *       reports, because the primary may be the isolated one and would have no successor.
- *   (REACHABILITY-5) A suspected successor may be dead, so its move waits until it has answered or
- *       is declared dead. The moves of later shards and the removals wait too. They would otherwise
- *       follow a system primary that is about to be replaced, and drop the replicas that they need
- *       to come back.
+ *   (REACHABILITY-5) A successor that is suspected or disconnected may be dead, so its move waits
+ *       until it has answered or is declared dead. The reports count as unsettled meanwhile. Other
+ *       shards would otherwise join a system primary that is about to be replaced, and drop the
+ *       replicas that they need to come back.
  */
 #ifndef META_MEMBER_REACHABILITY_H
 #define META_MEMBER_REACHABILITY_H
@@ -43,11 +43,14 @@ struct member_reach {
 struct reachability {
     uint64_t reports_until_us; /* When the newest report of an unreachable node expires. */
     uint64_t settled_us; /* No primary moves before then, so that both sides have time to report. */
-    bool is_decision_due; /* The primaries must be reviewed once settled_us has passed. */
+    uint64_t postponed_us; /* No primary moves before then either (REACHABILITY-5). */
+    bool is_decision_due;  /* The primaries must be reviewed once both times have passed. */
 };
 
 void reachability_on_report(struct controller *controller, const struct message *message);
 void reachability_on_suspect(struct controller *controller, const struct suspect *suspect);
+/* Returns the time from which the present reports may move primaries. */
+uint64_t reachability_settled_at(const struct controller *controller);
 /* Returns whether a partition is reported, and all nodes have had time to send their reports. */
 bool reachability_is_settled(const struct controller *controller);
 /* Makes the reports count as unsettled for a moment, and schedules another decision for then. */

@@ -191,18 +191,28 @@ static void shard_remove_dead_from_in_sync(const struct decision *decision,
 
 /* ---- partial partitions (PLACEMENT-7) ---- */
 
+/* Returns whether a live in-sync replica, connected or not, has less than this isolation. */
+static bool shard_has_less_isolated(struct controller *controller, const struct placement *proposed,
+                                    const struct configuration_shard *shard, uint32_t isolation) {
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct configuration_replica *replica = &shard->replicas[i];
+        if (replica_is_live(proposed, replica->node, replica->incarnation) &&
+            reachability_isolation(controller, proposed, shard->shard, replica->node) < isolation)
+            return true;
+    }
+    return false;
+}
+
 static void shard_follow_reachability(struct controller *controller, struct decision *decision,
                                       struct configuration_shard *shard) {
     const struct placement *proposed = &decision->proposed;
     uint32_t isolation = reachability_isolation(controller, proposed, shard->shard, shard->primary);
-    if (isolation == 0) return;
+    if (isolation == 0 || !shard_has_less_isolated(controller, proposed, shard, isolation)) return;
     bool is_any_live;
     const struct configuration_replica *best =
         shard_candidate(controller, decision, shard, &is_any_live);
-    if (best == NULL ||
-        reachability_isolation(controller, proposed, shard->shard, best->node) >= isolation)
-        return;
-    if (member_of(controller, best->node)->suspect_since_us != UINT64_MAX) {
+    if (best == NULL || member_of(controller, best->node)->suspect_since_us != UINT64_MAX ||
+        reachability_isolation(controller, proposed, shard->shard, best->node) >= isolation) {
         reachability_postpone(controller); /* REACHABILITY-5 */
         return;
     }
@@ -390,7 +400,7 @@ bool placement_is_unbalanced(const struct placement *placement) {
 /* The system shard is first in the list, so the other shards are ranked by its new primary. */
 void placement_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
-    if (controller->now_us >= controller->reachability->settled_us)
+    if (controller->now_us >= reachability_settled_at(controller))
         controller->reachability->is_decision_due = false;
     if (placement_group_count(proposed) == 0) groups_form(decision);
     controller->balancer->restart_at_us = 0;
@@ -407,8 +417,9 @@ uint64_t placement_deadline(const struct controller *controller) {
     uint64_t at_us = controller->balancer->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
     if (controller->balancer->restart_at_us != 0)
         at_us = MIN(at_us, controller->balancer->restart_at_us);
-    const struct reachability *reachability = controller->reachability;
-    return reachability->is_decision_due ? MIN(at_us, reachability->settled_us) : at_us;
+    if (controller->reachability->is_decision_due)
+        at_us = MIN(at_us, reachability_settled_at(controller));
+    return at_us;
 }
 
 /* ---- the replicas' requests to change the in-sync set or the primary ---- */

@@ -96,7 +96,7 @@ Test(reachability, the_last_backup_stays_until_the_reports_are_due) {
     meta_world_close(&world);
 }
 
-/* Cuts A off from the other hosts. A suspects B just before the reports have settled. */
+/* Cuts A off from the other hosts, and stops 10 ms before the reports have settled. */
 static void isolate_system_primary(void) {
     open_hosts();
     report(A, B);
@@ -104,11 +104,11 @@ static void isolate_system_primary(void) {
     report(S, A);
     pass(200000);
     meta_world_pass(&world, 90000);
-    meta_world_suspect(&world, A, B, 0);
 }
 
 Test(reachability, no_primary_joins_a_system_primary_whose_successor_is_suspected) {
     isolate_system_primary();
+    meta_world_suspect(&world, A, B, 0);
     meta_world_pass(&world, 20000);
     cr_assert(primary_of(1) == A && primary_of(2) == B);
     pass(200000);
@@ -118,6 +118,7 @@ Test(reachability, no_primary_joins_a_system_primary_whose_successor_is_suspecte
 
 Test(reachability, a_suspected_successor_stays_in_sync_until_it_answers) {
     isolate_system_primary();
+    meta_world_suspect(&world, A, B, 0);
     uint32_t incarnation = meta_world_incarnation(&world, B);
     meta_world_pass(&world, 150000);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, incarnation), STATUS_BUSY);
@@ -129,8 +130,36 @@ Test(reachability, a_suspected_successor_stays_in_sync_until_it_answers) {
 
 Test(reachability, the_primaries_gather_if_the_suspected_successor_is_dead) {
     isolate_system_primary();
+    meta_world_suspect(&world, A, B, 0);
     meta_world_live(&world, 1000000, A, S);
     cr_assert_not(meta_world_is_live(&world, B));
     cr_assert(primary_of(1) == A && primary_of(2) == A);
+    meta_world_close(&world);
+}
+
+Test(reachability, no_primary_joins_a_system_primary_whose_successor_is_disconnected) {
+    isolate_system_primary();
+    meta_world_peer(&world, B, PEER_CLOSED);
+    meta_world_pass(&world, 20000);
+    meta_world_peer(&world, B, PEER_OPEN);
+    pass(200000);
+    cr_assert(primary_of(1) == B && primary_of(2) == B);
+    meta_world_close(&world);
+}
+
+Test(reachability, reports_that_arrive_during_a_postponement_get_time_to_settle) {
+    open_hosts();
+    report(S, A);
+    pass(200000);
+    meta_world_pass(&world, 90000);
+    meta_world_suspect(&world, A, B, 0);
+    meta_world_pass(&world, 50000);
+    report(A, B);
+    report(B, A);
+    report(T, B);
+    meta_world_pass(&world, 25000);
+    report(T, A);
+    pass(SETTLED_US);
+    cr_assert(primary_of(1) == B && primary_of(2) == B);
     meta_world_close(&world);
 }
