@@ -175,6 +175,24 @@ static bool awaits_older(const struct lsm_tree *tree, const struct damage_walk *
     return false;
 }
 
+/* Lets readers pass a hole, whose tombstones the older files can no longer rely on (LSM-HOLE-4). */
+static void hole_set_filled(struct lsm_tree *tree, const struct damage_walk *walk,
+                            struct file_hole *hole) {
+    hole->state = HOLE_FILLED;
+    if (!hole_is_live(tree, hole)) return;
+    uint64_t position = hole->purge_position;
+    if (may_have_tombstones(walk->file, hole))
+        position = MAX(position, lsm_file_of(walk->file)->position);
+    for (uint32_t height = 0; height < walk->height; height++) {
+        const struct sorted_run run =
+            tree_overlap(tree, height, (struct lsm_span){hole->lower, hole->upper});
+        for (uint32_t i = 0; i < run.count; i++) {
+            struct lsm_file *older = lsm_file_of(run.files[i]);
+            older->position = MAX(older->position, position);
+        }
+    }
+}
+
 /* Notes which holes are filled by now. Returns whether the file may be rewritten without them. */
 static bool holes_settle(struct lsm_tree *tree, const struct damage_walk *walk) {
     bool are_removable = true;
@@ -183,7 +201,7 @@ static bool holes_settle(struct lsm_tree *tree, const struct damage_walk *walk) 
         if (hole->state != HOLE_FILLED &&
             (hole_is_flushed(tree, hole) || !hole_is_live(tree, hole)) &&
             !awaits_older(tree, walk, hole, HOLE_COPIED))
-            hole->state = HOLE_FILLED;
+            hole_set_filled(tree, walk, hole);
         are_removable = are_removable && hole->state == HOLE_FILLED &&
                         !awaits_older(tree, walk, hole, HOLE_FILLED);
     }
@@ -249,9 +267,11 @@ static void hole_set_copied(struct lsm_tree *tree, struct file_hole *hole) {
     hole->generation = PLANTED(FILL_UNFLUSHED) ? 0 : lsm_want_flush(tree);
 }
 
-void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole) {
+void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole,
+                         uint64_t purge_position) {
     struct file_hole *found = hole_find(tree, hole);
     CHECK(found != NULL);
+    found->purge_position = purge_position;
     hole_set_copied(tree, found);
 }
 

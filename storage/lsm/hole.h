@@ -13,6 +13,9 @@
  *       filled, so after a restart its reads fail again instead of finding older versions.
  *   (LSM-HOLE-3) A hole may have had the tombstones for rows in an older hole, whose block may
  *       become readable again. It is therefore neither filled nor removed before that one.
+ *   (LSM-HOLE-4) A repair restores no tombstone for a row that it does not know. Filling such a
+ *       hole therefore raises the positions of the older files in its range. A later repair of
+ *       those would otherwise take the row from a lagging replica, and find nothing that hides it.
  */
 #ifndef STORAGE_LSM_HOLE_H
 #define STORAGE_LSM_HOLE_H
@@ -50,8 +53,10 @@ struct lsm_hole {
 bool lsm_hole_next(const struct lsm_tree *tree, struct lsm_hole *hole_io);
 /* Returns false if the hole is gone, or if a survey may have found others since. */
 bool lsm_hole_is_current(const struct lsm_tree *tree, const struct lsm_hole *hole);
-/* These end an attempt to fill a current hole. */
-void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole);
+/* These end an attempt to fill a current hole. Unless purge_position is 0, the owner may have left
+ * out rows of the block that have ended up to that log position, without appending tombstones. */
+void lsm_hole_set_copied(struct lsm_tree *tree, const struct lsm_hole *hole,
+                         uint64_t purge_position);
 void lsm_hole_set_lost(struct lsm_tree *tree, const struct lsm_hole *hole);
 uint64_t lsm_survey_count(const struct lsm_tree *tree);
 

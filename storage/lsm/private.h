@@ -46,7 +46,9 @@ struct lsm_file {
     uint32_t tree_count;
     uint64_t live_space_count; /* The key spaces in its range when it entered its tree. */
     uint64_t waste;            /* The work that scans have wasted in its range (SWEEP-2). */
-    uint64_t position; /* The owner's log position when the file first entered a tree, or 0. */
+    /* The tree has all later tombstones in the file's range. It is the owner's log position when
+     * the file first entered a tree, or 0, until a repair raises it (LSM-HOLE-4). */
+    uint64_t position;
     struct arena *hole_arena; /* It has sorted.holes, and is NULL before the first survey. */
     bool slows_scans;         /* That work has made it due. */
     bool is_described;

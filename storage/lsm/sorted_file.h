@@ -51,7 +51,8 @@ struct file_hole {
     struct slice lower, upper; /* Full keys. The hole includes `lower` and excludes `upper`. */
     struct row_summary rows;
     enum hole_state { HOLE_OPEN, HOLE_LOST, HOLE_COPIED, HOLE_FILLED } state;
-    uint64_t generation; /* The write buffer that ends HOLE_COPIED. */
+    uint64_t generation;     /* The write buffer that ends HOLE_COPIED. */
+    uint64_t purge_position; /* The argument of lsm_hole_set_copied, or 0. */
 };
 
 struct sorted_file {

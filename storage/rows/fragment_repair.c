@@ -351,7 +351,7 @@ static struct slice resident_key_next(const struct fragment *fragment,
     return lsm_key_is_below(key, patching->patch.keys.upper) ? key : SLICE_EMPTY;
 }
 
-/* Returns the lower of two keys. An empty slice stands for no key, and so is the higher one. */
+/* Returns the lower of two keys. An empty slice means no key, and sorts last. */
 static struct slice key_least(struct slice a, struct slice b) {
     return a.size > 0 && lsm_key_is_below(a, b) ? a : b;
 }

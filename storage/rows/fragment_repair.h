@@ -26,7 +26,7 @@ struct lsm_loss fragment_loss_of(const struct fragment *fragment, struct lsm_int
 struct fragment_patch {
     struct lsm_loss wanted; /* That of the receiver. */
     struct lsm_interval keys;
-    const struct bucket_set *buckets; /* The source omits all others, unless it is NULL. */
+    const struct bucket_set *buckets; /* The buckets whose rows are read, or NULL for all. */
     struct slice rows;
     struct lsm_loss loss;   /* Rows may be missing unless its position is 0. */
     bool may_shorten;       /* A row whose older versions are lost is sent without them. */
@@ -47,7 +47,7 @@ struct fragment_patching {
     const struct bucket_set *buckets; /* The rows of all others are erased, unless it is NULL. */
     /* The hole is likely to stay, so even unchanged rows are appended if it puts them in doubt. */
     bool rescues;
-    size_t step_bytes;  /* The bytes that the current call has appended, which limit its work. */
+    size_t step_bytes;  /* The bytes of the values that this call has appended limit its work. */
     bool has_restored;  /* It is set when a cold row is appended. */
     bool is_sufficient; /* It is cleared if the hole may have had more than the patch tells. */
 };

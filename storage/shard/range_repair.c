@@ -19,9 +19,9 @@
  *       longer. They return if the block is readable after a restart, and the purge then subtracts
  *       them from the counts. No reindex therefore lowers the counts until the file is rewritten.
  *   (RANGE-REPAIR-6) A source omits the rows that await its purge, because their buckets may have
- *       returned to the receiver. Its patch then also holds for later ownership versions, since the
- *       receiver has the tombstones of all later purges. A lagging source needs that, because it
- *       cannot get a full copy until the primary is repaired.
+ *       returned to the receiver. Its patch is then also valid at later ownership versions, because
+ *       the receiver has the tombstones of its later purges, or else asks for a later position
+ *       (LSM-HOLE-4). A damaged primary needs such patches if all its peers lag.
  */
 #include "storage/shard/range_repair.h"
 
@@ -73,6 +73,7 @@ struct range_repair {
     bool may_complete;          /* An in-sync replica could not answer. */
     bool rescues;               /* RANGE-REPAIR-4 */
     bool has_restored;          /* Some patch had news, so a recount may succeed now. */
+    uint64_t purge_position;    /* Patches may have omitted rows that were ceded up to here. */
     uint64_t generation;        /* The flush of the rescued rows. */
     struct buffer lower, upper; /* The piece. An insufficient patch shortens it. */
     struct lsm_loss loss;       /* That of all holes around the piece. */
@@ -136,8 +137,9 @@ static uint64_t reach_of(const struct shard *shard) {
 
 /* ---- the source ---- */
 
-/* Returns the ownership version for which a patch holds (RANGE-REPAIR-6). A patch with losses
- * promises the tombstones of deleted rows, but an unfinished purge has not written them all. */
+/* Returns the ownership version at which a patch is valid (RANGE-REPAIR-6). A patch with losses
+ * promises the tombstones of deleted rows, but an unfinished purge has not written them all. There
+ * is no request if the replica reads a patch for itself. */
 static uint32_t patch_ownership_version(const struct shard *shard,
                                         const struct fragment_patch *patch) {
     const struct message *request = shard->range_repair->request;
@@ -150,16 +152,18 @@ static uint32_t patch_ownership_version(const struct shard *shard,
 static struct repair_rows patch_read(struct shard *shard, const struct repair_read *read,
                                      uint32_t budget, struct arena *arena) {
     const struct shard_table *table = schema_find(&shard->schema, read->table_id);
-    const bool is_for_peer = shard->range_repair->request != NULL;
-    const bool omits_stale_rows =
-        is_for_peer && table != NULL && table->layout->is_movable && move_has_stale_rows(shard);
+    const struct message *request = shard->range_repair->request;
+    /* Releases up to 0.11.0 send no version, and may miscount the rows that a patch omits. */
+    const bool omits_stale_rows = request != NULL && request->header.map_version != 0 &&
+                                  table != NULL && table->layout->is_movable &&
+                                  move_has_stale_rows(shard);
     const struct bucket_set kept = move_kept_buckets(shard);
     struct fragment_patch patch = {
         .keys = {arena_copy(arena, read->lower), arena_copy(arena, read->upper)},
         .wanted = {.position = read->kept_after, .written = read->position},
         .buckets = omits_stale_rows ? &kept : NULL,
         /* A peer may have the versions that this replica cannot supply to itself. */
-        .may_shorten = is_for_peer,
+        .may_shorten = request != NULL,
         .history_start = shard->times.history_start};
     enum status status = STATUS_BUSY;
     if (table != NULL && has_stamped(shard, read->position)) /* RANGE-REPAIR-1 */
@@ -251,6 +255,7 @@ static void piece_begin(struct shard *shard, struct slice lower) {
 static void hole_begin(struct shard *shard) {
     struct range_repair *repair = shard->range_repair;
     repair->is_incomplete = repair->may_complete = repair->has_restored = false;
+    repair->purge_position = 0;
     repair->source = 0;
     piece_begin(shard, repair->hole.keys.lower);
 }
@@ -299,7 +304,7 @@ static void piece_end(struct shard *shard) {
         return;
     }
     if (!repair->is_incomplete) {
-        lsm_hole_set_copied(shard->tree, &repair->hole);
+        lsm_hole_set_copied(shard->tree, &repair->hole, repair->purge_position);
         /* A peer may have needed this hole to fill one of its own. */
         repair->backoff_us = BACKOFF_US_MIN;
         repair->recount_from = repair->generation = 0;
@@ -414,8 +419,10 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
     /* Each replica purges by itself, so the source may have more or fewer stale rows (E4). */
     const bool may_purge = table->layout->is_movable && shard->ownership.is_logged;
     const struct bucket_set kept = move_kept_buckets(shard);
-    if (may_purge && move_has_stale_rows(shard))
+    if (may_purge && move_has_stale_rows(shard)) {
         fragment_want_reindex(table->fragment, INDEXES_STALE);
+        if (repair->source > 0) repair->purge_position = MAX(repair->purge_position, reply->reach);
+    }
     repair->patching.buckets = may_purge ? &kept : NULL;
     repair->patching.position = reach_of(shard);
     const enum status status =

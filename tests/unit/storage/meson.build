@@ -49,6 +49,7 @@ shard_tests = {
     'node/restart': 'node/test_restart.c',
     'move/retirement': 'move/test_retirement.c',
     'shard/shard': 'shard/test_shard.c',
+    'shard/range_repair': 'shard/test_range_repair.c',
     'shard/cold_passes': 'shard/test_cold_passes.c',
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',

@@ -54,15 +54,20 @@ static inline void move_write(struct move_world *test, uint16_t shard, enum writ
     cr_assert_eq(world_write(test->world, &write), STATUS_OK);
 }
 
+/* Notes the buckets that SOURCE owns, and finds keys that lie in them. */
+static inline void move_choose_ids(struct move_world *test) {
+    test->buckets = ownership_owned(move_primary(test, SOURCE));
+    for (uint32_t id = 1, count = 0; count <= ROWS; id++)
+        if (bucket_set_has(&test->buckets, move_bucket_of(test, id))) test->ids[count++] = id;
+}
+
 /* Opens a cluster of two nodes, in which the source has ROWS rows whose k is their index. */
 static inline void move_world_open(struct move_world *test, enum durability durability) {
     *test = (struct move_world){.world = world_open_durable(2, SHARD_COUNT, durability)};
     test->world->drops = move_drops;
     test->world->drops_argument = test;
     world_create_table(test->world);
-    test->buckets = ownership_owned(move_primary(test, SOURCE));
-    for (uint32_t id = 1, count = 0; count <= ROWS; id++)
-        if (bucket_set_has(&test->buckets, move_bucket_of(test, id))) test->ids[count++] = id;
+    move_choose_ids(test);
     for (int32_t i = 0; i < ROWS; i++) move_write(test, SOURCE, WRITE_PUT, test->ids[i], i);
 }
 

@@ -187,7 +187,8 @@ Test(cut_over, a_patch_omits_ceded_rows_and_holds_for_later_ownership_versions) 
     cr_assert_gt(source_patch(&test, 0).rows.size, 0);
     cr_assert_eq(source_patch(&test, 7).ownership_version, 7);
     while (move_owned_count(&test, SOURCE) > 0) move_order(&test, SOURCE, TARGET, TICK_US);
-    cr_assert_eq(source_patch(&test, 0).rows.size, 0);
+    cr_assert_eq(source_patch(&test, 1).rows.size, 0);
+    cr_assert_gt(source_patch(&test, 0).rows.size, 0); /* That is the request of 0.11.0. */
     cr_assert_eq(source_patch(&test, 0).ownership_version, 1);
     move_assert_rows(&test, SOURCE, ROWS); /* The purge has not begun. */
     world_close(test.world);
