@@ -175,20 +175,23 @@ static bool awaits_older(const struct lsm_tree *tree, const struct damage_walk *
     return false;
 }
 
-/* Lets readers pass a hole, whose tombstones the older files can no longer rely on (LSM-HOLE-4). */
+/* Lets readers pass a hole, and raises the positions of the other files around it (LSM-HOLE-4). */
 static void hole_set_filled(struct lsm_tree *tree, const struct damage_walk *walk,
                             struct file_hole *hole) {
     hole->state = HOLE_FILLED;
     if (!hole_is_live(tree, hole)) return;
-    uint64_t position = hole->purge_position;
-    if (may_have_tombstones(walk->file, hole))
-        position = MAX(position, lsm_file_of(walk->file)->position);
-    for (uint32_t height = 0; height < walk->height; height++) {
+    const uint64_t tombstone_position =
+        may_have_tombstones(walk->file, hole) ? lsm_file_of(walk->file)->position : 0;
+    for (uint32_t height = 0; height < tree->run_count; height++) {
+        if (height == walk->height) continue;
+        /* A newer file was written after the hole's tombstones, but may predate the purge. */
+        const uint64_t position =
+            MAX(hole->purge_position, height < walk->height ? tombstone_position : 0);
         const struct sorted_run run =
             tree_overlap(tree, height, (struct lsm_span){hole->lower, hole->upper});
         for (uint32_t i = 0; i < run.count; i++) {
-            struct lsm_file *older = lsm_file_of(run.files[i]);
-            older->position = MAX(older->position, position);
+            struct lsm_file *file = lsm_file_of(run.files[i]);
+            file->position = MAX(file->position, position);
         }
     }
 }

@@ -14,7 +14,7 @@
  *   (LSM-HOLE-3) A hole may have had the tombstones for rows in an older hole, whose block may
  *       become readable again. It is therefore neither filled nor removed before that one.
  *   (LSM-HOLE-4) A repair restores no tombstone for a row that it does not know. Filling such a
- *       hole therefore raises the positions of the older files in its range. A later repair of
+ *       hole therefore raises the positions of the other files in its range. A later repair of
  *       those would otherwise take the row from a lagging replica, and find nothing that hides it.
  */
 #ifndef STORAGE_LSM_HOLE_H
