@@ -32,6 +32,7 @@ struct run_cursor {
     struct span files, spans[DEPTH_COUNT];
     struct sorted_file *file; /* It is NULL before the first entry. */
     const struct sorted_block *blocks[DEPTH_COUNT];
+    uint64_t block_offsets[DEPTH_COUNT];
     struct buffer key;
     struct file_entry entry;
     uint32_t age;
@@ -141,18 +142,27 @@ static void read_ahead(const struct lsm_cursor *cursor, struct run_cursor *run,
     }
 }
 
+/* Returns whether the survey has found the run's block at this depth unreadable, or one above it.
+ * The survey cannot descend below an unreadable block, but a cursor can while the cache has it. */
+static bool block_is_in_hole(const struct run_cursor *run, enum block_depth depth) {
+    for (enum block_depth above = DEPTH_ROOT; above <= depth; above++)
+        if (sorted_file_hole_at(run->file, run->block_offsets[above]) < run->file->hole_count)
+            return true;
+    return false;
+}
+
 static enum status block_enter(const struct lsm_cursor *cursor, struct run_cursor *run,
                                const struct block_reference *reference, enum block_depth depth) {
     if (run->file->hole_count > 0 && block_is_passed(cursor, run->file, reference->offset))
         return STATUS_OK;
+    run->block_offsets[depth] = reference->offset;
     enum block_use use = BLOCK_FOR_INDEX;
     if (depth == DEPTH_DATA) use = cursor->is_long ? BLOCK_FOR_SCAN : BLOCK_FOR_LOOKUP;
     const enum status status =
         block_cache_get(cursor->cache, run->file, reference, use, &run->blocks[depth]);
     if (use == BLOCK_FOR_SCAN && status != STATUS_DAMAGED) read_ahead(cursor, run, status);
     if (status == STATUS_DAMAGED) {
-        run->file->is_surveyed &=
-            sorted_file_hole_at(run->file, reference->offset) < run->file->hole_count;
+        run->file->is_surveyed &= block_is_in_hole(run, depth);
         block_cache_note_failure(cursor->cache, run->file->number, full_key_space(cursor->lower));
     }
     if (status != STATUS_OK) return status;

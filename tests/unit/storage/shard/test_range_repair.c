@@ -1,7 +1,7 @@
 /* test_range_repair.c: tests for repairs whose source is a replica that lags (R13).
  *
  * The shard SOURCE has three replicas, which keep all rows cold. One row is alone in a new file,
- * and an old file has the rows around it. The replica on LAGGING has stopped right after that.
+ * and an old file has the rows around it. The replica on LAGGING stops after that.
  */
 #include "storage/lsm/hole.h"
 #include "storage/lsm/private.h"
@@ -74,7 +74,7 @@ static void write_old_rows(void) {
     cr_assert_eq(world_commit(test.world, SOURCE, 1, write.request), STATUS_OK);
 }
 
-static void open_replicas(void) {
+static void write_files(void) {
     test.world = world_open_durable(NODE_COUNT, SHARD_COUNT, DURABILITY_SYNC);
     test.world->adjust = make_cold;
     world_create_table(test.world);
@@ -88,6 +88,23 @@ static void open_replicas(void) {
     move_write(&test, SOURCE, WRITE_PUT, test.ids[LONE_ROW], LONE_ROW);
     flush_replicas();
     lone_row_file = newest_file();
+}
+
+/* Writes a further file whose range has the lone row's key, and returns its number. */
+static uint64_t write_neighbours(void) {
+    struct world_write write = {.shard = SOURCE, .txn = 2, .statement = 1, .kind = WRITE_PUT};
+    for (write.k = LONE_ROW - 1; write.k <= LONE_ROW + 1; write.k += 2) {
+        write.request++;
+        write.id = test.ids[write.k];
+        cr_assert_eq(world_write(test.world, &write), STATUS_OK);
+    }
+    cr_assert_eq(world_commit(test.world, SOURCE, 2, write.request), STATUS_OK);
+    move_run_for(&test, SECOND_US);
+    flush_replicas();
+    return newest_file();
+}
+
+static void stop_lagging_replica(void) {
     world_kill(test.world, LAGGING);
     move_run_for(&test, 2 * SECOND_US);
 }
@@ -112,11 +129,11 @@ static void restart_from_checkpoint(void) {
     move_run_for(&test, 3 * SECOND_US);
 }
 
-static void repair_old_file_beside_lagging_replica(void) {
+static void repair_beside_lagging_replica(uint64_t file_number) {
     test.world->drops = drops_replication;
     world_start(test.world, LAGGING);
     move_run_for(&test, SECOND_US);
-    damage(old_file);
+    damage(file_number);
     await_repair();
 }
 
@@ -128,19 +145,21 @@ static int32_t read_from_damaged(uint32_t index) {
 }
 
 Test(range_repair, a_replica_that_has_missed_a_bucket_move_can_be_the_only_source) {
-    open_replicas();
+    write_files();
+    stop_lagging_replica();
     cede_lone_row();
     move_run_for(&test, 2 * SECOND_US);
     restart_from_checkpoint();
     world_kill(test.world, CURRENT);
-    repair_old_file_beside_lagging_replica();
+    repair_beside_lagging_replica(old_file);
     cr_assert_eq(read_from_damaged(ROWS - 1), ROWS - 1);
     cr_assert_eq(fragment_row_count(move_fragment(&test, DAMAGED, SOURCE)), ROWS - 1);
     world_close(test.world);
 }
 
 Test(range_repair, a_row_whose_tombstone_was_in_an_earlier_hole_stays_deleted) {
-    open_replicas();
+    write_files();
+    stop_lagging_replica();
     move_write(&test, SOURCE, WRITE_DELETE, test.ids[LONE_ROW], 0);
     move_run_for(&test, SECOND_US);
     flush_replicas();
@@ -148,13 +167,15 @@ Test(range_repair, a_row_whose_tombstone_was_in_an_earlier_hole_stays_deleted) {
     damage(lone_row_file);
     await_repair();
     restart_from_checkpoint();
-    repair_old_file_beside_lagging_replica();
+    repair_beside_lagging_replica(old_file);
     cr_assert_eq(read_from_damaged(LONE_ROW), WORLD_ABSENT);
     world_close(test.world);
 }
 
-Test(range_repair, a_ceded_row_of_an_earlier_hole_does_not_return_with_its_bucket) {
-    open_replicas();
+/* DAMAGED loses the lone row before it has purged it. The row is deleted on TARGET, and its bucket
+ * then returns. */
+static void lose_ceded_row_and_take_its_bucket_back(void) {
+    restart_from_checkpoint();
     cede_lone_row();
     damage(lone_row_file);
     await_repair();
@@ -162,7 +183,34 @@ Test(range_repair, a_ceded_row_of_an_earlier_hole_does_not_return_with_its_bucke
     move_order(&test, TARGET, SOURCE, 3 * SECOND_US);
     move_order(&test, 0, 0, 0);
     restart_from_checkpoint();
-    repair_old_file_beside_lagging_replica();
+}
+
+Test(range_repair, a_ceded_row_of_an_earlier_hole_does_not_return_through_an_older_file) {
+    write_files();
+    stop_lagging_replica();
+    lose_ceded_row_and_take_its_bucket_back();
+    repair_beside_lagging_replica(old_file);
     cr_assert_eq(read_from_damaged(LONE_ROW), WORLD_ABSENT);
+    world_close(test.world);
+}
+
+Test(range_repair, a_ceded_row_of_an_earlier_hole_does_not_return_through_a_newer_file) {
+    write_files();
+    const uint64_t newer_file = write_neighbours();
+    stop_lagging_replica();
+    lose_ceded_row_and_take_its_bucket_back();
+    repair_beside_lagging_replica(newer_file);
+    cr_assert_eq(read_from_damaged(LONE_ROW), WORLD_ABSENT);
+    world_close(test.world);
+}
+
+/* The writes of the neighbours leave the root of the lone row's file in the block cache. */
+Test(range_repair, a_repair_ends_although_the_cache_has_the_damaged_root_of_a_file) {
+    write_files();
+    (void)write_neighbours();
+    stop_lagging_replica();
+    damage(lone_row_file);
+    await_repair();
+    cr_assert_eq(read_from_damaged(LONE_ROW), LONE_ROW);
     world_close(test.world);
 }
