@@ -294,7 +294,7 @@ static bool test_cluster_do_something(struct test_cluster *test_cluster) {
         return true;
     }
     if (test_cluster_deliver(test_cluster)) return true;
-    struct event event;
+    struct event event = {0};
     struct test_cluster_node *meta = test_cluster_node(test_cluster, NODE_META_FIRST);
     if (meta->is_up && fake_store_next(&test_cluster->store, &event)) {
         node_step(test_cluster, meta, &event);

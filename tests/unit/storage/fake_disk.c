@@ -249,7 +249,7 @@ bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *e
         if (++at == disk->op_count) return false;
     }
     struct fake_op *op = &disk->ops[at];
-    *event_out = (struct event){.kind = EVENT_DISK_DONE};
+    event_out->kind = EVENT_DISK_DONE;
     event_out->disk_done = (struct disk_done){.tag = op->op.tag, .kind = op->op.kind};
     if (disk->is_full && op->op.kind == DISK_WRITE && op->op.file.kind == DISK_SORTED)
         event_out->disk_done.status = STATUS_FULL;

@@ -58,9 +58,9 @@ struct fake_disk *fake_disk_open(uint64_t seed);
 void fake_disk_close(struct fake_disk *disk);
 /* Queues the disk effects of a step. */
 void fake_disk_take(struct fake_disk *disk, const struct effects *effects);
-/* Performs one queued operation and fills in its completion event, except for now_us. The event is
- * valid until the next call, and data that was read lives in `arena`. Returns false if nothing is
- * queued. */
+/* Performs one queued operation and fills in its completion event, except for the clocks, which the
+ * caller must set. The event is valid until the next call, and data that was read lives in `arena`.
+ * Returns false if nothing is queued. */
 bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *event_out);
 /* Returns the interface of tasks, through which a test can read and write sorted files at once. */
 struct task_disk *fake_disk_task_disk(struct fake_disk *disk, struct chunk_source *source);

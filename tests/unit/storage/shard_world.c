@@ -244,7 +244,7 @@ static bool world_run_nodes(struct shard_world *world) {
             return true;
         }
         struct arena arena;
-        struct event event;
+        struct event event = {0};
         arena_open(&arena, &world->chunks, 0);
         bool is_done = fake_disk_next(node->disk, &arena, &event);
         if (is_done) world_step(world, node, &event);
