@@ -13,6 +13,7 @@ wire_sources = files(
     'message.c',
     'node_clock.c',
     'pack.c',
+    'past.c',
     'record.c',
     'step.c',
     'unreached.c',

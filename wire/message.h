@@ -24,6 +24,7 @@
 #include "wire/member.h"
 #include "wire/message_list.h"
 #include "wire/meta.h"
+#include "wire/past.h"
 #include "wire/reclaim.h"
 #include "wire/replicate.h"
 #include "wire/request.h"

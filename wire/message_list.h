@@ -56,6 +56,8 @@
     M(17, SEQUENCE, sequence, SEQUENCE_REPLY, sequence_on_draw)                                    \
     M(19, LIVE, live, DONE, horizon_on_live)                                                       \
     M(21, NAMED_LOCK, named_lock, DONE, named_lock_on_request)                                     \
+    M(110, PAST_REQUEST, past_request, PAST_REPLY, past_on_request)                                \
+    M(113, PAST_TRIM, past_trim, NONE, past_on_trim)                                               \
     M(42, EDGES, edges, NONE, system_on_edges)                                                     \
     M(45, FENCE, fence, NONE, clock_on_request)                                                    \
     M(46, FETCH, fetch, NONE, clock_on_request)
@@ -117,6 +119,7 @@
     M(93, UNREACHED, unreached, NONE, reachability_on_report)                                      \
     M(100, DDL, ddl, DDL_DONE, dictionary_on_ddl)                                                  \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USED, on_dictionary_use)                     \
+    M(114, PAST_RELEASE, past_release, NONE, drop_on_release)                                      \
     M(104, LEARNED, learned, NONE, dictionary_on_learned)                                          \
     M(109, DICTIONARY_NEXT, dictionary_next, NONE, dictionary_on_next)
 
@@ -141,6 +144,7 @@
 
 /* These are the replies to RPCs, and the messages that nodes or drivers dispatch by hand. */
 #define OTHER_MESSAGES(M)                                                                          \
+    M(112, PAST_REPLY, past_reply)                                                                 \
     M(2, ROWS, rows)                                                                               \
     M(5, WRITTEN, written)                                                                         \
     M(9, PREPARED, prepared)                                                                       \

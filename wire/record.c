@@ -150,6 +150,7 @@ static bool record_is_sound(const struct record *record) {
     case RECORD_SCHEMA:
     case RECORD_ENDED:
     case RECORD_TERM:
+    case RECORD_PAST:
     case RECORD_COUNTER:
     case RECORD_SEQUENCE:
     case RECORD_NAMED_LOCK:

@@ -172,6 +172,12 @@ enum record_binlog_step {
  *   - OPENED: the store has finished recovery, and the log continues here.
  * In CUT and RESET, the header's term is that of the last valid record. */
 
+/* PAST changes the history, and is always synced (H1). It adds `points` and `changes` (wire/past.h),
+ * and then removes the points and the changes that `removed` and `forgotten` name as u64. A change
+ * also goes with either of its points. `serial` rises with each of these records. */
+#define RECORD_PAST_FIELDS(F)                                                                      \
+    F(u64, serial) F(bytes, points) F(bytes, changes) F(bytes, removed) F(bytes, forgotten)
+
 /* Lists each record kind as (number, NAME, member of struct record, FIELDS). The numbers are stored
  * on disk, so they must never change or be reused. */
 #define RECORD_LIST(R)                                                                             \
@@ -198,6 +204,7 @@ enum record_binlog_step {
     R(31, BINLOG, binlog, RECORD_BINLOG_FIELDS)                                                    \
     R(32, BULK_ROWS, bulk_rows, RECORD_BULK_ROWS_FIELDS)                                           \
     R(33, BULK_END, bulk_end, RECORD_BULK_END_FIELDS)                                              \
+    R(34, PAST, past, RECORD_PAST_FIELDS)                                                          \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -215,6 +222,7 @@ MESSAGE_STRUCT(record_schema, RECORD_SCHEMA_FIELDS)
 MESSAGE_STRUCT(record_low_watermark, RECORD_LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(record_ended, RECORD_ENDED_FIELDS)
 MESSAGE_STRUCT(record_term_begin, RECORD_TERM_FIELDS)
+MESSAGE_STRUCT(record_past, RECORD_PAST_FIELDS)
 MESSAGE_STRUCT(record_counter, RECORD_COUNTER_FIELDS)
 MESSAGE_STRUCT(record_sequence, RECORD_SEQUENCE_FIELDS)
 MESSAGE_STRUCT(record_named_lock, RECORD_NAMED_LOCK_FIELDS)

@@ -94,6 +94,10 @@
  *                 an entry unless its bytes after that many key parts lie in one of `suffixes`,
  *                 which are ascending half-open ranges. READ_ONE_OF_EACH then asks for one row of
  *                 each such range under each prefix (storage/txn/participant_skip.c).
+ *     is_past     If it is 1, the snapshot is a restore point, which only the files have (H3).
+ *     changed_at, changed_position
+ *                 If changed_at is not 0, a scan of the past's primary key returns only the rows
+ *                 that the commit with this timestamp and log position has written (H4).
  *
  * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
  * the position if the entry is empty.
@@ -130,7 +134,10 @@
     F(u8, omits_lost, FORMAT_LEVEL_0_10)                                                           \
     ACCOUNT_FIELDS(F)                                                                              \
     F(bytes, bundle, FORMAT_LEVEL_0_10)                                                            \
-    F(u8, prefix_parts, FORMAT_LEVEL_0_11) F(bytes, suffixes, FORMAT_LEVEL_0_11)
+    F(u8, prefix_parts, FORMAT_LEVEL_0_11)                                                         \
+    F(bytes, suffixes, FORMAT_LEVEL_0_11)                                                          \
+    F(u8, is_past, FORMAT_LEVEL_0_12)                                                              \
+    F(u64, changed_at, FORMAT_LEVEL_0_12) F(u64, changed_position, FORMAT_LEVEL_0_12)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -227,7 +234,8 @@ enum write_resend {
  * shard locks the rows at the positions exclusively, and updates or deletes those that pass the
  * program's filter. The assignments never touch the primary key, the partition key or a column of a
  * unique index, because those changes may involve other shards. The reply is UNSUPPORTED if the
- * program needs a long value that is stored outside its row. */
+ * program needs a long value that is stored outside its row. If risky_rows is not 0, a request that
+ * changes at least so many rows does not commit (H4). */
 #define CHANGE_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -248,7 +256,10 @@ enum write_resend {
     F(bytes, parameters)                                                                           \
     F(bytes, positions)                                                                            \
     F(bytes, resume)                                                                               \
-    F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F) ACCOUNT_FIELDS(F) SETTLED_FIELDS(F)
+    F(bytes, buckets)                                                                              \
+    EXPIRY_FIELDS(F)                                                                               \
+    CACHE_REQUEST_FIELDS(F)                                                                        \
+    ACCOUNT_FIELDS(F) SETTLED_FIELDS(F) F(u32, risky_rows, FORMAT_LEVEL_0_12)
 
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
  * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the
@@ -340,11 +351,14 @@ enum write_resend {
 #define ABORT_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
 
 /* DONE: the reply to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and other requests that return no
- * data. A shard may also refuse any other request with a DONE. */
+ * data. A shard may also refuse any other request with a DONE. After a commit, `position` is the log
+ * position of its row versions, or 0 if that is unknown (H4). */
 #define DONE_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u64, txn_number)                                                                             \
-    F(u64, timestamp) F(u32, error_detail) F(bytes, owners) WAITS_FIELD(F) CLAIM_FIELD(F)
+    F(u64, timestamp)                                                                              \
+    F(u32, error_detail)                                                                           \
+    F(bytes, owners) WAITS_FIELD(F) CLAIM_FIELD(F) F(u64, position, FORMAT_LEVEL_0_12)
 
 /* QUERY_OUTCOME: SQL daemon -> any participant, when the reply to a commit was lost or was a
  * refusal (X7). If place_abort_marker is set and the shard has no record of the commit, it logs an

@@ -6,6 +6,7 @@
 #ifndef WIRE_SHARD_TO_SHARD_H
 #define WIRE_SHARD_TO_SHARD_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 /* INQUIRE: shard -> another participant. It asks for the state of a prepared transaction (X4).
@@ -35,8 +36,16 @@
 
 /* HORIZON: system shard -> every shard. Below the GC horizon `complete_below`, only the listed
  * snapshots (packed u64) are in use, so shards may remove the row versions that none of them needs
- * (V1). One message for shard 0 serves all shards of a node. */
-#define HORIZON_FIELDS(F) F(u64, complete_below) F(bytes, snapshots)
+ * (V1). One message for shard 0 serves all shards of a node.
+ *
+ * The list of restore points with the number past_serial has all of them below points_below (H2).
+ * That is 0 if the sender keeps no history. A new list comes along once. `past` then has its
+ * points with a varint size, and the ascending u32 ids of the dropped tables that it keeps. */
+#define HORIZON_FIELDS(F)                                                                          \
+    F(u64, complete_below)                                                                         \
+    F(bytes, snapshots)                                                                            \
+    F(u64, points_below, FORMAT_LEVEL_0_12)                                                        \
+    F(u64, past_serial, FORMAT_LEVEL_0_12) F(bytes, past, FORMAT_LEVEL_0_12)
 
 /* FENCE: a new primary -> system shard. It reads the snapshot counter and increments the fence,
  * which is the cluster's count of failovers (T9). FETCH only reads the snapshot counter, as a lower

@@ -446,7 +446,9 @@ static void drop_begin_next(struct controller *controller) {
     if (drops->count == 0 || controller->now_us < ddl_state->drop_again_us) return;
     for (const struct meta_drop *drop;
          (drop = map_next(drops, &ddl_state->drop_cursor, NULL)) != NULL;) {
-        if (sql_daemons_have_released(controller, drop->version, &drop->table_id, 1) &&
+        if ((controller->state.placement.format_level < FORMAT_LEVEL_0_12 ||
+             drop->version <= ddl_state->released_version) &&
+            sql_daemons_have_released(controller, drop->version, &drop->table_id, 1) &&
             sql_daemons_have_released(controller, drop->version, drop->index_tables,
                                       drop->index_table_count) &&
             !sql_daemons_keep(controller, drop)) {
@@ -456,6 +458,11 @@ static void drop_begin_next(struct controller *controller) {
     }
     ddl_state->drop_cursor = 0;
     ddl_state->drop_again_us = controller->now_us + DROP_PAUSE_US;
+}
+
+void drop_on_release(struct controller *controller, const struct message *message) {
+    struct ddl_state *ddl_state = controller->ddl_state;
+    ddl_state->released_version = MAX(ddl_state->released_version, message->past_release.version);
 }
 
 static void drop_work(struct controller *controller) {

@@ -15,6 +15,8 @@ void dictionary_on_load(struct controller *controller);
 void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
+/* Learns which dropped tables and columns the history no longer needs (H5). */
+void drop_on_release(struct controller *controller, const struct message *message);
 /* Passes a DISK_FULL or READ_FAILED on to the SQL daemons that wait for schema changes. */
 void dictionary_on_explanation(struct controller *controller, const struct message *message);
 /* Sends the shards the schema changes that are due. Also answers the DDL requests that have timed

@@ -58,6 +58,21 @@ enum stream_statement_kind {
     STREAM_STATEMENT_LOST = 2, /* The change has no statement that a consumer could run. */
 };
 
+#define DICTIONARY_KEY_COUNTERS SLICE_LITERAL("dictionary")
+#define DICTIONARY_DROP_PREFIX  SLICE_LITERAL("drop/")
+/* Returns the decimal number with which a key such as "drop/0000000017" ends. */
+static inline uint64_t dictionary_key_number(struct slice key) {
+    uint64_t number = 0;
+    for (size_t i = 0; i < key.size; i++)
+        number = key.data[i] >= '0' && key.data[i] <= '9' ? 10 * number + (key.data[i] - '0') : 0;
+    return number;
+}
+/* The system shard reads the window of the history from the stored value of its variable (H1). The
+ * u64 follows the object's version and three bytes (sql/catalog/persisted.c). */
+#define DICTIONARY_KEY_PAST_WINDOW SLICE_LITERAL("object/mysql\0variable/tessera_history_seconds")
+#define PAST_WINDOW_OFFSET         7
+#define PAST_WINDOW_S_DEFAULT      86400
+
 /* Returns whether the table's rows are in the binlog and in backups. That excludes the copy of an
  * ALTER TABLE and the server's own tables. It includes the table that a CREATE TABLE .. SELECT is
  * filling, although that is still hidden. */

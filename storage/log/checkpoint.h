@@ -43,6 +43,12 @@ struct lsm_manifest;
  * snapshot (V1), and space_end is above the ids of all key spaces. */
 #define ITEM_SHARD_END_FIELDS(F)                                                                   \
     F(u16, shard) F(u64, position) F(u64, decided) F(u64, history) F(u64, space_end)
+/* PAST has the system shard's history in the form of a PAST record, in several items. The ids of
+ * later changes begin at next_id. */
+#define ITEM_PAST_FIELDS(F) F(u64, serial) F(u64, next_id) F(bytes, points) F(bytes, changes)
+/* PAST_LIMITS precedes SHARD_END, and tells which restore points the files may lack (H2). Without
+ * it, they may lack all that are older than their rows. */
+#define ITEM_PAST_LIMITS_FIELDS(F) F(u64, serial) F(u64, moved_below) F(u64, repaired_below)
 /* TABLE holds a table definition in the encoding of row/table/table.h, the result of fragment_save,
  * the versions that requests may use, and the progress of backfills (struct shard_table). */
 #define ITEM_TABLE_FIELDS(F)                                                                       \
@@ -126,6 +132,8 @@ struct lsm_manifest;
     I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
     I(25, MOVE, move, ITEM_MOVE_FIELDS)                                                            \
     I(31, BINLOG, binlog, ITEM_BINLOG_FIELDS)                                                      \
+    I(33, PAST, past, ITEM_PAST_FIELDS)                                                            \
+    I(34, PAST_LIMITS, past_limits, ITEM_PAST_LIMITS_FIELDS)                                       \
     I(20, IDENTITY, identity, ITEM_IDENTITY_FIELDS)
 
 #define ITEM_ENUM(number, NAME, name, FIELDS) ITEM_##NAME = (number),
@@ -143,6 +151,8 @@ MESSAGE_STRUCT(item_outcome, ITEM_OUTCOME_FIELDS)
 MESSAGE_STRUCT(item_low_watermark, ITEM_LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(item_ended, ITEM_ENDED_FIELDS)
 MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
+MESSAGE_STRUCT(item_past, ITEM_PAST_FIELDS)
+MESSAGE_STRUCT(item_past_limits, ITEM_PAST_LIMITS_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)
 MESSAGE_STRUCT(item_named_lock, ITEM_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(item_move, ITEM_MOVE_FIELDS)

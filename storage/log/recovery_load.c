@@ -148,6 +148,8 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_LOW_WATERMARK:
     case ITEM_ENDED:
     case ITEM_TERM:
+    case ITEM_PAST:
+    case ITEM_PAST_LIMITS:
     case ITEM_COUNTER:
     case ITEM_NAMED_LOCK:
     case ITEM_INHERITED_RANGES:

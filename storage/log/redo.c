@@ -242,7 +242,8 @@ bool redo_has_room(const struct redo *redo) {
 /* Returns whether a record counts as stored only once it is synced (REDO-5). */
 static bool record_must_sync(uint8_t kind, struct slice record) {
     if (kind != RECORD_COMMIT)
-        return kind == RECORD_SCHEMA || kind == RECORD_MOVE || kind == RECORD_BULK_END;
+        return kind == RECORD_SCHEMA || kind == RECORD_MOVE || kind == RECORD_BULK_END ||
+               kind == RECORD_PAST;
     struct reader body = reader_of(slice_part(record, RECORD_HEADER_BYTES, sizeof(uint32_t)));
     return reader_u32(&body) == RECORD_DICTIONARY_INCARNATION && !PLANTED(UNSYNCED_DICTIONARY);
 }

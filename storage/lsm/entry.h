@@ -55,12 +55,49 @@ struct lsm_history {
     uint32_t version_count; /* It is at least 1. */
 };
 
+/* The restore points, which are snapshots that only the files keep (H2). Any timestamp from `below`
+ * on may yet become one. */
+struct lsm_points {
+    bool is_kept; /* If it is false, there is no history, and the other fields mean nothing. */
+    uint64_t below;
+    const uint64_t *timestamps; /* They are in ascending order. */
+    uint32_t count;
+};
+
+/* Returns how many of the ascending timestamps are below `limit`. */
+static inline uint32_t timestamps_below(const uint64_t *timestamps, uint32_t count,
+                                        uint64_t limit) {
+    uint32_t low = 0, high = count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (timestamps[middle] < limit)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Returns whether a list of ascending timestamps has one that is at least `from` and below `until`. */
+static inline bool timestamps_have(const uint64_t *timestamps, uint32_t count, uint64_t from,
+                                   uint64_t until) {
+    const uint32_t at = timestamps_below(timestamps, count, from);
+    return at < count && timestamps[at] < until;
+}
+
 /* The snapshots whose versions a flush or a compaction must keep (V1, L6): those in the list, and
  * all from complete_below on. */
 struct lsm_horizon {
     uint64_t complete_below;
     const uint64_t *snapshots; /* They are in ascending order. */
     uint32_t snapshot_count;
+    struct lsm_points points;
 };
+
+/* Returns the timestamp from which every version has to stay. */
+static inline uint64_t lsm_horizon_open_from(const struct lsm_horizon *horizon) {
+    return horizon->points.is_kept ? MIN(horizon->complete_below, horizon->points.below)
+                                   : horizon->complete_below;
+}
 
 #endif

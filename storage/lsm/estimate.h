@@ -7,6 +7,8 @@
 
 /* Returns the size of all entries before compression. */
 uint64_t lsm_tree_plain_bytes(const struct lsm_tree *tree);
+/* Estimates the disk space of the versions that only restore points need (H6). */
+uint64_t lsm_tree_past_bytes(const struct lsm_tree *tree);
 
 /* The figures include the entries that newer ones have replaced. */
 struct lsm_space_size {

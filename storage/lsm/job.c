@@ -48,6 +48,9 @@ void job_set_retention(struct lsm_job *job) {
     size_t size = merge->horizon.snapshot_count * sizeof(uint64_t);
     merge->horizon.snapshots =
         (const void *)arena_copy(arena, slice_of(merge->horizon.snapshots, size)).data;
+    struct lsm_points *points = &merge->horizon.points;
+    size = points->count * sizeof(uint64_t);
+    points->timestamps = (const void *)arena_copy(arena, slice_of(points->timestamps, size)).data;
     const uint64_t *ids = id_set_intersect(&job->spaces, &tree->spaces, arena, &merge->space_count);
     struct merge_space *spaces = arena_array(arena, struct merge_space, merge->space_count);
     for (uint32_t i = 0; i < merge->space_count; i++) {
@@ -122,6 +125,7 @@ bool job_take_outputs(struct lsm *lsm, struct lsm_job *job, const struct disk_do
         enum status status = file_set_describe(lsm, file, reader_slice(&reader));
         CHECK(status == STATUS_OK);
         file->is_stale = file_count_spaces(&file->sorted, &job->stale_spaces) > 0;
+        file->reader_count = file_count_readers(&file->sorted, &job->merge.horizon);
         *(is_flush ? &counters->flush_bytes : &counters->compaction_bytes) += file->sorted.size;
         files[count] = &file->sorted;
     }

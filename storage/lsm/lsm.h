@@ -98,6 +98,8 @@ struct lsm_disk_room {
     bool is_unknown;             /* Only those compactions run for which writers would wait. */
 };
 void lsm_set_disk_room(struct lsm *lsm, struct lsm_disk_room room);
+/* Lets the trees look for the versions that no restore point needs any more. */
+void lsm_on_points_removed(struct lsm *lsm);
 
 /* ---- one tree ---- */
 

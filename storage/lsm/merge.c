@@ -149,19 +149,14 @@ static int64_t row_rewrite(struct merge *merge, struct file_entry *entry) {
 
 /* ---- versions (L6) ---- */
 
-/* Returns whether a snapshot may exist that is at least `from` and below `until` (V1). */
+/* Returns whether a snapshot or a restore point may be at least `from` and below `until`. */
 static bool snapshot_may_exist(const struct lsm_horizon *horizon, uint64_t from, uint64_t until) {
-    if (until > horizon->complete_below) return true;
-    if (PLANTED(LSM_IGNORE_SNAPSHOT)) return false;
-    uint32_t low = 0, high = horizon->snapshot_count;
-    while (low < high) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (horizon->snapshots[middle] < from)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < horizon->snapshot_count && horizon->snapshots[low] < until;
+    if (until > lsm_horizon_open_from(horizon)) return true;
+    if (!PLANTED(LSM_IGNORE_POINT) &&
+        timestamps_have(horizon->points.timestamps, horizon->points.count, from, until))
+        return true;
+    return !PLANTED(LSM_IGNORE_SNAPSHOT) &&
+           timestamps_have(horizon->snapshots, horizon->snapshot_count, from, until);
 }
 
 static bool older_may_have(const struct merge_task *task, struct slice key) {

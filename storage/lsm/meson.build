@@ -16,6 +16,7 @@ sources = files(
     'manifest.c',
     'merge.c',
     'merge_input.c',
+    'past.c',
     'sorted_block.c',
     'sorted_file.c',
     'sweep.c',

@@ -49,6 +49,8 @@ struct lsm_file {
     /* The tree has all later tombstones in the file's range. It is the owner's log position when
      * the file first entered a tree, or 0, until a repair raises it (LSM-HOLE-4). */
     uint64_t position;
+    /* The result of file_count_readers when the file was written, or else at its first sweep. */
+    uint32_t reader_count;
     struct arena *hole_arena; /* It has sorted.holes, and is NULL before the first survey. */
     bool slows_scans;         /* That work has made it due. */
     bool is_described;
@@ -287,6 +289,8 @@ uint64_t compaction_backlog_bytes(const struct lsm_tree *tree);
 
 /* ---- sweep.c ---- */
 
+/* Returns how many snapshots and restore points may need the file's old versions (past.c). */
+uint32_t file_count_readers(const struct sorted_file *file, const struct lsm_horizon *horizon);
 void sweep_want(struct lsm_tree *tree);
 /* Returns whether a sweep is running, or waits only for the end of its pause. */
 bool sweep_has_work(const struct lsm_tree *tree);

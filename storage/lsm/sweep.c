@@ -15,6 +15,8 @@
  *   (SWEEP-2) The tombstones at the head of a queue may be few, but every scan skips them. A range
  *       is compacted when scans have wasted as much work in it as that takes, like the compactions
  *       that LevelDB begins after too many seeks.
+ *   (SWEEP-3) Restore points end one by one. A file with old versions is rewritten whenever half of
+ *       its points have ended, so the history costs it only a logarithmic number of rewrites.
  */
 #include "storage/lsm/private.h"
 
@@ -37,6 +39,7 @@ struct visit {
     uint32_t height;
     struct sorted_file *file;
     uint64_t oldest_snapshot;
+    struct lsm_horizon horizon;
     uint64_t share;
 };
 
@@ -144,6 +147,22 @@ static bool is_settled(const struct visit *visit) {
     return false;
 }
 
+/* Returns whether no snapshot or restore point needs a version that the file hides. */
+static bool hides_only_garbage(const struct visit *visit) {
+    const struct lsm_points *points = &visit->horizon.points;
+    return (points->count == 0 || points->timestamps[0] >= visit->file->timestamp_max) &&
+           is_settled(visit);
+}
+
+/* SWEEP-3 */
+static bool has_lost_readers(const struct visit *visit) {
+    if (!is_settled(visit)) return false;
+    struct lsm_file *file = lsm_file_of(visit->file);
+    const uint32_t count = file_count_readers(visit->file, &visit->horizon);
+    file->reader_count = MAX(file->reader_count, count);
+    return 2 * count <= file->reader_count;
+}
+
 /* Returns whether a file is small enough to be joined with those from `first` on. Files that only
  * the growth of the data has made small keep to one key space, so that a DROP can remove them. */
 static bool is_small(const struct lsm *lsm, const struct sorted_file *first,
@@ -177,15 +196,16 @@ static bool visit_remedy(const struct visit *visit, uint64_t live_count, struct 
     const struct sorted_file *file = visit->file;
     struct sorted_run files = {&visit->file, 1};
     bool has_floor = tree_floor(tree, visit->height, lsm_span_of(files)).files.count > 0;
-    const bool slows_scans = lsm_file_of(visit->file)->slows_scans && is_settled(visit);
-    if (has_floor && (slows_scans || (hides_much(visit) && is_settled(visit))) &&
+    const bool slows_scans = lsm_file_of(visit->file)->slows_scans && hides_only_garbage(visit);
+    if (has_floor && (slows_scans || (hides_much(visit) && hides_only_garbage(visit))) &&
         compaction_push(tree, visit->height, tree->sweep.index, out))
         return true;
     uint64_t garbage_count = file->entry_count - file->key_count;
     if (!has_floor) garbage_count += file->tombstone_count;
-    bool has_garbage = lsm_file_of(visit->file)->is_stale || (slows_scans && !has_floor) ||
-                       dropped_bytes(visit, live_count) * visit->share >= file->plain_bytes ||
-                       (garbage_count * visit->share >= file->entry_count && is_settled(visit));
+    bool has_garbage =
+        lsm_file_of(visit->file)->is_stale || (slows_scans && !has_floor) ||
+        dropped_bytes(visit, live_count) * visit->share >= file->plain_bytes ||
+        (garbage_count * visit->share >= file->entry_count && has_lost_readers(visit));
     if (!has_garbage) files = small_neighbours(visit);
     if (files.count > 0) compaction_rewrite(tree, visit->height, files, out);
     return files.count > 0;
@@ -223,8 +243,8 @@ static uint32_t visit_file(const struct visit *visit, struct effects *out) {
 
 static uint64_t oldest_snapshot(const struct lsm_tree *tree) {
     const struct lsm_horizon horizon = lsm_tree_horizon(tree);
-    if (horizon.snapshot_count == 0) return horizon.complete_below;
-    return MIN(horizon.snapshots[0], horizon.complete_below);
+    const uint64_t open_from = lsm_horizon_open_from(&horizon);
+    return horizon.snapshot_count == 0 ? open_from : MIN(horizon.snapshots[0], open_from);
 }
 
 /* The runs may change between two calls, so that files are missed. Another sweep then follows. */
@@ -232,6 +252,7 @@ static void sweep_continue(struct lsm_tree *tree, struct effects *out) {
     struct lsm_sweep *sweep = &tree->sweep;
     struct visit visit = {.tree = tree,
                           .oldest_snapshot = oldest_snapshot(tree),
+                          .horizon = lsm_tree_horizon(tree),
                           .share = tree->lsm->room.is_tight ? GARBAGE_SHARE_TIGHT : GARBAGE_SHARE};
     for (uint32_t work = 0; work < STEP_FILES && sweep->runs_left > 0;) {
         visit.height = sweep->runs_left - 1;

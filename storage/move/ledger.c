@@ -153,6 +153,11 @@ enum status move_apply_step(struct shard *shard, const struct record *record, st
     enum status status = ledger_take_step(shard, step, &buckets, bytes);
     if (status != STATUS_OK) return status;
     if (move_has_stale_rows(shard)) shard->move->purge.position = record->position;
+    /* A move carries no history, and its purge leaves that of deleted rows behind (H2). */
+    if (step->step == MOVE_STEP_OWN || step->step == MOVE_STEP_CEDE ||
+        step->step == MOVE_STEP_ASSIGN || step->step == MOVE_STEP_ABANDON)
+        shard->past.moved_below =
+            MAX(shard->times.max_commit_timestamp, step->max_commit_timestamp);
     ownership_set(shard, &owned, step->ownership_version);
     ledger_hide(shard);
     store_want_turn_end(shard->store);

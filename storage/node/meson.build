@@ -6,6 +6,7 @@ sources = files(
     'disk_watch.c',
     'drain.c',
     'evict.c',
+    'past.c',
     'quantum.c', 'schedule.c',
     'store.c',
 )

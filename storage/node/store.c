@@ -29,6 +29,7 @@
 #include "storage/lsm/manifest.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
+#include "storage/node/past.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/copy_fetch.h"
 #include "storage/replica/leader_lease.h"
@@ -127,6 +128,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.options.node_host = arena_copy(&store->common.store_arena, options->node_host);
     store->common.options.directory = arena_copy(&store->common.store_arena, options->directory);
     disk_watch_open(store);
+    store_past_open(store);
     store->defragment.progress.resume = buffer_of(&store->common.store_arena);
     uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
     if (options->memory_bytes > MEMORY_REGION_BYTES_MAX / 5 * 4)
@@ -183,6 +185,7 @@ void store_close(struct store *store) {
         redo_close(store->common.redo);
         schedule_close(&store->schedule);
         agent_close(&store->agent);
+        store_past_close(store);
         cpu_quotas_close(&store->common.cpu_quotas);
         store_accounts_close(&store->common.accounts);
         directory_close(&store->directory);
@@ -419,6 +422,7 @@ static void store_on_space(struct store *store, const struct event *event, struc
     store->common.disks.spare_bytes = space_spare_bytes(store->space);
     store->common.disks.binlog_bytes_max = space_binlog_bytes_max(store->space);
     store->common.disks.own.is_low = store->common.disks.spare_bytes == 0;
+    store_past_on_space(store, out);
     if (space_has_plan(store->space)) store_want_turn_end(&store->common);
 }
 
@@ -584,6 +588,7 @@ static void store_refuse(const struct message *message, struct effects *out) {
 
 /* Tells all shards which snapshots are still in use, but wakes no idle shard without garbage. */
 static void store_on_horizon(struct store *store, const struct message *message) {
+    store_past_on_horizon(store, &message->horizon);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
         if (!shard_take_horizon(shard, &message->horizon)) continue;
@@ -962,5 +967,6 @@ void store_describe(const struct store *store, struct json_builder *json) {
     space_describe(store->space, json);
     damage_describe(store, json);
     disk_watch_describe(store, json);
+    store_past_describe(store, json);
     json_add(json, "shards", &shards.value);
 }

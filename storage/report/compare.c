@@ -133,7 +133,7 @@ static enum scan_result walk_table(struct walk *walk, const struct shard_table *
                                  .has_parts = true,
                                  .is_long = true,
                                  .upper = range->last,
-                                 .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
+                                 .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false, false},
                                  .resume = table->table_id == range->first_table ? range->after
                                                                                  : SLICE_EMPTY};
     uint32_t row_count = range->row_count;

@@ -238,7 +238,9 @@ enum status fragment_set_schema(struct fragment *fragment, const struct fragment
     fragment->indexes_handle = allocation;
     fragment->index_count = count;
     fragment->schema = schema;
-    fragment_set_priority(fragment, cache_priority_of(schema->definition));
+    fragment->own_priority = cache_priority_of(schema->definition);
+    fragment->life = FRAGMENT_IN_USE;
+    fragment_set_priority(fragment, fragment->own_priority);
     fragment_persist_schema(fragment);
     return STATUS_OK;
 }

@@ -95,6 +95,8 @@ bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_
  * it. */
 bool fragments_have_parked_tombstones(const struct fragments *fragments);
 
+enum fragment_life { FRAGMENT_IN_USE, FRAGMENT_RETIRED };
+
 /* ---- schema ---- */
 
 /* The row and key layouts computed from a table definition. They are immutable and shared by all
@@ -421,6 +423,10 @@ enum scan_want {
      */
     SCAN_CANDIDATES,
 };
+/* Identifies a commit by the row versions that it has written in this shard (T5). */
+struct fragment_commit_name {
+    uint64_t timestamp, position;
+};
 struct fragment_scan {
     struct fragment *fragment;
     uint32_t index; /* position in the table's list of indexes; 0 is the primary key */
@@ -444,6 +450,8 @@ struct fragment_scan {
     struct slice lower, upper;
     struct version_view view;
     struct slice resume; /* entry key after which to continue; empty for the first call */
+    /* If this is set, a scan of the past's primary key returns only that commit's rows (H4). */
+    struct fragment_commit_name changed_by;
     /* the start that fragment_seek found for this range, or NULL */
     const struct ordered_cursor *begin;
 };

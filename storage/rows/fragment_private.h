@@ -149,6 +149,8 @@ struct fragment {
     enum fragment_state state;
     enum residency residency;
     enum cache_priority priority;
+    enum cache_priority own_priority; /* that of its definition, which applies while it is in use */
+    enum fragment_life life;
     uint32_t slot;
     uint32_t next_free; /* in state FREE: the next free slot */
     uint32_t table_id;
@@ -505,5 +507,22 @@ void garbage_give(struct fragments *fragments, uint32_t entry);
 void garbage_note(struct fragment *fragment, uint32_t row, uint64_t timestamp, uint32_t entry);
 /* Frees the entries of all garbage queues without collecting their rows. */
 void garbage_abandon(struct fragments *fragments);
+
+/* ---- scans ---- */
+
+/* Returns the version that a snapshot sees, or NULL if that is none or a tombstone. */
+static inline const struct lsm_version *history_at(const struct lsm_history *history,
+                                                   uint64_t snapshot) {
+    for (uint32_t i = 0; i < history->version_count; i++) {
+        const struct lsm_version *version = &history->versions[i];
+        if (version->timestamp <= snapshot) return version->is_tombstone ? NULL : version;
+    }
+    return NULL;
+}
+
+static inline bool batch_is_full(const struct fragment_batch *batch) {
+    return batch->row_count == batch->row_capacity || batch->examined == batch->examine_max ||
+           (batch->bytes_max > 0 && batch->bytes >= batch->bytes_max);
+}
 
 #endif

@@ -22,6 +22,7 @@
 #include "row/format/key_row.h"
 #include "row/format/stub.h"
 #include "row/table/expiry.h"
+#include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/ghost_list.h"
 #include "storage/rows/merge_cursor.h"
@@ -240,11 +241,6 @@ static enum scan_result scan_result_of(enum status status) {
     return status == STATUS_NOT_CACHED ? SCAN_MUST_READ : SCAN_DAMAGED;
 }
 
-static bool batch_is_full(const struct fragment_batch *batch) {
-    return batch->row_count == batch->row_capacity || batch->examined == batch->examine_max ||
-           (batch->bytes_max > 0 && batch->bytes >= batch->bytes_max);
-}
-
 /* Scans from the cursor, one leaf at a time, until the range ends or the batch is full. *last_out
  * gets the last finished entry, if any. */
 static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragment_batch *batch,
@@ -320,15 +316,6 @@ static struct lsm_range scan_rest(const struct fragment_scan *scan, struct arena
                                     .expired = scan_expired(scan),
                                     .prefix = scan_filter_prefix(scan, arena)};
     return merge_range_after(range, scan->resume);
-}
-
-/* Returns the version that a snapshot sees, or NULL if that is none or a tombstone. */
-static const struct lsm_version *history_at(const struct lsm_history *history, uint64_t snapshot) {
-    for (uint32_t i = 0; i < history->version_count; i++) {
-        const struct lsm_version *version = &history->versions[i];
-        if (version->timestamp <= snapshot) return version->is_tombstone ? NULL : version;
-    }
-    return NULL;
 }
 
 /* Applies the rules of version_find to a cold row, all of whose versions are committed. */
@@ -611,7 +598,10 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
 void fragment_scan_prefetch(const struct fragment_scan *scan, struct fragment_batch *batch) {
     const struct lsm_range range = scan_rest(scan, batch->arena);
     batch_clear(batch);
-    scan_merged(scan, &range, batch);
+    if (scan->view.is_past)
+        (void)!fragment_scan_past(scan, range, batch);
+    else
+        scan_merged(scan, &range, batch);
 }
 
 /* Scans a fragment with cold rows, some of which may be unreadable. */
@@ -635,6 +625,10 @@ enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                     struct fragment_batch *batch) {
     CHECK(scan->fragment->state == FRAGMENT_OPEN);
     CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
+    if (scan->view.is_past) {
+        batch_clear(batch);
+        return scan_result_of(fragment_scan_past(scan, scan_rest(scan, batch->arena), batch));
+    }
     const bool is_partial = scan->fragment->residency == RESIDENCY_PARTIAL;
     const enum scan_result result =
         is_partial ? scan_with_damage(scan, batch) : scan_resident(scan, batch);

@@ -256,13 +256,14 @@ struct version_view {
      * does not scan its own changes. UINT32_MAX means all. */
     uint32_t statement_below;
     bool is_dirty; /* whether the read sees uncommitted versions (READ UNCOMMITTED, VERSION-6) */
+    bool is_past;  /* whether the snapshot is a restore point, so that only the files count (H3) */
 };
 
 static inline struct version_view version_view_newest(void) {
-    return (struct version_view){SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, false};
+    return (struct version_view){SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, false, false};
 }
 static inline struct version_view version_view_snapshot(uint64_t snapshot) {
-    return (struct version_view){snapshot, WRITER_NONE, UINT32_MAX, false};
+    return (struct version_view){snapshot, WRITER_NONE, UINT32_MAX, false, false};
 }
 
 enum version_found {

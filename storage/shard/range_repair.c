@@ -304,6 +304,7 @@ static void piece_end(struct shard *shard) {
         return;
     }
     if (!repair->is_incomplete) {
+        shard_past_note_repair(shard);
         lsm_hole_set_copied(shard->tree, &repair->hole, repair->purge_position);
         /* A peer may have needed this hole to fill one of its own. */
         repair->backoff_us = BACKOFF_US_MIN;
@@ -413,6 +414,7 @@ static enum status patch_apply(struct shard *shard, uint32_t budget, struct effe
     }
     if (fragments_await_room(shard->fragments, LSM_PRESSED) != STATUS_OK) return STATUS_NOT_CACHED;
     times_raise_history(&shard->times, reply->history_start);
+    shard_past_note_repair(shard);
     if (shard->horizon.complete_below < reply->complete_below)
         times_raise_history(&shard->times, reply->complete_below);
     const struct shard_table *table = schema_find(&shard->schema, repair->table_id);
@@ -496,6 +498,8 @@ static enum status reindex_continue(struct shard *shard, uint32_t budget) {
     repair->reindex.kept_buckets = NULL;
     if (status == STATUS_OK || status == STATUS_NOT_CACHED) return status;
     if (repair->reindex.work != REINDEX_BUILDS) recount_end(shard, status);
+    if (repair->reindex.work == REINDEX_BUILDS && status == STATUS_END)
+        shard_past_note_repair(shard);
     fragments_end_reindex(shard->fragments);
     if (status == STATUS_END) reindex_begin(shard);
     return STATUS_OK;

@@ -54,7 +54,8 @@ static struct lsm_horizon owner_horizon(void *context) {
     const struct shard *shard = context;
     const struct fragment_horizon horizon = shard_horizon(shard);
     return (struct lsm_horizon){MAX(horizon.complete_below, shard->times.history_start),
-                                horizon.snapshots, horizon.snapshot_count};
+                                horizon.snapshots, horizon.snapshot_count,
+                                shard->store->past.points};
 }
 
 static struct slice owner_definition(void *context, uint32_t table_id) {
@@ -76,6 +77,7 @@ static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
                                     .horizon = owner_horizon,
                                     .definition = owner_definition,
                                     .position = owner_position};
+    shard->past = (struct shard_past){0};
     shard->tree = lsm_tree_open(store->lsm, &owner);
     struct fragments_options options = {
         .memory = &store->memory,

@@ -124,6 +124,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_NAMED_LOCK:
         return system_apply_named_lock(shard, record->named_lock.name,
                                        record->named_lock.incarnation, record->named_lock.owner);
+    case RECORD_PAST: return system_apply_past(shard, &record->past);
     case RECORD_IMPORT: return move_apply_import(shard, record);
     case RECORD_BULK_ROWS: return bulk_apply_rows(shard, record);
     case RECORD_BULK_END: return bulk_apply_end(shard, record);

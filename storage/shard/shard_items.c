@@ -1,8 +1,9 @@
 /* shard_items.c: serialization of a shard into items, for a checkpoint or for a new replica, and
  * the loading of such items (D4).
  *
- *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
- *     INHERITED_RANGES* | BINLOG? | (PART* CHAIN? PREPARED?)* | TABLE* | FILE* | SHARD_END
+ *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* |
+ *     PAST* | MOVE? | INHERITED_RANGES* | BINLOG? | (PART* CHAIN? PREPARED?)* | TABLE* | FILE* |
+ *     PAST_LIMITS? | SHARD_END
  *
  * LOW_WATERMARK tells which transactions a SQL daemon has finished, and ENDED that the daemon is
  * dead. A PART holds some changes of a transaction that is too large for one log record, and
@@ -79,6 +80,7 @@ struct shard_items {
     uint32_t file_next;
     uint64_t resume_us; /* see store_options.capture_pause_us */
     struct item_shard_end end;
+    struct item_past_limits past_limits;
 };
 
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) {
@@ -163,6 +165,9 @@ static void items_capture(struct shard_items *scan) {
                                         .position = MAX(shard->log.applied, shard->log.reach),
                                         .decided = shard->times.max_commit_timestamp,
                                         .history = shard->times.history_start};
+    scan->past_limits =
+        (struct item_past_limits){MAX(shard->past.serial, shard->store->past.serial),
+                                  shard->past.moved_below, shard->past.repaired_below};
 }
 
 static void items_take_head(struct shard_items *scan) {
@@ -270,6 +275,9 @@ static void items_append_file(struct shard_items *scan, struct buffer *items) {
         return;
     }
     scan->end.space_end = lsm_manifest_space_end(scan->manifest);
+    if (scan->past_limits.serial != 0) /* Only FORMAT_LEVEL_0_12 has a history. */
+        item_append(items,
+                    &(struct item){.kind = ITEM_PAST_LIMITS, .past_limits = scan->past_limits});
     item_append(items, &(struct item){.kind = ITEM_SHARD_END, .shard_end = scan->end});
     scan->stage = ITEMS_DONE;
 }
@@ -319,6 +327,7 @@ static enum status apply_shard_item(struct shard *shard, const struct item_shard
         return STATUS_CORRUPT;
     shard_log_begin_at(shard, item->position);
     shard->is_loading = true;
+    shard->past = (struct shard_past){0};
     shard->restored_files = lsm_manifest_open(shard->store->lsm);
     return STATUS_OK;
 }
@@ -327,6 +336,7 @@ static enum status apply_end_item(struct shard *shard, const struct item_shard_e
     if (MAX(end->decided, end->history) > TIMESTAMP_MAX) return STATUS_CORRUPT;
     times_raise_max_commit(&shard->times, end->decided);
     times_raise_history(&shard->times, MAX(end->history, end->decided)); /* SHARD-ITEMS-5 */
+    if (shard->past.serial == 0) shard_past_note_repair(shard);
     shard->log.reach = shard->log.restored = end->position;
     enum status status = lsm_tree_restore(shard->tree, shard->restored_files, end->space_end);
     if (status != STATUS_OK) return status;
@@ -387,6 +397,12 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_MOVE: return move_apply_item(shard, &item->move);
     case ITEM_INHERITED_RANGES: return inherited_range_apply_item(shard, &item->inherited_ranges);
     case ITEM_BINLOG: return feed_apply_item(shard, &item->binlog);
+    case ITEM_PAST: return system_apply_past_item(shard, &item->past);
+    case ITEM_PAST_LIMITS:
+        shard->past = (struct shard_past){.serial = item->past_limits.serial,
+                                          .moved_below = item->past_limits.moved_below,
+                                          .repaired_below = item->past_limits.repaired_below};
+        return STATUS_OK;
     case ITEM_COUNTER:
         system_apply_counter(shard, item->counter.reserved_below, item->counter.fence_count);
         return STATUS_OK;

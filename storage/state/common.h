@@ -14,6 +14,7 @@
 #include "storage/state/cpu_quotas.h"
 #include "storage/state/disks.h"
 #include "storage/state/job.h"
+#include "storage/state/past.h"
 #include "storage/storage.h"
 #include "wire/leader.h"
 #include "wire/node_clock.h"
@@ -47,6 +48,7 @@ struct store_common {
     struct floors *floors;
     bool has_filled_memory; /* whether rows have ever been left out of memory for lack of it */
     struct group_disks disks;
+    struct store_past past;
     struct leader leader; /* the controller to which requests go */
     uint32_t incarnation; /* identifies this run of the node; 0 before it has registered */
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the

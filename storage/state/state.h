@@ -87,6 +87,7 @@ struct shard {
     uint32_t term, version;                /* the current term and configuration version (R2) */
     struct configuration_shard configured; /* this shard's entry of the latest configuration */
     struct shard_times times;
+    struct shard_past past;
     struct shard_log log;
     uint64_t term_position;          /* the position of this primary's first log record, or 0 */
     struct fragment_horizon horizon; /* the GC horizon and live snapshots last received (V1) */
@@ -147,6 +148,14 @@ static inline bool shard_leads(const struct shard *shard) {
 /* Returns whether this replica is a primary whose commits go into a binlog (S1, S3). */
 static inline bool shard_has_binlog(const struct shard *shard) {
     return shard->binlog.appended.stage != SHARD_BINLOG_OFF;
+}
+/* Returns the value for a DONE's `position`, which a daemon below FORMAT_LEVEL_0_12 cannot read. */
+static inline uint64_t shard_position_for_reply(const struct shard *shard, uint64_t position) {
+    return shard->store->past.serial != 0 ? position : 0;
+}
+/* Notes that the files no longer show the states before now, because rows were repaired. */
+static inline void shard_past_note_repair(struct shard *shard) {
+    shard->past.repaired_below = MAX(shard->past.repaired_below, shard->times.max_commit_timestamp);
 }
 /* Returns whether a message of this term must be refused as stale (R2). */
 bool shard_term_is_old(const struct shard *shard, uint32_t term);

@@ -123,7 +123,13 @@ static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out)
 uint64_t clock_floor(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(clock->is_serving);
+    past_note_commit(shard);
     if (shard_has_binlog(shard)) return clock_floor_for_binlog(shard, out);
+    if (past_awaits_commit(&shard->system->past)) { /* H4 */
+        clock_reserve_ahead(shard, out);
+        clock->counter++;
+        horizon_on_time(shard);
+    }
     clock->floor_last = clock->counter;
     if (++clock->floor_count < FLOORS_PER_TICK) return clock->counter;
     clock_reserve_ahead(shard, out);
@@ -150,6 +156,7 @@ uint64_t clock_fresh(struct shard *shard, struct effects *out) {
     if (shard_has_binlog(shard)) (void)clock_floor_for_binlog(shard, out);
     uint64_t fresh = clock_snapshot(shard, out);
     if (fresh != 0) shard->system->clock.floor_last = fresh;
+    past_note_commit(shard);
     return fresh;
 }
 
@@ -214,8 +221,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
     uint64_t snapshot = clock_take_snapshot(clock);
-    if (message->snapshot.wants_floor && shard_has_binlog(shard))
-        answer.header.timestamp_seen = clock_floor_for_binlog(shard, out);
+    if (message->snapshot.wants_floor) answer.header.timestamp_seen = clock_floor(shard, out);
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
     answer.snapshot_reply.time_us =

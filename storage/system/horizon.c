@@ -88,6 +88,20 @@ static void daemon_remove(struct system_shard *system, uint32_t index) {
     memmove(daemon, daemon + 1, (--horizon->daemon_count - index) * sizeof *daemon);
 }
 
+bool horizon_has_daemon(struct system_shard *system, uint32_t incarnation) {
+    return daemon_find(&system->horizon, incarnation) != NULL;
+}
+
+bool horizon_has_reader(const struct system_shard *system, uint64_t snapshot) {
+    for (uint32_t i = 0; i < system->horizon.daemon_count; i++) {
+        const struct system_daemon *daemon = &system->horizon.daemons[i];
+        if (!daemon->has_reported ||
+            timestamps_have(daemon->snapshots, daemon->snapshot_count, snapshot, snapshot + 1))
+            return true;
+    }
+    return false;
+}
+
 bool horizon_is_forgotten(const struct shard *shard, const struct message *message) {
     const struct system_daemon *daemon =
         daemon_find(&shard->system->horizon, message->snapshot.incarnation);
@@ -122,6 +136,7 @@ void horizon_on_time(struct shard *shard) {
  * has missed it, and an idle cluster would never repeat it. */
 void horizon_want_again(struct shard *shard) {
     shard->system->horizon.published_count = UINT32_MAX;
+    shard->system->horizon.past_untold_count = UINT32_MAX;
     horizon_want(shard);
 }
 
@@ -271,13 +286,18 @@ static void horizon_tell_some(struct shard *shard, const struct horizon *news,
                               struct effects *out) {
     struct system_horizon *horizon = &shard->system->horizon;
     const struct cluster_configuration *configuration = shard->store->configuration;
+    struct horizon listed = *news;
+    horizon->past_untold_count = MIN(horizon->past_untold_count, configuration->node_count);
+    if (horizon->past_untold_count > 0 && news->past_serial != 0)
+        listed.past = past_encode(shard, out);
     for (uint32_t told_count = 0; horizon->untold_count > 0; horizon->untold_count--) {
         uint32_t place = horizon->next_place % configuration->node_count;
         const struct configuration_node *node = &configuration->nodes[place];
         if (node->role == ROLE_STORAGE && node->group != 0 && node->is_live) {
             if (told_count++ == HORIZON_NODES) break;
-            horizon_tell(shard, node, news, out);
+            horizon_tell(shard, node, horizon->past_untold_count > 0 ? &listed : news, out);
         }
+        horizon->past_untold_count -= horizon->past_untold_count > 0;
         horizon->next_place = place + 1;
     }
     if (horizon->untold_count > 0) horizon_want(shard);
@@ -290,7 +310,9 @@ void horizon_publish(struct shard *shard, struct effects *out) {
     if (!horizon->knows_daemons || shard->store->configuration == NULL) return;
     uint64_t complete = horizon_complete_below(shard);
     if (complete < horizon->published || complete == 0) return;
-    const struct horizon news = {complete, horizon_snapshots(horizon, complete, out->arena)};
+    struct horizon news = {.complete_below = complete,
+                           .snapshots = horizon_snapshots(horizon, complete, out->arena)};
+    past_publish(shard, &news);
     horizon_consider(shard, &news);
     horizon_tell_some(shard, &news, out);
 }

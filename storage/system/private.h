@@ -1,4 +1,4 @@
-/* storage/system/private.h: the state and internal functions of the system shard's five services.
+/* storage/system/private.h: the state and internal functions of the system shard's six services.
  */
 #ifndef STORAGE_SYSTEM_PRIVATE_H
 #define STORAGE_SYSTEM_PRIVATE_H
@@ -9,6 +9,7 @@
 #include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
+#include "storage/system/past.h"
 #include "storage/system/system_shard.h"
 
 #define SYSTEM_DAEMONS_MAX   SQL_NODES_MAX
@@ -42,6 +43,7 @@ struct system_horizon {
     /* The horizon goes to a few nodes at a time, in round-robin order (HORIZON-2). These are the
      * number of nodes that still lack it, and the configuration index of the next one. */
     uint32_t untold_count, next_place;
+    uint32_t past_untold_count; /* the number of nodes that still lack the restore points */
     uint64_t publish_us; /* when to recompute the horizon, or UINT64_MAX if nothing has changed */
     bool knows_daemons;  /* whether this primary has read the SQL daemons from a configuration */
 };
@@ -140,7 +142,12 @@ struct system_shard {
     struct system_horizon horizon;
     struct system_deadlock deadlock;
     struct named_locks named;
+    struct system_past past;
 };
+
+/* Returns whether a SQL daemon has reported a snapshot or a restore point as in use (horizon.c). */
+bool horizon_has_reader(const struct system_shard *system, uint64_t snapshot);
+bool horizon_has_daemon(struct system_shard *system, uint32_t incarnation);
 
 /* ---- clock.c: the timestamp oracle ---- */
 void clock_open(struct system_clock *clock, struct chunk_source *source);

@@ -1,4 +1,4 @@
-/* system_shard.c: dispatches events to the five services of the system shard. The invariants are in
+/* system_shard.c: dispatches events to the six services of the system shard. The invariants are in
  * system_shard.h. */
 #include "storage/system/system_shard.h"
 
@@ -21,6 +21,7 @@ void system_shard_close(struct system_shard *system) {
     horizon_close(system);
     deadlock_close(system);
     named_locks_close(&system->named);
+    past_forget(&system->past, system->source);
     sequence_close(&system->sequences);
     clock_close(&system->clock);
 }
@@ -48,11 +49,26 @@ enum status system_apply_named_lock(struct shard *shard, struct slice name, uint
     return named_lock_apply(shard, name, (struct named_holder){incarnation, owner});
 }
 
+enum status system_apply_past(struct shard *shard, const struct record_past *record) {
+    if (shard->system == NULL) return STATUS_CORRUPT;
+    if (system_is_serving(shard)) past_on_applied(shard);
+    return past_apply(&shard->system->past, record, shard->system->source);
+}
+
+enum status system_apply_past_item(struct shard *shard, const struct item_past *item) {
+    if (shard->system == NULL) return STATUS_CORRUPT;
+    shard->system->past.next_id = item->next_id;
+    return system_apply_past(shard, &(struct record_past){.serial = item->serial,
+                                                          .points = item->points,
+                                                          .changes = item->changes});
+}
+
 void system_items(const struct shard *shard, struct buffer *items) {
     if (shard->system == NULL) return;
     clock_item(&shard->system->clock, items);
     sequence_items(&shard->system->sequences, items);
     named_lock_items(&shard->system->named, items);
+    past_items(&shard->system->past, items);
 }
 
 void system_forget(struct shard *shard) {
@@ -60,6 +76,7 @@ void system_forget(struct shard *shard) {
     clock_forget(&shard->system->clock);
     sequence_forget(&shard->system->sequences);
     named_lock_forget(&shard->system->named);
+    past_forget(&shard->system->past, shard->system->source);
 }
 
 /* ---- roles ---- */
@@ -73,6 +90,8 @@ uint64_t system_snapshot(struct shard *shard, struct effects *out) {
 uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out) {
     return clock_fresh(shard, out);
 }
+
+void system_before_drop(struct shard *shard, struct effects *out) { past_before_drop(shard, out); }
 
 bool system_is_serving(const struct shard *shard) { return shard->system->clock.is_serving; }
 
@@ -93,6 +112,7 @@ void system_step_down(struct shard *shard, struct effects *out) {
 static void system_on_range(struct shard *shard, struct effects *out) {
     if (!system_is_serving(shard)) {
         clock_begin(shard);
+        past_take_over(shard);
         system_on_configuration(shard, shard->store->configuration);
     }
     clock_serve_waiting(shard, out);
@@ -149,6 +169,7 @@ void system_turn_end(struct shard *shard, struct effects *out) {
 void system_on_deadline(struct shard *shard, struct effects *out) {
     if (shard->system == NULL || !system_is_serving(shard)) return;
     named_lock_on_deadline(shard, out);
+    past_on_deadline(shard, out);
     if (shard->store->now_us >= shard->system->deadlock.due_us) deadlock_on_deadline(shard, out);
     if (shard->store->now_us >= shard->system->horizon.publish_us) horizon_publish(shard, out);
 }
@@ -157,5 +178,6 @@ uint64_t system_deadline(const struct shard *shard) {
     if (shard->system == NULL || !system_is_serving(shard)) return UINT64_MAX;
     return deadline_min(
         deadline_min(shard->system->horizon.publish_us, shard->system->deadlock.due_us),
-        named_lock_deadline(shard));
+        deadline_min(named_lock_deadline(shard),
+                     deadline_min(shard->system->past.due_us, shard->system->past.release_us)));
 }

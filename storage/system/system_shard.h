@@ -1,5 +1,5 @@
 /* storage/system/system_shard.h: the cluster-wide services of the system shard: timestamps,
- * AUTO_INCREMENT values, the GC horizon, deadlock detection and named locks.
+ * AUTO_INCREMENT values, the GC horizon, deadlock detection, named locks and restore points.
  *
  *   (SYSTEM-SHARD-1) The snapshot counter rises with every snapshot (T1). Its ranges are reserved
  *       in the log, and those records are always synced. A new primary starts above the reserved
@@ -40,6 +40,12 @@ void system_drop_sequence(struct shard *shard, uint32_t table_id);
 /* Applies a NAMED_LOCK record or item. Returns CORRUPT if no primary can have logged it. */
 MUST_USE enum status system_apply_named_lock(struct shard *shard, struct slice name,
                                              uint32_t incarnation, uint64_t owner);
+/* These apply a PAST record or item. */
+struct item_past;
+MUST_USE enum status system_apply_past(struct shard *shard, const struct record_past *record);
+MUST_USE enum status system_apply_past_item(struct shard *shard, const struct item_past *item);
+/* Logs a restore point, because the next commit of the dictionary drops something (H5). */
+void system_before_drop(struct shard *shard, struct effects *out);
 /* Serializes the snapshot counter, the AUTO_INCREMENT counters and the named locks, for a
  * checkpoint or a new replica (D4). */
 void system_items(const struct shard *shard, struct buffer *items);

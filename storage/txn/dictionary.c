@@ -55,6 +55,7 @@ struct dictionary_txn {
     enum memory_need need;
     struct slice history; /* the packed DDL history entries from the write's last message */
     uint64_t history_id;  /* The id of the first of them. */
+    bool has_drop;        /* It drops a table or a column, so a restore point precedes it (H5). */
 };
 
 /* A handle on the dictionary table or its history table. `txn` is NULL for a read. */
@@ -87,7 +88,7 @@ static struct fragment_key key_of(const struct access *access, const struct valu
  * there. Returns false if there is none. */
 static bool row_get(const struct access *access, struct value *values_io) {
     const struct fragment_key key = key_of(access, values_io);
-    const struct version_view view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false};
+    const struct version_view view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false, false};
     struct version_read read;
     if (fragment_read(access->table->fragment, &key, &view, &read) != VERSION_VISIBLE) return false;
     row_values(access->table->layout->row, version_row(read.version), access->arena, values_io);
@@ -174,6 +175,8 @@ static enum status history_reserve(const struct access *history, uint64_t bytes_
 
 enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     if (shard->system == NULL) return STATUS_OK;
+    if (txn->dictionary->has_drop) system_before_drop(shard, out);
+    txn->dictionary->has_drop = false;
     uint64_t fresh = system_fresh_timestamp(shard, out);
     if (fresh == 0) return STATUS_BUSY;
     txn->floor = MAX(txn->floor, fresh);
@@ -292,8 +295,11 @@ static enum status write_part(struct run *run) {
     struct reader pieces = reader_of(write->pieces);
     enum status status = STATUS_OK;
     own->next_part++;
-    for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);)
+    for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);) {
+        own->has_drop |=
+            piece.bytes.size > 0 && slice_has_prefix(piece.name, DICTIONARY_DROP_PREFIX);
         status = piece_write(&pairs, &piece);
+    }
     if (pieces.failed) return STATUS_CORRUPT;
     if (write->is_growth && memory_pins_exceed(&shard->store->memory, MEMORY_PINS_MAX))
         return STATUS_FULL;
@@ -335,6 +341,54 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
 
 /* ---- reads ---- */
 
+bool shard_dictionary_is_missing(const struct shard *shard) { return !tables_exist(shard); }
+
+bool shard_dictionary_is_changing(const struct shard *shard) {
+    return participant_find(shard, controller_id) != NULL;
+}
+
+bool shard_dictionary_is_readable(const struct shard *shard) {
+    return tables_exist(shard) && !shard_dictionary_is_cold(shard);
+}
+
+struct slice shard_dictionary_value(struct shard *shard, struct slice name, struct effects *out) {
+    const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
+    struct value values[PAIR_COLUMN_COUNT] = {value_of_binary(name), value_of_uint(0)};
+    return row_get(&pairs, values) ? value_slice(&values[PAIR_VALUE]) : SLICE_EMPTY;
+}
+
+uint32_t shard_dictionary_drops(struct shard *shard, uint32_t count_max, struct buffer *ids,
+                                struct effects *out) {
+    const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
+    const struct value first = value_of_binary(DICTIONARY_DROP_PREFIX);
+    struct buffer lower = buffer_of(out->arena);
+    const enum status status = key_of_values(pairs.table->layout->primary, &first, 1, &lower);
+    CHECK(status == STATUS_OK);
+    struct fragment_scan scan = {.fragment = pairs.table->fragment,
+                                 .range_flags = RANGE_UPPER_NONE,
+                                 .lower = buffer_slice(&lower),
+                                 .view = version_view_snapshot(SNAPSHOT_DECIDED)};
+    struct fragment_row row;
+    struct fragment_batch batch = {
+        .rows = &row, .row_capacity = 1, .examine_max = STEP_ROWS_MAX, .arena = out->arena};
+    uint32_t count = 0;
+    for (enum scan_result result = SCAN_MORE; result == SCAN_MORE && count < count_max;
+         scan.resume = batch.resume) {
+        result = fragment_scan_next(&scan, &batch);
+        if (batch.row_count == 0) continue;
+        struct value values[PAIR_COLUMN_COUNT];
+        row_values(pairs.table->layout->row, row.row, out->arena, values);
+        const struct slice name = value_slice(&values[PAIR_NAME]),
+                           value = value_slice(&values[PAIR_VALUE]);
+        if (!slice_has_prefix(name, DICTIONARY_DROP_PREFIX)) break;
+        count++;
+        if (value.size % sizeof(uint32_t) != 0) continue; /* The table only loses columns. */
+        buffer_append_le32(ids, (uint32_t)dictionary_key_number(name));
+        buffer_append(ids, slice_part(value, sizeof(uint32_t), value.size));
+    }
+    return count;
+}
+
 /* Serves a read with the epoch 0, which asks only for the head row (R16). */
 static void head_answer(struct shard *shard, const struct message *message,
                         const struct access *pairs, struct effects *out) {
@@ -366,12 +420,13 @@ void shard_dictionary_on_read(struct shard *shard, const struct message *message
         shard_refuse(shard, message, STATUS_OLD_SCHEMA, out);
         return;
     }
-    const struct fragment_scan scan = {.fragment = pairs.table->fragment,
-                                       .direction = SCAN_FORWARD,
-                                       .want = SCAN_VISIBLE,
-                                       .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
-                                       .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
-                                       .resume = read->resume};
+    const struct fragment_scan scan = {
+        .fragment = pairs.table->fragment,
+        .direction = SCAN_FORWARD,
+        .want = SCAN_VISIBLE,
+        .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
+        .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false, false},
+        .resume = read->resume};
     uint32_t count = MIN(shard->store->step_rows, (uint32_t)READ_ROWS_MAX);
     struct fragment_batch batch = {.rows = arena_array(out->arena, struct fragment_row, count),
                                    .row_capacity = count,

@@ -19,4 +19,15 @@ void shard_dictionary_on_read(struct shard *shard, const struct message *message
 MUST_USE enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn,
                                            struct effects *out);
 
+bool shard_dictionary_is_missing(const struct shard *shard);
+/* Returns whether a write of the controller is open or committing. */
+bool shard_dictionary_is_changing(const struct shard *shard);
+/* The two readers below need this to be true. They see the committed pairs. */
+bool shard_dictionary_is_readable(const struct shard *shard);
+/* Returns the first piece of a pair's value, or an empty slice. */
+struct slice shard_dictionary_value(struct shard *shard, struct slice name, struct effects *out);
+/* Counts the pending drops up to count_max, and appends the u32 ids of their tables. */
+uint32_t shard_dictionary_drops(struct shard *shard, uint32_t count_max, struct buffer *ids,
+                                struct effects *out);
+
 #endif

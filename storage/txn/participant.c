@@ -359,6 +359,9 @@ void participant_answer_done(struct run *run, struct writer_id id, enum status s
 void participant_answer_ended(struct run *run, struct writer_id id, uint64_t timestamp,
                               uint64_t position) {
     struct message answer = done_of(run, id, STATUS_OK, timestamp);
+    const struct outcome_entry *outcome = outcome_find(&run->shard->outcomes, id);
+    if (outcome != NULL)
+        answer.done.position = shard_position_for_reply(run->shard, outcome->position);
     durable_send(run->shard, &answer, position, ANSWER_NOW, run->out);
 }
 

@@ -53,6 +53,8 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         answer.done = (struct done){.status = (uint8_t)status,
                                     .txn_number = txn->id.txn_number,
                                     .timestamp = txn->timestamp};
+        if (status == STATUS_OK)
+            answer.done.position = shard_position_for_reply(shard, txn->waiter.position);
     }
     *message_waits(&answer) = wait_list_encode(shard, &txn->waits, out->arena);
     txn->waits = (struct wait_clock){0};

@@ -5,25 +5,46 @@
  *       transaction.
  *   (PARTICIPANT-FILL-2) A cold part is read from its block, so a read needs no row memory. It is
  *       cached afterwards if a row would be in its place.
+ *   (PARTICIPANT-FILL-3) A read of the past takes its parts from the files at its snapshot, because
+ *       memory may have only their tombstones.
  */
 #include "storage/txn/participant_fill.h"
 
 #include "storage/lsm/cursor.h"
+#include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_spill.h"
 
 #define FILLED_BYTES_PER_WORK_ROW 4096
 #define PREFETCH_BYTES_MAX        (512 * KIB)
 
+struct part_source {
+    const struct fragment *fragment;
+    uint64_t point; /* The snapshot of a read of the past, or 0. */
+};
+
+static struct part_source part_source_of(const struct position_scan *scan) {
+    return (struct part_source){scan->table->fragment,
+                                scan->view.is_past ? scan->view.snapshot : 0};
+}
+
+static enum status part_read(struct part_source source, struct slice key, struct arena *arena,
+                             struct slice *part_out) {
+    if (source.point == 0) return fragment_read_part(source.fragment, key, arena, part_out);
+    *part_out = SLICE_EMPTY;
+    const enum status status =
+        fragment_read_past(source.fragment, key, source.point, arena, part_out);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* Appends a slice for each part. It goes on after a miss, so that the reads overlap. */
-static enum status parts_read(const struct fragment *fragment, struct slice row_key,
+static enum status parts_read(struct part_source source, struct slice row_key,
                               const struct stub *stub, uint64_t cuts, struct buffer *slices) {
     struct buffer key = buffer_of(slices->arena);
     enum status result = STATUS_OK;
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); key.size = 0) {
         struct slice stored;
         stub_part_key(stub, row_key, &part, &key);
-        const enum status status =
-            fragment_read_part(fragment, buffer_slice(&key), key.arena, &stored);
+        const enum status status = part_read(source, buffer_slice(&key), key.arena, &stored);
         if (status == STATUS_DAMAGED) return status;
         if (status != STATUS_OK)
             result = status;
@@ -34,30 +55,35 @@ static enum status parts_read(const struct fragment *fragment, struct slice row_
     return result;
 }
 
-static enum status fill_from_parts(const struct fragment *fragment, struct slice key, uint64_t cuts,
+static enum status fill_from_parts(struct part_source source, struct slice key, uint64_t cuts,
                                    struct buffer *out, struct slice *row_io) {
     const struct stub stub = stub_open(*row_io);
     struct arena scratch;
     arena_open(&scratch, out->arena->source, 0);
     struct buffer slices = buffer_of(&scratch);
-    const enum status status = parts_read(fragment, key, &stub, cuts, &slices);
+    const enum status status = parts_read(source, key, &stub, cuts, &slices);
     if (status == STATUS_OK)
-        *row_io = local_stub_fill(&stub, fragment_schema_of(fragment)->row, cuts,
+        *row_io = local_stub_fill(&stub, fragment_schema_of(source.fragment)->row, cuts,
                                   (const void *)slices.data, out);
     arena_close(&scratch);
     return status;
 }
 
-enum status fill_row(const struct fragment *fragment, struct slice key, uint64_t cuts,
-                     struct buffer *out, struct slice *row_io) {
+static enum status fill_from(struct part_source source, struct slice key, uint64_t cuts,
+                             struct buffer *out, struct slice *row_io) {
     const bool is_exact = cuts != LOCAL_CUTS_ALL && stub_open(*row_io).cut_count <= 64;
-    const enum status status = fill_from_parts(fragment, key, cuts, out, row_io);
+    const enum status status = fill_from_parts(source, key, cuts, out, row_io);
     if (status != STATUS_CORRUPT || is_exact) return status;
     /* The parts of a dropped column may be gone (STUB-4). The row must then lose that column,
      * because a backup that reads with an older definition would take the prefix for the value. */
-    *row_io = stub_renew(fragment_schema_of(fragment)->row, *row_io, out->arena);
-    return row_is_stub(*row_io) ? fill_from_parts(fragment, key, LOCAL_CUTS_ALL, out, row_io)
+    *row_io = stub_renew(fragment_schema_of(source.fragment)->row, *row_io, out->arena);
+    return row_is_stub(*row_io) ? fill_from_parts(source, key, LOCAL_CUTS_ALL, out, row_io)
                                 : STATUS_OK;
+}
+
+enum status fill_row(const struct fragment *fragment, struct slice key, uint64_t cuts,
+                     struct buffer *out, struct slice *row_io) {
+    return fill_from((struct part_source){.fragment = fragment}, key, cuts, out, row_io);
 }
 
 /* ---- scans ---- */
@@ -131,7 +157,7 @@ enum scan_stop fill_scanned_row(struct position_scan *scan, struct slice key, ui
         run->job_rows != 0 ? run->job_rows : run->shard->store->options.step_rows;
     if (fill->work >= work_max && scan->has_progress) return SCAN_STOP_FULL;
     fill->bytes.size = 0;
-    const enum status status = fill_row(scan->table->fragment, key, cuts, &fill->bytes, row_io);
+    const enum status status = fill_from(part_source_of(scan), key, cuts, &fill->bytes, row_io);
     if (status != STATUS_OK) return fill_failed(scan, key, status);
     fill->stub = stub.row.data;
     fill->cuts = cuts;
@@ -158,7 +184,7 @@ void fill_prefetch(struct position_scan *scan, struct slice key, struct slice ro
     struct arena scratch;
     arena_open(&scratch, store->options.source, 0);
     struct buffer slices = buffer_of(&scratch);
-    (void)parts_read(scan->table->fragment, key, &stub, cuts, &slices);
+    (void)parts_read(part_source_of(scan), key, &stub, cuts, &slices);
     arena_close(&scratch);
     scan->fill.prefetched_bytes += (uint32_t)local_stub_cut_bytes(&stub, cuts);
 }

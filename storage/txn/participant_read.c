@@ -33,6 +33,7 @@
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_join.h"
 #include "storage/txn/participant_parts.h"
+#include "storage/txn/participant_past.h"
 #include "wire/bundle.h"
 #include "wire/pack.h"
 
@@ -61,6 +62,12 @@ static enum status read_check_snapshot(const struct shard *shard, uint64_t snaps
     for (uint32_t i = 0; i < shard->horizon.snapshot_count; i++)
         if (shard->horizon.snapshots[i] == snapshot) return STATUS_OK;
     return STATUS_SNAPSHOT_ENDED;
+}
+
+static enum status read_check_past(const struct read *read) {
+    const bool is_plain = read->txn_number == 0 && !read->is_dirty && read->joins.size == 0 &&
+                          (read->flags & READ_AT_BACKUP) == 0;
+    return is_plain && read->snapshot <= TIMESTAMP_MAX ? STATUS_OK : STATUS_INVALID;
 }
 
 /* Lets a plain read see its transaction's writes. Returns END if the read has to wait for an undo
@@ -100,8 +107,10 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
         if (own != STATUS_OK) return own;
     }
     if (read->snapshot == 0) return STATUS_OK;
-    enum status status = read_check_snapshot(shard, read->snapshot);
+    const enum status status =
+        read->is_past ? read_check_past(read) : read_check_snapshot(shard, read->snapshot);
     if (status != STATUS_OK) return status;
+    view_out->is_past = read->is_past != 0;
     view_out->snapshot = read->snapshot;
     /* Later commits must stay invisible to this snapshot (PARTICIPANT-READ-1). */
     if (!PLANTED(FORGET_READ)) times_raise_max_read(&shard->times, read->snapshot);
@@ -538,7 +547,8 @@ static bool read_only_counts(const struct position_scan *scan) {
 /* Returns whether a read of a secondary index can make its cold rows up from their entries. */
 static bool read_is_index_only(const struct position_scan *scan) {
     if (scan->lock_mode != LOCK_NONE || scan->is_inverted || scan->only_counts ||
-        scan->program == NULL || fragment_cold_count(scan->table->fragment) == 0)
+        scan->view.is_past || scan->program == NULL ||
+        fragment_cold_count(scan->table->fragment) == 0)
         return false;
     const struct key_layout *entry = scan->table->layout->entries[scan->ordinal];
     struct arena *arena = scan->run->out->arena;
@@ -657,12 +667,15 @@ static struct run_end read_step(struct run *run) {
     if (status == STATUS_OK)
         status = table_index_ordinal(scan.table, run->message->header.schema_version,
                                      read->index_id, &scan.ordinal);
+    struct run_end end;
+    if (status == STATUS_OK && scan.view.is_past)
+        status = participant_admit_past(run, scan.table, &end);
+    if (status == STATUS_END) return end;
     scan.status = status;
     if (status != STATUS_OK) return read_wait_or_fail(run, &scan);
     struct long_read *long_read = long_read_begin_step(&scan);
     status = read_open(&scan, long_read);
     if (status != STATUS_OK) return read_failed(run, status, 0);
-    struct run_end end;
     if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
         return end;
     if (read->flags & READ_PART) {

@@ -15,6 +15,7 @@
 
 #include "base/planted.h"
 #include "base/work_budget.h"
+#include "storage/rows/fragment_past.h"
 #include "storage/rows/lock_view.h"
 #include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
@@ -75,7 +76,7 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     scan->entry = scan->fill.bytes = buffer_of(scan->run->out->arena);
     scan->reader = reader_of(scan->positions);
     scan->position = 0;
-    scan->has_cold_rows = fragment_has_cold_rows(scan->table->fragment);
+    scan->has_cold_rows = !scan->view.is_past && fragment_has_cold_rows(scan->table->fragment);
     if (scan->position_kind > POSITION_RANGES) return STATUS_INVALID;
     if (!expiry_filter_fits(&scan->expiry, scan->table->layout->row)) return STATUS_INVALID;
     scan->is_inverted =
@@ -128,11 +129,28 @@ static bool scan_is_spent(struct position_scan *scan) {
 
 /* ---- primary key lookups ---- */
 
+static enum scan_stop scan_found_row(struct position_scan *scan, struct slice key,
+                                     struct slice row) {
+    bool kept;
+    if (scan->program != NULL && row_is_part(row)) return scan_fail(scan, STATUS_INVALID);
+    return scan_filter_row(scan, key, row, &kept);
+}
+
+__attribute__((noinline)) static enum scan_stop scan_past_point(struct position_scan *scan,
+                                                                struct slice key) {
+    struct slice row;
+    const enum status status = fragment_read_past(scan->table->fragment, key, scan->view.snapshot,
+                                                  scan->run->out->arena, &row);
+    if (status == STATUS_OK) return scan_found_row(scan, key, row);
+    return status == STATUS_NOT_FOUND ? SCAN_STOP_NONE : position_scan_miss(scan, status);
+}
+
 static enum scan_stop scan_point(struct position_scan *scan, struct slice key_bytes) {
     CHECK(scan->ordinal == 0);
     const struct bucket_set *scope = scan->run->scope;
     if (scope != NULL && !bucket_set_has(scope, fragment_bucket_of(scan->table->layout, key_bytes)))
         return SCAN_STOP_NONE;
+    if (scan->view.is_past) return scan_past_point(scan, key_bytes);
     if (scan->has_cold_rows) {
         const enum scan_stop stop = position_scan_load(scan, key_bytes);
         if (PLANTED(SKIP_COLD_ROW) && stop == SCAN_STOP_LOAD) return SCAN_STOP_NONE;
@@ -143,15 +161,12 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
         return scan_locked_key(scan, (struct fragment_row){.key = key_bytes});
     struct fragment_key key = fragment_key_of(key_bytes);
     struct version_read read;
-    bool kept;
     switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return scan_wait_outcome(scan, read.writer);
     case VERSION_ABSENT: return SCAN_STOP_NONE;
     case VERSION_VISIBLE: break;
     }
-    const struct slice row = version_row(read.version);
-    if (scan->program != NULL && row_is_part(row)) return scan_fail(scan, STATUS_INVALID);
-    return scan_filter_row(scan, key.bytes, row, &kept);
+    return scan_found_row(scan, key.bytes, version_row(read.version));
 }
 
 /* Prefetches the rows of the next keys together, and their locks if the scan takes any. `reader` is
@@ -350,6 +365,7 @@ static uint32_t scan_batch_size(const struct position_scan *scan) {
 
 static inline struct fragment_scan fragment_scan_of(const struct position_scan *scan,
                                                     const struct pack_range *range) {
+    const struct read *read = &scan->run->message->read;
     return (struct fragment_scan){
         .fragment = scan->table->fragment,
         .index = scan->ordinal,
@@ -359,6 +375,9 @@ static inline struct fragment_scan fragment_scan_of(const struct position_scan *
         .lower = range->lower,
         .upper = range->upper,
         .view = scan->view,
+        .changed_by = scan->view.is_past
+                          ? (struct fragment_commit_name){read->changed_at, read->changed_position}
+                          : (struct fragment_commit_name){0},
         /* A locking scan may pass a range twice within one statement (X15). */
         .ghosts = scan->lock_mode == LOCK_NONE && (scan->flags & READ_ONCE) == 0
                       ? &scan->run->shard->store->ghosts
@@ -600,7 +619,7 @@ __attribute__((noinline)) static void scan_prefetch(struct position_scan *scan) 
     struct pack_range range;
     for (uint32_t i = 0; i < count_max && work < shard_prefetch_budget(shard); i++) {
         if (!scan_next_range(scan, &range)) break;
-        if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0) {
+        if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0 && !scan->view.is_past) {
             fill_prefetch(scan, range.lower, fragment_prefetch(scan->table->fragment, range.lower));
             work++;
         } else {

@@ -109,7 +109,10 @@ static void write_drop_overwritten(const struct run *run) {
 
 struct run_end write_done(struct run *run, const struct written *written, uint8_t commit_mode) {
     CHECK(written->status == STATUS_OK && run->txn != NULL);
-    if (commit_mode != COMMIT_AFTER || written->more) {
+    const uint32_t risky_rows =
+        run->message->header.kind == MESSAGE_CHANGE ? run->message->change.risky_rows : 0;
+    if (commit_mode != COMMIT_AFTER || written->more ||
+        (risky_rows != 0 && written->changed >= risky_rows)) {
         answer_written(run, written);
         write_drop_overwritten(run);
         return run_done();

@@ -64,6 +64,7 @@ static void add_record(struct pending_writes *pending, struct slice bytes, uint6
     case RECORD_ABORT_MARKER:
     case RECORD_LOW_WATERMARK:
     case RECORD_ENDED:
+    case RECORD_PAST:
     case RECORD_COUNTER:
     case RECORD_SEQUENCE:
     case RECORD_NAMED_LOCK:

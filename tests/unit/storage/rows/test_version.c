@@ -61,7 +61,7 @@ Test(version, readers_pass_over_active_writers_and_wait_for_prepared_ones) {
     cr_assert_eq(read.writer, second);
     cr_assert_eq(test_read(&table, 5, version_view_snapshot(20), &read), VERSION_MUST_WAIT);
     cr_assert_eq(test_read(&table, 5, version_view_snapshot(19), &read), VERSION_VISIBLE);
-    struct version_view decided = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false};
+    struct version_view decided = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false, false};
     cr_assert_eq(test_read(&table, 5, decided, &read), VERSION_VISIBLE);
     cr_assert_eq(read.timestamp, 10);
     test_commit(&table, second, 25, 2);
@@ -86,14 +86,14 @@ Test(version, a_dirty_read_sees_pending_rows_except_stubs_and_aborted_ones) {
     cr_assert_eq(
         test_write(&table, (struct test_write){second, 1, WRITE_UPDATE, 5, 51, SLICE_EMPTY}),
         STATUS_OK);
-    const struct version_view dirty = {10, WRITER_NONE, UINT32_MAX, true};
+    const struct version_view dirty = {10, WRITER_NONE, UINT32_MAX, true, false};
     cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
     cr_assert_eq(test_k(&table, version_row(read.version)), 51);
     uint8_t *header = (uint8_t *)(uintptr_t)version_row(read.version).data;
     store_le16(header, load_le16(header) ^ ROW_STUB);
     cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
     cr_assert_eq(test_k(&table, version_row(read.version)), 50);
-    const struct version_view newest = {SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, true};
+    const struct version_view newest = {SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, true, false};
     cr_assert_eq(test_read(&table, 5, newest, &read), VERSION_VISIBLE);
     cr_assert_eq(test_k(&table, version_row(read.version)), 51);
     store_le16(header, load_le16(header) ^ ROW_STUB);

@@ -1,0 +1,60 @@
+/* past.c: estimates what the restore points cost in the sorted files (H6).
+ *
+ * A file does not say which point needs which of its old versions. The estimates therefore assume
+ * that every point in its range of timestamps needs an equal share of them.
+ */
+#include "storage/lsm/estimate.h"
+#include "storage/lsm/private.h"
+
+#define SAMPLED_FILES_MAX 128u /* of each run */
+
+static uint32_t count_within(const uint64_t *timestamps, uint32_t count,
+                             const struct sorted_file *file) {
+    return timestamps_below(timestamps, count, file->timestamp_max) -
+           timestamps_below(timestamps, count, file->timestamp_min);
+}
+
+uint32_t file_count_readers(const struct sorted_file *file, const struct lsm_horizon *horizon) {
+    const uint64_t open_from = lsm_horizon_open_from(horizon);
+    if (open_from <= file->timestamp_min && open_from < file->timestamp_max) return UINT16_MAX;
+    return count_within(horizon->points.timestamps, horizon->points.count, file) +
+           count_within(horizon->snapshots, horizon->snapshot_count, file) +
+           (open_from < file->timestamp_max);
+}
+
+static double mean_value_bytes(const struct sorted_file *file) {
+    return (double)file->size / (double)MAX(file->entry_count - file->tombstone_count, (uint64_t)1);
+}
+
+/* Counts the file's own old versions, and the rows that its tombstones hide in older files. */
+static double file_past_bytes(const struct lsm_tree *tree, uint32_t height,
+                              struct sorted_file *file, const struct lsm_points *points) {
+    if (points->count == 0 || points->timestamps[0] >= file->timestamp_max) return 0;
+    const uint64_t old_count =
+        MIN(file->entry_count - file->key_count, file->entry_count - file->tombstone_count);
+    const uint32_t count = count_within(points->timestamps, points->count, file);
+    const uint32_t count_before = MAX(MAX(lsm_file_of(file)->reader_count, count), 1u);
+    const double bytes = (double)old_count * mean_value_bytes(file) * count / count_before;
+    if (file->tombstone_count <= old_count) return bytes;
+    const struct sorted_run older =
+        tree_floor(tree, height, lsm_span_of((struct sorted_run){&file, 1})).files;
+    if (older.count == 0) return bytes;
+    return bytes + (double)(file->tombstone_count - old_count) * mean_value_bytes(older.files[0]);
+}
+
+uint64_t lsm_tree_past_bytes(const struct lsm_tree *tree) {
+    const struct lsm_points points = lsm_tree_horizon(tree).points;
+    double bytes = 0;
+    for (uint32_t height = 0; height < tree->run_count && points.count > 0; height++) {
+        const struct lsm_run *run = &tree->runs[height];
+        const uint32_t stride = run->count / SAMPLED_FILES_MAX + 1;
+        for (uint32_t i = 0; i < run->count; i += stride)
+            bytes +=
+                MIN(stride, run->count - i) * file_past_bytes(tree, height, run->files[i], &points);
+    }
+    return (uint64_t)bytes;
+}
+
+void lsm_on_points_removed(struct lsm *lsm) {
+    LIST_EACH(link, &lsm->trees) sweep_want(CONTAINER_OF(link, struct lsm_tree, link));
+}
