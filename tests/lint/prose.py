@@ -86,7 +86,7 @@ FENCED_BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 C_SUFFIXES = (".c", ".h", ".y", ".def", ".S")
 
 # A rule is cited as (T3), (X4, R1) or "rule D2". Two letters, as in (ST1), name no rule at all.
-RULE_CITATION = re.compile(r"(?:(?<![\w)\]])\(|\brules? |(?<=\d), )([TXRDV]\d{1,2}|S[A-Z]\d)(?=[),;:. ])")
+RULE_CITATION = re.compile(r"(?:(?<![\w)\]])\(|\brules? |(?<=\d), )([TXRDVH]\d{1,2}|S[A-Z]\d)(?=[),;:. ])")
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 PATH = re.compile(r"(?<![\w/.<>*{}$-])((?:[a-z_]+/)+[\w.-]*\w\.(?:c|h|y|def|py|sh|md|test))(?![\w*])")
 
