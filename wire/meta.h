@@ -41,11 +41,16 @@ enum ddl_kind {
      * replacement has the next id. */
     DDL_EXCHANGE_PARTITION = 14,
     /* Makes all changes of a list of struct pack_change, or none. Each has the kind DDL_DROP_TABLE,
-     * DDL_PUT_OBJECT, DDL_ADD_OBJECT, DDL_DROP_OBJECT or DDL_REQUIRE_TABLE. */
+     * DDL_PUT_OBJECT, DDL_ADD_OBJECT, DDL_DROP_OBJECT, DDL_REQUIRE_TABLE or DDL_REVIVE_TABLE.
+     * From FORMAT_LEVEL_0_12, the first may be a DDL_CREATE_DATABASE for the others. */
     DDL_LIST = 20,
     /* Changes nothing, but fails its list with OLD_SCHEMA if the table is missing or has changed
      * since `based_on`. */
     DDL_REQUIRE_TABLE = 21,
+    /* Puts a table back whose drop in the version `based_on` the history still keeps, or fails with
+     * SNAPSHOT_ENDED (H5). `definition` holds the u32 next index id and the table's definition. The
+     * binlog cannot express that, so it fails with OLD_SCHEMA while the binlog is on. */
+    DDL_REVIVE_TABLE = 22,
 };
 
 /* The largest table definition or other dictionary entry. The dictionary is sent in parts of about

@@ -16,7 +16,7 @@
  *   (DICTIONARY-4) The shards delete a dropped table's rows once no statement uses the table. The
  *       reply to the DROP does not wait for that. A drop that a shard cannot make yet is put off,
  *       because an open transaction could otherwise keep all dropped tables in memory. So is a
- *       drop of rows or columns that a backup reads (B1).
+ *       drop of rows or columns that a backup reads (B1), or that the history keeps (release.c).
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
  *       the request arrives later. A reordered request starts nothing, because its sender may
@@ -370,6 +370,13 @@ static bool numbers_are_used_up(const struct decision *decision, const struct dd
            (decision->next_table_id >= ~SEQUENCE_KIND_BITS - reserve && kind_is_job(ddl->ddl_kind));
 }
 
+static bool ddl_revives(const struct ddl *ddl) {
+    struct ddl_parts parts = ddl_parts_of(ddl);
+    for (struct ddl part; ddl_parts_next(&parts, &part);)
+        if (part.ddl_kind == DDL_REVIVE_TABLE) return true;
+    return false;
+}
+
 /* Adds the request's change to the decision, or returns why it is refused. */
 static enum status request_decide(struct controller *controller, struct decision *decision,
                                   const struct message *request, uint32_t *refused_out) {
@@ -379,8 +386,9 @@ static enum status request_decide(struct controller *controller, struct decision
     if (numbers_are_used_up(decision, ddl)) return STATUS_FULL;
     if (ddl->only_waits) return STATUS_OLD_SCHEMA;
     const struct claims claims = claims_of_request(controller, ddl, decision->arena);
-    bool is_checked = kind_is_job(ddl->ddl_kind) && ddl->definition.size > 0 &&
-                      ddl->based_on != 0 && ddl->based_on < controller->state.dictionary.version;
+    bool is_checked = (kind_is_job(ddl->ddl_kind) || ddl_revives(ddl)) &&
+                      ddl->definition.size > 0 && ddl->based_on != 0 &&
+                      ddl->based_on < controller->state.dictionary.version;
     if (is_checked && claims_have_changed(controller->ddl_state, &claims, ddl->based_on))
         return STATUS_OLD_SCHEMA;
     enum status status = ddl_decide(decision, request, refused_out);
@@ -438,16 +446,15 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
     ddl_state->drop_table_id = drop->table_id;
 }
 
-/* Starts deleting the next dropped table that no statement or backup uses. If the map changes
- * during the scan, an entry may be skipped, and the next scan finds it. */
+/* Starts deleting the next dropped table that no statement, backup or restore point uses. If the
+ * map changes during the scan, an entry may be skipped, and the next scan finds it. */
 static void drop_begin_next(struct controller *controller) {
     struct ddl_state *ddl_state = controller->ddl_state;
     const struct map *drops = &controller->state.dictionary.drops;
     if (drops->count == 0 || controller->now_us < ddl_state->drop_again_us) return;
     for (const struct meta_drop *drop;
          (drop = map_next(drops, &ddl_state->drop_cursor, NULL)) != NULL;) {
-        if ((controller->state.placement.format_level < FORMAT_LEVEL_0_12 ||
-             drop->version <= ddl_state->released_version) &&
+        if (drop_is_released(&controller->state, drop) &&
             sql_daemons_have_released(controller, drop->version, &drop->table_id, 1) &&
             sql_daemons_have_released(controller, drop->version, drop->index_tables,
                                       drop->index_table_count) &&
@@ -457,12 +464,12 @@ static void drop_begin_next(struct controller *controller) {
         }
     }
     ddl_state->drop_cursor = 0;
-    ddl_state->drop_again_us = controller->now_us + DROP_PAUSE_US;
-}
-
-void drop_on_release(struct controller *controller, const struct message *message) {
-    struct ddl_state *ddl_state = controller->ddl_state;
-    ddl_state->released_version = MAX(ddl_state->released_version, message->past_release.version);
+    /* Only a decision releases a drop, so nothing is polled while the history keeps all. */
+    ddl_state->drop_again_us = UINT64_MAX;
+    uint64_t cursor = 0;
+    for (const struct meta_drop *drop; (drop = map_next(drops, &cursor, NULL)) != NULL;)
+        if (drop_is_released(&controller->state, drop))
+            ddl_state->drop_again_us = controller->now_us + DROP_PAUSE_US;
 }
 
 static void drop_work(struct controller *controller) {
@@ -489,6 +496,7 @@ static bool jobs_alter(const struct ddl_state *ddl_state, uint32_t table_id) {
 
 static void drop_decide(struct controller *controller, struct decision *decision) {
     struct ddl_state *ddl_state = controller->ddl_state;
+    if (release_is_due(controller)) decision_put_released(decision, ddl_state->release_version);
     if (ddl_state->drop_table_id == 0) return;
     bool is_over = run_is_done(&ddl_state->drop_run) || ddl_state->drop_run.failed != STATUS_OK;
     if (!is_over) return;
@@ -572,6 +580,7 @@ void dictionary_on_load(struct controller *controller) {
     struct ddl_state *ddl_state = controller->ddl_state;
     ddl_state->drop_table_id = 0;
     ddl_state->drop_run.is_active = false;
+    ddl_state->drop_again_us = ddl_state->release_version = 0;
     shard_load_reset(controller);
     claims_forget_changes(ddl_state, controller->state.dictionary.version);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
@@ -685,6 +694,7 @@ void dictionary_on_decided(struct controller *controller) {
         ddl_state->drop_table_id == 0
             ? NULL
             : map_find(&controller->state.dictionary.drops, ddl_state->drop_table_id);
+    if (ddl_state->drop_again_us == UINT64_MAX) ddl_state->drop_again_us = 0;
     /* Stop sending a drop that has finished, or that a later drop on the same table has
      * replaced. */
     if (drop == NULL || drop->version != ddl_state->drop_run.items[0].version) {

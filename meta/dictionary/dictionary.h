@@ -15,8 +15,6 @@ void dictionary_on_load(struct controller *controller);
 void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
-/* Learns which dropped tables and columns the history no longer needs (H5). */
-void drop_on_release(struct controller *controller, const struct message *message);
 /* Passes a DISK_FULL or READ_FAILED on to the SQL daemons that wait for schema changes. */
 void dictionary_on_explanation(struct controller *controller, const struct message *message);
 /* Sends the shards the schema changes that are due. Also answers the DDL requests that have timed
@@ -35,6 +33,16 @@ bool dictionary_on_refused(struct controller *controller, enum status status);
  * hang. */
 void dictionary_on_stalled(struct controller *controller, uint64_t since_us);
 void dictionary_describe(const struct controller *controller, struct json_builder *json);
+
+/* ---- the dropped tables that the history keeps (release.c) ---- */
+
+/* Learns which dropped tables and columns the history no longer needs (H5). */
+void drop_on_release(struct controller *controller, const struct message *message);
+/* Makes the next decision release all that was dropped up to a dictionary version. */
+void release_up_to(struct controller *controller, uint32_t version);
+bool release_is_due(const struct controller *controller);
+/* Returns whether the history lets the shards carry out the drop. */
+bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop);
 
 /* ---- sending the dictionary to SQL daemons (dictionary_push.c) ---- */
 

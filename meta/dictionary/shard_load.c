@@ -100,8 +100,10 @@ static void run_next(struct controller *controller) {
     run_begin(controller, &load->run, RUN_TO_LOADING);
     load->run_id_count = load->run_id_capacity = 0;
     load->run_version = dictionary->version;
-    if (load->machine.state == SENDING && load->pass_id_count == 0 && !PLANTED(SKIP_LOADING))
+    if (load->machine.state == SENDING && load->pass_id_count == 0 && !PLANTED(SKIP_LOADING)) {
+        release_up_to(controller, dictionary->version); /* RELEASE-2 */
         pass_begin(load, dictionary);
+    }
     if (load->pass_id_count == 0) {
         if (load->machine.state == SENDING) machine_move(&load->machine, SYNCING);
         run_add(&load->run,
@@ -135,7 +137,7 @@ static void run_review(struct controller *controller) {
         load->refusal = STATUS_OK;
         if (load->machine.state == SENDING) {
             load->pass_id_count--;
-        } else {
+        } else if (!release_is_due(controller)) {
             machine_move(&load->machine, LOADED);
             controller->is_placement_due = true;
         }

@@ -197,6 +197,10 @@ static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
         claim_constraints(claimant, ddl->database, ddl->definition);
         claim_renames(claimant, ddl->rename);
         return;
+    case DDL_REVIVE_TABLE:
+        claim_table(claimant, ddl->database, ddl->name);
+        claim_constraints(claimant, ddl->database, ddl_definition_of(ddl));
+        return;
     case DDL_EXCHANGE_PARTITION:
         claim_table(claimant, ddl->database, ddl->name);
         claim_partitioned(claimant, ddl->definition);

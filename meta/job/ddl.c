@@ -364,6 +364,7 @@ static enum status ddl_carry_out(struct decision *decision, const struct message
     case DDL_DROP_OBJECT:
     case DDL_DROP_TABLE:
     case DDL_REQUIRE_TABLE:
+    case DDL_REVIVE_TABLE:
     case DDL_LIST: return ddl_list_decide(decision, run.ddl);
     case DDL_FILLED:
     /* This is a SQL daemon's backfill result for a schema change that has already ended. */

@@ -50,7 +50,7 @@ struct ddl_state {
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
     /* The cursor in the map of dropped tables, and when the next scan of that map may begin. */
     uint64_t drop_cursor, drop_again_us;
-    uint32_t released_version; /* The history needs no drop up to this version (H5). */
+    uint32_t release_version; /* The next value of meta_dictionary.released_version, if higher. */
     uint64_t request_sequence;
     /* The number of dictionary transfers that this controller process has started. */
     uint32_t transfer_count;

@@ -20,6 +20,7 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
                                   .proposed = *from,
                                   .history = buffer_of(arena),
                                   .dictionary_version = state->dictionary.version,
+                                  .released_version = state->dictionary.released_version,
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
     struct placement *proposed = &decision->proposed;
@@ -392,12 +393,13 @@ void decision_put_job(struct decision *decision, uint16_t slot, struct slice job
     decision->is_dictionary_changed = true;
 }
 
-void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
-                       uint32_t index_table_count) {
+void decision_put_drop(struct decision *decision, const struct meta_drop *drop) {
     struct buffer value = buffer_of(decision->arena);
     pack_u32(&value, decision->dictionary_version);
-    for (uint32_t i = 0; i < index_table_count; i++) pack_u32(&value, index_tables[i]);
-    decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id),
+    for (uint32_t i = 0; i < drop->index_table_count; i++) pack_u32(&value, drop->index_tables[i]);
+    if (drop->was_hidden && decision->proposed.format_level >= FORMAT_LEVEL_0_12)
+        put_u8(&value, DROP_OF_HIDDEN);
+    decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, drop->table_id),
                  buffer_slice(&value));
     decision->is_dictionary_changed = true;
 }
@@ -405,7 +407,7 @@ void decision_put_drop(struct decision *decision, uint32_t table_id, const uint3
 void decision_put_reclaim(struct decision *decision, uint32_t table_id) {
     struct buffer value = buffer_of(decision->arena);
     pack_u32(&value, decision->dictionary_version);
-    buffer_append_byte(&value, 1);
+    put_u8(&value, DROP_OF_COLUMNS);
     decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id),
                  buffer_slice(&value));
     decision->is_dictionary_changed = true;
@@ -413,6 +415,14 @@ void decision_put_reclaim(struct decision *decision, uint32_t table_id) {
 
 void decision_end_drop(struct decision *decision, uint32_t table_id) {
     decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id), SLICE_EMPTY);
+    decision->is_dictionary_changed = true;
+}
+
+void decision_put_released(struct decision *decision, uint32_t version) {
+    struct buffer value = buffer_of(decision->arena);
+    pack_u32(&value, version);
+    decision_put(decision, STATE_KEY_RELEASED, buffer_slice(&value));
+    decision->released_version = version;
     decision->is_dictionary_changed = true;
 }
 

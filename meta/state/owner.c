@@ -192,6 +192,7 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
     case DDL_CREATE_DATABASE: growth_out->kind = OWNER_OF_DATABASE; break;
     case DDL_CREATE_TABLE:
     case DDL_ALTER_TABLE:
+    case DDL_REVIVE_TABLE:
     case DDL_REBUILD_TABLE: growth_out->kind = OWNER_OF_TABLE; break;
     case DDL_ADD_OBJECT:
     case DDL_PUT_OBJECT:
@@ -212,9 +213,10 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
     growth_out->key = growth_out->kind == OWNER_OF_DATABASE
                           ? ddl->database
                           : object_key(decision->arena, ddl->database, ddl->name);
-    growth_out->cost = growth_out->kind == OWNER_OF_TABLE
-                           ? owner_table_cost(decision->state, growth_out->key, ddl->definition)
-                           : cost_of(growth_out->key, ddl->definition);
+    growth_out->cost =
+        growth_out->kind == OWNER_OF_TABLE
+            ? owner_table_cost(decision->state, growth_out->key, ddl_definition_of(ddl))
+            : cost_of(growth_out->key, ddl->definition);
     return growth_out->cost > entry_cost(decision->state, growth_out->kind, growth_out->key);
 }
 

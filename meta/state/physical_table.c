@@ -245,28 +245,27 @@ const struct meta_drop *physical_reclaim_find(const struct meta_state *state, ui
  * record that frees their space (PHYSICAL-TABLE-4). */
 void physical_drop(struct decision *decision, const struct table_definition *before,
                    const struct table_definition *after) {
-    uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
-    /* The dropped table or partition to which the ids in `index_tables` belong. */
-    uint32_t rows_id = 0;
+    /* The current table or partition. Its table_id is 0 unless it is dropped. */
+    struct meta_drop rows = {.was_hidden = (before->options & TABLE_HIDDEN) != 0};
     const struct physical_ids kept = physical_ids_of(after, decision->arena);
     bool loses_columns = physical_begins_row_version(before, after);
     struct physical_table physical = {0};
     while (table_next_physical(before, &physical)) {
         bool is_gone = !physical_ids_have(&kept, physical.id);
         if (physical.index == 0) {
-            if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
+            if (rows.table_id != 0) decision_put_drop(decision, &rows);
             bool is_due =
                 loses_columns || physical_reclaim_find(decision->state, physical.id) != NULL;
             if (!is_gone && is_due) decision_put_reclaim(decision, (uint32_t)physical.id);
-            rows_id = is_gone ? (uint32_t)physical.id : 0;
-            count = 0;
-        } else if (is_gone && rows_id != 0) {
-            index_tables[count++] = (uint32_t)physical.id;
+            rows.table_id = is_gone ? (uint32_t)physical.id : 0;
+            rows.index_table_count = 0;
+        } else if (is_gone && rows.table_id != 0) {
+            rows.index_tables[rows.index_table_count++] = (uint32_t)physical.id;
         } else if (is_gone) {
-            decision_put_drop(decision, (uint32_t)physical.id, NULL, 0);
+            decision_put_drop(decision, &(struct meta_drop){.table_id = (uint32_t)physical.id});
         }
     }
-    if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
+    if (rows.table_id != 0) decision_put_drop(decision, &rows);
 }
 
 bool physical_drops_partition(const struct table_definition *before,

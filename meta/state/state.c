@@ -504,9 +504,12 @@ static enum status apply_drop(struct meta_state *state, uint64_t id, struct read
     drop = state->source->take(state->source, sizeof *drop);
     *drop = (struct meta_drop){.table_id = (uint32_t)id};
     drop->version = reader_u32(reader);
-    if (reader_left(reader) == 1) drop->is_of_columns = reader_u8(reader) != 0;
-    while (reader_left(reader) > 0 && drop->index_table_count < TABLE_INDEX_COUNT_MAX)
+    while (reader_left(reader) > 1 && !reader->failed &&
+           drop->index_table_count < TABLE_INDEX_COUNT_MAX)
         drop->index_tables[drop->index_table_count++] = reader_u32(reader);
+    const uint8_t mark = reader_left(reader) == 1 ? reader_u8(reader) : 0;
+    drop->is_of_columns = mark == DROP_OF_COLUMNS;
+    drop->was_hidden = mark == DROP_OF_HIDDEN;
     map_put(drops, id, drop);
     return read_end(reader);
 }
@@ -592,6 +595,10 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
+        return read_end(&reader);
+    }
+    if (slice_equal(pair->key, STATE_KEY_RELEASED)) {
+        dictionary->released_version = reader_u32(&reader);
         return read_end(&reader);
     }
     if (key_after(pair->key, "job/", &rest)) return apply_job(state, key_number(rest), pair->value);

@@ -48,6 +48,8 @@
  *     job/00001           the schema change in progress in that slot (meta/job/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *                         or: u32 first version without some of the table's columns, u8 1
+ *                         The first form ends with u8 2 if no client has seen the table.
+ *     released            u32 version up to which the history needs no drop (H5)
  *     done/00017          a recent DDL result: u64 sequence number, u64 nonce, u8 status,
  *                         u32 version, u32 table
  *
@@ -77,6 +79,7 @@
 #define REVISION_ANY          UINT64_MAX
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 #define STATE_KEY_LEVEL       SLICE_LITERAL("level")
+#define STATE_KEY_RELEASED    SLICE_LITERAL("released")
 
 /* How far a node has got in leaving the cluster. These values are stored, so keep their order. */
 enum departure { DEPARTURE_NONE, DEPARTURE_LEAVING, DEPARTURE_EXITING, DEPARTURE_REMOVED };
@@ -222,7 +225,10 @@ struct meta_drop {
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX];
     uint32_t index_table_count;
     bool is_of_columns; /* The table stays, and only its dropped columns are freed. */
+    bool was_hidden;    /* No client has seen the table, so the history does not keep it. */
 };
+/* The last byte of the stored value of a drop, if it has one. */
+enum drop_mark { DROP_OF_COLUMNS = 1, DROP_OF_HIDDEN = 2 };
 /* The result of a finished DDL request, kept so that a repeated request gets the same reply. */
 struct meta_done {
     uint64_t nonce;
@@ -242,7 +248,8 @@ struct meta_dictionary {
     struct map logged; /* Maps the same nonce to the event that the request adds to the binlog. */
     /* The binlog that is being given all table definitions, and the last table id that it got. */
     uint32_t stream_generation, stream_table_id;
-    struct map drops; /* Maps a table id to its struct meta_drop. */
+    struct map drops;          /* Maps a table id to its struct meta_drop. */
+    uint32_t released_version; /* The history has given up the drops up to this version (H5). */
     /* The encoded schema change jobs. A free slot has an empty slice. */
     struct slice jobs[META_JOBS_MAX];
     uint32_t job_count;
@@ -286,7 +293,8 @@ struct decision {
     /* The change enlarges the dictionary, so it may not use the system shard's memory reserve. */
     bool is_growth;
     struct buffer history; /* The DDL statements that finish here, for the DDL history. */
-    uint32_t dictionary_version, next_table_id; /* The values after this decision. */
+    /* The values after this decision. */
+    uint32_t dictionary_version, next_table_id, released_version;
     /* Maps a key to its struct config_store_pair, until decision_finish. */
     struct slice_map by_key;
     struct config_store_pair *pairs; /* The pairs to write. Set by decision_finish. */
@@ -349,13 +357,13 @@ void decision_drop_object(struct decision *decision, struct slice key);
  * in the dictionary, and an empty `owner` deletes the record. */
 void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
 void decision_put_job(struct decision *decision, uint16_t slot, struct slice job);
-/* Schedules a table and the internal tables of its unique indexes (`index_tables`) to be dropped in
- * the shards, once no SQL daemon uses a dictionary version from before this decision. */
-void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
-                       uint32_t index_table_count);
+/* Schedules a table and the internal tables of its unique indexes to be dropped in the shards, once
+ * no SQL daemon uses a dictionary version from before this decision. It ignores drop->version. */
+void decision_put_drop(struct decision *decision, const struct meta_drop *drop);
 /* Schedules the message that lets the shards free the dropped columns of a physical table. */
 void decision_put_reclaim(struct decision *decision, uint32_t table_id);
 void decision_end_drop(struct decision *decision, uint32_t table_id);
+void decision_put_released(struct decision *decision, uint32_t version);
 /* Remembers the text of an accepted request until decision_put_done ends that request. If it ends
  * with STATUS_OK, the text becomes a row of the dictionary's history. */
 void decision_put_statement(struct decision *decision, const struct ddl *ddl);
@@ -437,6 +445,8 @@ struct ddl_parts {
 struct ddl_parts ddl_parts_of(const struct ddl *request);
 /* Returns the next change in the form of a request of its own, or false after the last one. */
 bool ddl_parts_next(struct ddl_parts *parts, struct ddl *part_out);
+/* Returns the definition in a request or change that defines a table. */
+struct slice ddl_definition_of(const struct ddl *ddl);
 /* Adds all changes of the request to the decision, or refuses it and adds none. */
 MUST_USE enum status ddl_list_decide(struct decision *decision, const struct ddl *request);
 

@@ -42,7 +42,8 @@ static void add_part(struct session *session, const struct pack_change *part,
     struct change_item item = {.entry = {part->database, part->name}};
     enum backup_item_kind kind;
     struct slice before;
-    if (part->kind == DDL_REQUIRE_TABLE) return;
+    /* The controller revives no table while the binlog is on. */
+    if (part->kind == DDL_REQUIRE_TABLE || part->kind == DDL_REVIVE_TABLE) return;
     if (part->kind == DDL_DROP_TABLE) {
         if (!table_name_is_published(part->database, part->name)) return;
         item.kind = CHANGE_DROP_TABLE;

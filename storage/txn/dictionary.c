@@ -382,7 +382,7 @@ uint32_t shard_dictionary_drops(struct shard *shard, uint32_t count_max, struct 
                            value = value_slice(&values[PAIR_VALUE]);
         if (!slice_has_prefix(name, DICTIONARY_DROP_PREFIX)) break;
         count++;
-        if (value.size % sizeof(uint32_t) != 0) continue; /* The table only loses columns. */
+        if (value.size % sizeof(uint32_t) != 0) continue; /* It stays, or was never visible. */
         buffer_append_le32(ids, (uint32_t)dictionary_key_number(name));
         buffer_append(ids, slice_part(value, sizeof(uint32_t), value.size));
     }

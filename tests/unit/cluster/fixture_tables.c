@@ -8,6 +8,7 @@
 #include "cluster/transaction.h"
 #include "cluster/write.h"
 #include "row/program/program.h"
+#include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 
 static struct value integer(int64_t number) {
@@ -85,6 +86,19 @@ enum status test_cluster_add_index(struct test_cluster_fiber *fiber, const char 
                                 .based_on = schema_version(schema),
                                 .held = schema};
     return cluster_ddl(fiber->cluster, &fiber->waiter, &change);
+}
+
+void test_cluster_end_history(struct test_cluster_fiber *fiber) {
+    static const uint8_t zero[PAST_WINDOW_OFFSET];
+    struct ddl_change change = {.kind = DDL_CREATE_DATABASE, .database = SLICE_LITERAL("mysql")};
+    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
+    struct buffer value = buffer_of(&fiber->arena);
+    buffer_append(&value, slice_of(zero, PAST_WINDOW_OFFSET - sizeof(uint32_t)));
+    buffer_append_le64(&value, 0);
+    change.kind = DDL_PUT_OBJECT;
+    change.name = SLICE_LITERAL("variable/tessera_history_seconds");
+    change.object = buffer_slice(&value);
+    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
 }
 
 const struct table *test_cluster_table(struct cluster *cluster, const char *name) {

@@ -23,6 +23,8 @@ MUST_USE enum status test_cluster_create_table(struct test_cluster_fiber *fiber,
 /* Adds another index on the column `value`, like ALTER TABLE. */
 MUST_USE enum status test_cluster_add_index(struct test_cluster_fiber *fiber, const char *table,
                                             const char *name, enum test_cluster_table_kind kind);
+/* Turns the history off, so that the shards delete dropped tables at once (H5). */
+void test_cluster_end_history(struct test_cluster_fiber *fiber);
 /* Returns a table of the newest dictionary. Fails the test if it does not exist. */
 const struct table *test_cluster_table(struct cluster *cluster, const char *name);
 /* Pins the newest definition of a table, as a statement does, until test_cluster_unpin. */

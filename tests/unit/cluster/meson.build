@@ -17,6 +17,7 @@ cluster_tests = [
     'dictionary/index_check',
     'dictionary/jobs',
     'dictionary/new_shard',
+    'dictionary/release',
     'expiry/insert_limit',
     'monitor/recent_commits',
     'rpc/sql_peer',

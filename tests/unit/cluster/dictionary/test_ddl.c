@@ -239,6 +239,7 @@ Test(ddl, a_change_based_on_a_stale_object_overwrites_nothing) {
 
 Test(ddl, rename_truncate_and_drop_take_effect) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, test_cluster_end_history, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, rename_truncate_drop, NULL);
     test_cluster_run_for(test_cluster, 1000000);
@@ -929,6 +930,7 @@ static uint64_t table_id(struct test_cluster *test_cluster) {
 
 Test(ddl, a_rebuilt_table_has_every_row_while_others_write) {
     struct test_cluster *test_cluster = test_cluster_with_rows();
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, test_cluster_end_history, NULL);
     uint64_t before = table_id(test_cluster);
     enum status status = STATUS_BUSY;
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, rebuild_well, &status);

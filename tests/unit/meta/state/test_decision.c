@@ -45,7 +45,8 @@ Test(decision, a_database_of_many_partitions_is_dropped_in_one_decision) {
     limit_cpu_seconds(10);
     enum { PARTITIONS = 300000 };
     open_decision();
-    for (uint32_t id = 1; id <= PARTITIONS; id++) decision_put_drop(&decision, id, NULL, 0);
+    for (uint32_t id = 1; id <= PARTITIONS; id++)
+        decision_put_drop(&decision, &(struct meta_drop){.table_id = id});
     cr_assert(decision_finish(&decision));
     cr_assert_eq(decision.pair_count, PARTITIONS + 1);
     close_decision();
