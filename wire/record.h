@@ -174,9 +174,11 @@ enum record_binlog_step {
 
 /* PAST changes the history, and is always synced (H1). It adds `points` and `changes` (wire/past.h),
  * and then removes the points and the changes that `removed` and `forgotten` name as u64. A change
- * also goes with either of its points. `serial` rises with each of these records. */
+ * also goes with either of its points. `serial` rises with each of these records. If `erases` is 1,
+ * the stores then remove from their files all that the remaining points do not need. */
 #define RECORD_PAST_FIELDS(F)                                                                      \
-    F(u64, serial) F(bytes, points) F(bytes, changes) F(bytes, removed) F(bytes, forgotten)
+    F(u64, serial)                                                                                 \
+    F(bytes, points) F(bytes, changes) F(bytes, removed) F(bytes, forgotten) F(u8, erases)
 
 /* Lists each record kind as (number, NAME, member of struct record, FIELDS). The numbers are stored
  * on disk, so they must never change or be reused. */

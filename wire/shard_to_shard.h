@@ -39,8 +39,9 @@
  * (V1). One message for shard 0 serves all shards of a node.
  *
  * The list of restore points with the number past_serial has all of them below points_below (H2).
- * That is 0 if the sender keeps no history. A new list comes along once. `past` then has its
- * points with a varint size, and the ascending u32 ids of the dropped tables that it keeps. */
+ * That is 0 if the sender keeps no history. A new list comes along once. `past` then has the
+ * u64 serial of the last erasure, the points with a varint size,
+ * and the ascending u32 ids of the dropped tables that it keeps. */
 #define HORIZON_FIELDS(F)                                                                          \
     F(u64, complete_below)                                                                         \
     F(bytes, snapshots)                                                                            \

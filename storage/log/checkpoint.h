@@ -44,11 +44,14 @@ struct lsm_manifest;
 #define ITEM_SHARD_END_FIELDS(F)                                                                   \
     F(u16, shard) F(u64, position) F(u64, decided) F(u64, history) F(u64, space_end)
 /* PAST has the system shard's history in the form of a PAST record, in several items. The ids of
- * later changes begin at next_id. */
-#define ITEM_PAST_FIELDS(F) F(u64, serial) F(u64, next_id) F(bytes, points) F(bytes, changes)
+ * later changes begin at next_id. `erased` is the serial of the last record that erases, or 0. */
+#define ITEM_PAST_FIELDS(F)                                                                        \
+    F(u64, serial) F(u64, next_id) F(bytes, points) F(bytes, changes) F(u64, erased)
 /* PAST_LIMITS precedes SHARD_END, and tells which restore points the files may lack (H2). Without
- * it, they may lack all that are older than their rows. */
-#define ITEM_PAST_LIMITS_FIELDS(F) F(u64, serial) F(u64, moved_below) F(u64, repaired_below)
+ * it, they may lack all that are older than their rows. `erased` is the last erasure that the
+ * store has finished. */
+#define ITEM_PAST_LIMITS_FIELDS(F)                                                                 \
+    F(u64, serial) F(u64, moved_below) F(u64, repaired_below) F(u64, erased)
 /* TABLE holds a table definition in the encoding of row/table/table.h, the result of fragment_save,
  * the versions that requests may use, and the progress of backfills (struct shard_table). */
 #define ITEM_TABLE_FIELDS(F)                                                                       \

@@ -33,6 +33,8 @@
  *       inputs of a compaction, so compactions leave the space to the replay and the log.
  *   (SPACE-6) While another program takes the space that the store frees, cleanups pause, and no
  *       other file gets the last R / 2. Each retry would hand a part of it to that program.
+ *   (SPACE-7) An erasure removes the spare files, runs a cleanup, and removes them again. Without
+ *       the first removal, the new segment could be a recycled file that still has old records.
  */
 #include "storage/log/space.h"
 
@@ -66,6 +68,8 @@ static const struct machine_state states[] = {
     [SPACE_BACKOFF] = {"backoff", TO(SPACE_SWITCHING)},
 };
 
+enum erasure { ERASURE_NONE, ERASURE_WANTED, ERASURE_CLEANING }; /* SPACE-7 */
+
 struct space {
     struct space_options options;
     struct machine machine; /* enum space_state */
@@ -96,6 +100,8 @@ struct space {
     uint64_t cleaned_memory_bytes;
     /* How many checkpoints ran out of disk space, and the rows' memory at the last failure. */
     uint64_t failed_count, failed_memory_bytes;
+    enum erasure erasure;
+    uint64_t erasure_published_count; /* The checkpoints before the cleanup of that erasure. */
 };
 
 struct space *space_open(struct arena *arena, const struct space_options *options) {
@@ -220,7 +226,7 @@ static void cleanup_begin(struct space *space, uint64_t now_us) {
     /* A new segment gains nothing if the current one has hardly been used. */
     bool is_small = last->end % redo->map.segment_bytes < space->options.reserve_bytes / 16 &&
                     last->file_bytes <= redo->extend_bytes;
-    if (!is_small && !redo_map_is_full(&redo->map))
+    if ((!is_small || space->erasure == ERASURE_CLEANING) && !redo_map_is_full(&redo->map))
         redo->is_segment_wanted = redo->is_batch_wanted = true;
     space_move(space, SPACE_SWITCHING, now_us);
 }
@@ -262,7 +268,10 @@ static bool plan_advance(struct space *space, uint64_t now_us) {
         return false;
     case SPACE_SWITCHING:
         if (!has_switched(space, now_us)) return false;
-        space->cleaned_memory_bytes = space->memory_bytes;
+        /* An erasure alone must not take the log that the binlog still needs. */
+        const bool frees_space =
+            space->erasure != ERASURE_CLEANING || space_spare_bytes(space) == 0;
+        space->cleaned_memory_bytes = frees_space ? space->memory_bytes : NEVER_CLEANED;
         space_move(space, SPACE_IDLE, now_us);
         return true;
     }
@@ -303,6 +312,21 @@ static void check_removal(struct space *space, const struct event *event) {
     space->removed_bytes = 0;
 }
 
+void space_erase(struct space *space) { space->erasure = ERASURE_WANTED; }
+
+bool space_is_erasing(const struct space *space) { return space->erasure != ERASURE_NONE; }
+
+/* SPACE-7 */
+static void erasure_advance(struct space *space, uint64_t now_us, struct effects *out) {
+    const uint64_t published_count = checkpoint_published_count(space->options.checkpoint);
+    const bool is_clean =
+        space->erasure == ERASURE_CLEANING && published_count > space->erasure_published_count;
+    checkpoint_release_spare(space->options.checkpoint, out);
+    space->erasure = is_clean ? ERASURE_NONE : ERASURE_CLEANING;
+    space->erasure_published_count = published_count;
+    if (!is_clean) cleanup_begin(space, now_us);
+}
+
 void space_on_measured(struct space *space, const struct event *event, struct effects *out) {
     struct checkpoint *checkpoint = space->options.checkpoint;
     uint64_t reserve = space->options.reserve_bytes;
@@ -334,7 +358,9 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
     bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
                    space->usage.written_bytes == 0 && event->now_us >= space->resume_us &&
                    space->options.redo->writer.state >= REDO_IDLE;
-    if (is_idle && available_bytes(space) < tight_bytes && cleanup_gains(space))
+    if (is_idle && space_is_erasing(space))
+        erasure_advance(space, event->now_us, out);
+    else if (is_idle && available_bytes(space) < tight_bytes && cleanup_gains(space))
         cleanup_begin(space, event->now_us);
     else if (is_idle && release_is_due(space, event->now_us))
         space_move(space, SPACE_RELEASING, event->now_us);

@@ -39,6 +39,10 @@ bool space_is_low(const struct space *space);
 /* Returns how much can be written before the disk needs a cleanup, or UINT64_MAX if unknown. */
 uint64_t space_spare_bytes(const struct space *space);
 
+/* Begins to remove the present log and checkpoints, and the sorted files that only they keep. */
+void space_erase(struct space *space);
+bool space_is_erasing(const struct space *space);
+
 /* Returns whether a checkpoint is planned, to free space or because the last one did not fit. */
 bool space_has_plan(const struct space *space);
 /* Returns whether a checkpoint that is due or planned may begin now. The caller must then begin it.

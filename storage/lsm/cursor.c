@@ -21,6 +21,9 @@
 #define LONG_HISTORY_COUNT  64
 #define PORTION_BLOCK_COUNT 32
 #define UNEXPIRED_FILES_MAX 256 /* One cursor skips at most this many files of a run. */
+/* So many dead keys in a row are worth a dead range. A wide row counts as several. */
+#define DEAD_WORK_MIN       16
+#define DEAD_BYTES_PER_WORK 256
 
 /* The indexes that are left to visit. */
 struct span {
@@ -40,7 +43,13 @@ struct run_cursor {
 
 struct lsm_cursor {
     struct block_cache *cache;
-    const struct lsm_tree *tree; /* It is NULL in a lookup, and in a scan of all versions. */
+    struct lsm_tree *tree; /* It is NULL in a lookup, and in a scan of all versions. */
+    uint64_t oldest;       /* With a tree, the oldest snapshot that the caller may use. */
+    /* If the cursor skips dead keys, it has returned only those since this end of its interval.
+     * It is empty after a live key. */
+    struct slice dead_from;
+    uint32_t dead_work;
+    bool skips_dead;
     struct arena *arena;
     struct slice lower, upper; /* The interval includes `lower` and excludes `upper`. */
     struct slice prefix;       /* The key space and the filter prefix, or nothing. */
@@ -416,10 +425,8 @@ static enum status runs_advance(struct lsm_cursor *cursor) {
 static enum status long_history_pass(struct lsm_cursor *cursor, struct lsm_key key,
                                      struct lsm_history *history_out) {
     const struct lsm_view view = lsm_tree_view(cursor->tree);
-    const struct lsm_horizon horizon = lsm_tree_horizon(cursor->tree);
-    uint64_t oldest = horizon.complete_below;
-    if (horizon.snapshot_count > 0) oldest = MIN(oldest, horizon.snapshots[0]);
-    const enum status status = lsm_view_get(&view, &key, oldest, cursor->arena, history_out);
+    const enum status status =
+        lsm_view_get(&view, &key, cursor->oldest, cursor->arena, history_out);
     if (status == STATUS_NOT_FOUND)
         return block_cache_report_damage(cursor->cache, cursor->runs[0]->file);
     const struct lsm_bound past = {key.bytes, cursor->is_backward ? LSM_BEFORE : LSM_AFTER};
@@ -429,7 +436,7 @@ static enum status long_history_pass(struct lsm_cursor *cursor, struct lsm_key k
     return status;
 }
 
-enum status lsm_cursor_next(struct lsm_cursor *cursor, struct lsm_history *history_out) {
+static inline enum status key_next(struct lsm_cursor *cursor, struct lsm_history *history_out) {
     enum status status = runs_advance(cursor);
     if (status != STATUS_OK) return status;
     const struct file_entry *first = &cursor->runs[0]->entry;
@@ -445,6 +452,44 @@ enum status lsm_cursor_next(struct lsm_cursor *cursor, struct lsm_history *histo
     return STATUS_OK;
 }
 
+/* ---- dead keys (LSM-DEAD-1) ---- */
+
+/* Moves the cursor past the dead range that has the keys from `lower` to `upper`, if there is one. */
+static void dead_skip(struct lsm_cursor *cursor, struct slice lower, struct slice upper) {
+    const struct dead_range *range =
+        dead_ranges_add(lsm_tree_dead_ranges(cursor->tree), lower, upper,
+                        cursor->dead_work >= DEAD_WORK_MIN ? DEAD_RANGE_NEW : DEAD_RANGE_KNOWN);
+    if (range == NULL) return;
+    const struct slice end = dead_key_slice(cursor->is_backward ? &range->lower : &range->upper);
+    if (cursor->is_backward ? slice_compare(end, lower) >= 0 : slice_compare(end, upper) <= 0)
+        return;
+    *(cursor->is_backward ? &cursor->upper : &cursor->lower) = arena_copy(cursor->arena, end);
+    const struct lsm_view view = lsm_tree_view(cursor->tree);
+    runs_open(cursor, &view);
+}
+
+static void dead_note(struct lsm_cursor *cursor, const struct lsm_history *history) {
+    if (!lsm_version_is_dead(&history->versions[0], cursor->oldest)) {
+        cursor->dead_from = SLICE_EMPTY;
+        cursor->dead_work = 0;
+        return;
+    }
+    const struct slice next = key_after(
+        history->key.space, (struct lsm_bound){history->key.bytes, LSM_AFTER}, cursor->arena);
+    const struct slice key = slice_part(next, 0, next.size - 1);
+    if (cursor->dead_from.size == 0) cursor->dead_from = cursor->is_backward ? next : key;
+    const size_t size = history->versions[history->version_count - 1].value.size;
+    cursor->dead_work += 1 + (uint32_t)(size / DEAD_BYTES_PER_WORK);
+    dead_skip(cursor, cursor->is_backward ? key : cursor->dead_from,
+              cursor->is_backward ? cursor->dead_from : next);
+}
+
+enum status lsm_cursor_next(struct lsm_cursor *cursor, struct lsm_history *history_out) {
+    const enum status status = key_next(cursor, history_out);
+    if (cursor->skips_dead && status == STATUS_OK) dead_note(cursor, history_out);
+    return status;
+}
+
 /* ---- trees and tickets ---- */
 
 enum status lsm_get(struct lsm_tree *tree, const struct lsm_key *key, uint64_t oldest_snapshot,
@@ -457,7 +502,16 @@ struct lsm_cursor *lsm_cursor_open(struct lsm_tree *tree, const struct lsm_range
                                    struct arena *arena) {
     const struct lsm_view view = lsm_tree_view(tree);
     struct lsm_cursor *cursor = lsm_view_cursor(&view, range, arena);
-    if (range->passing == LSM_PASS_FILLED) cursor->tree = tree;
+    if (range->passing != LSM_PASS_FILLED) return cursor;
+    const struct lsm_horizon horizon = lsm_tree_horizon(tree);
+    cursor->tree = tree;
+    cursor->oldest = lsm_horizon_oldest(&horizon);
+    if (range->point != 0) cursor->oldest = MIN(cursor->oldest, range->point);
+    /* Without restore points, a compaction removes the keys instead (SWEEP-2). */
+    cursor->skips_dead = range->skips_dead && horizon.points.count > 0;
+    if (!cursor->skips_dead) return cursor;
+    cursor->dead_from = range->is_backward ? cursor->upper : cursor->lower;
+    dead_skip(cursor, cursor->dead_from, cursor->dead_from);
     return cursor;
 }
 

@@ -69,6 +69,10 @@ struct lsm_range {
      * may have expired by this value. */
     struct lsm_expiry expired;
     struct lsm_heads heads;
+    /* Unless this is 0, the versions of a key reach back to this restore point (H3). */
+    uint64_t point;
+    /* The cursor may omit deleted keys that no live snapshot sees (LSM-DEAD-1). */
+    bool skips_dead;
 };
 struct lsm_cursor;
 /* Opens a cursor, which borrows the slices of the range. It touches no block yet. */

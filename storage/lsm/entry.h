@@ -94,6 +94,12 @@ struct lsm_horizon {
     struct lsm_points points;
 };
 
+/* Returns the oldest snapshot that can be live, which is no restore point. */
+static inline uint64_t lsm_horizon_oldest(const struct lsm_horizon *horizon) {
+    return horizon->snapshot_count == 0 ? horizon->complete_below
+                                        : MIN(horizon->snapshots[0], horizon->complete_below);
+}
+
 /* Returns the timestamp from which every version has to stay. */
 static inline uint64_t lsm_horizon_open_from(const struct lsm_horizon *horizon) {
     return horizon->points.is_kept ? MIN(horizon->complete_below, horizon->points.below)

@@ -178,6 +178,9 @@ static void flush_begin(struct lsm_job *job, struct effects *out) {
     if (!is_awaited) job_set_retention(job);
     CHECK(job->has_retention);
     job_set_older(job, tree->run_count, NULL);
+    job->merge.dead =
+        tree->dead.count == 0 ? NULL : arena_new(&job->task_arena, struct dead_ranges);
+    if (job->merge.dead != NULL) *job->merge.dead = tree->dead;
     tree->lsm->flush = job;
     job_start(job, TASK_FLUSH, job->buffered_bytes, out);
 }
@@ -223,6 +226,8 @@ void flush_on_done(struct lsm *lsm, const struct disk_done *done, struct effects
     lsm->flush = NULL;
     if (job_take_outputs(lsm, job, done, out, &outputs)) {
         flush_install(tree, outputs);
+        tree->dead.count = 0;
+        if (job->merge.dead != NULL) tree->dead = *job->merge.dead; /* LSM-DEAD-1 */
         tree->flushed_generation = job->generation;
         if (tree->newest_frozen == job) tree->newest_frozen = NULL;
         manifest_on_flushed(tree, outputs);

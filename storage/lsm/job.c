@@ -45,6 +45,8 @@ void job_set_retention(struct lsm_job *job) {
     job->has_retention = true;
     job->retention_removals = tree->removal_count;
     merge->horizon = lsm_tree_horizon(tree);
+    const uint64_t erase_below = tree->lsm->erase_below;
+    job->erased_below = sweep_oldest_snapshot(tree) >= erase_below ? erase_below : 0;
     size_t size = merge->horizon.snapshot_count * sizeof(uint64_t);
     merge->horizon.snapshots =
         (const void *)arena_copy(arena, slice_of(merge->horizon.snapshots, size)).data;
@@ -126,6 +128,7 @@ bool job_take_outputs(struct lsm *lsm, struct lsm_job *job, const struct disk_do
         CHECK(status == STATUS_OK);
         file->is_stale = file_count_spaces(&file->sorted, &job->stale_spaces) > 0;
         file->reader_count = file_count_readers(&file->sorted, &job->merge.horizon);
+        file->erased_below = job->erased_below;
         *(is_flush ? &counters->flush_bytes : &counters->compaction_bytes) += file->sorted.size;
         files[count] = &file->sorted;
     }

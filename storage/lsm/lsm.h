@@ -100,6 +100,10 @@ struct lsm_disk_room {
 void lsm_set_disk_room(struct lsm *lsm, struct lsm_disk_room room);
 /* Lets the trees look for the versions that no restore point needs any more. */
 void lsm_on_points_removed(struct lsm *lsm);
+/* Begins to remove every version that was replaced up to a timestamp, unless a restore point needs
+ * it. That waits for the older snapshots. The second function returns false until it is done. */
+void lsm_erase_begin(struct lsm *lsm, uint64_t timestamp);
+bool lsm_erase_end(struct lsm *lsm);
 
 /* ---- one tree ---- */
 

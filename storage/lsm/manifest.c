@@ -178,6 +178,7 @@ enum status lsm_tree_restore(struct lsm_tree *tree, const struct lsm_manifest *m
                              uint64_t space_end) {
     CHECK(tree->view_count == 0);
     if (!manifest_is_ordered(manifest)) return STATUS_CORRUPT;
+    tree->dead.count = 0;
     struct arena list_arena;
     arena_open(&list_arena, tree->lsm->options.source, 0);
     struct sorted_file **files = arena_array(&list_arena, struct sorted_file *, manifest->count);

@@ -187,6 +187,9 @@ static enum status merge_entry(struct merge *merge, struct file_entry *entry) {
     if (!entry->has_newer) {
         merge->is_key_written = false;
         merge->deferred_count = 0;
+        if (merge->task->dead != NULL &&
+            !lsm_version_is_dead(version, lsm_horizon_oldest(&merge->task->horizon)))
+            dead_ranges_cut(merge->task->dead, entry->full_key);
     } else if (!snapshot_may_exist(&merge->task->horizon, version->timestamp, until)) {
         return STATUS_OK;
     }

@@ -3,6 +3,7 @@ sources = files(
     'buffer_sort.c',
     'compaction.c',
     'cursor.c',
+    'dead_ranges.c',
     'estimate.c',
     'file_reader.c',
     'file_set.c',

@@ -1,4 +1,4 @@
-/* past.c: estimates what the restore points cost in the sorted files (H6).
+/* past.c: estimates what the restore points cost in the sorted files (H6), and erases old ones.
  *
  * A file does not say which point needs which of its old versions. The estimates therefore assume
  * that every point in its range of timestamps needs an equal share of them.
@@ -57,4 +57,40 @@ uint64_t lsm_tree_past_bytes(const struct lsm_tree *tree) {
 
 void lsm_on_points_removed(struct lsm *lsm) {
     LIST_EACH(link, &lsm->trees) sweep_want(CONTAINER_OF(link, struct lsm_tree, link));
+}
+
+/* ---- erasure (SWEEP-4) ---- */
+
+void lsm_erase_begin(struct lsm *lsm, uint64_t timestamp) {
+    lsm->erase_below = timestamp;
+    LIST_EACH(link, &lsm->trees) {
+        struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
+        tree->erased_generation = lsm_want_flush(tree);
+        sweep_want(tree);
+    }
+}
+
+bool file_awaits_erasure(const struct lsm_tree *tree, uint32_t height, struct sorted_file *file) {
+    const uint64_t below = tree->lsm->erase_below;
+    if (below == 0 || file->is_damaged) return false;
+    const bool is_old = file->timestamp_min <= below;
+    const struct sorted_run floor =
+        tree_floor(tree, height, lsm_span_of((struct sorted_run){&file, 1})).files;
+    if (is_old && floor.count > 0) return !run_has_damage(floor);
+    if (floor.count > 0 || lsm_file_of(file)->erased_below >= below) return false;
+    return lsm_file_of(file)->is_stale || file->listed_count < file->space_count ||
+           file_count_spaces(file, &tree->spaces) < file->space_count ||
+           (is_old && file->entry_count + file->tombstone_count > file->key_count);
+}
+
+bool lsm_erase_end(struct lsm *lsm) {
+    LIST_EACH(link, &lsm->trees) {
+        const struct lsm_tree *tree = CONTAINER_OF(link, struct lsm_tree, link);
+        if (tree->flushed_generation < tree->erased_generation) return false;
+        for (uint32_t height = tree->run_count; height-- > 0;)
+            for (uint32_t i = 0; i < tree->runs[height].count; i++)
+                if (file_awaits_erasure(tree, height, tree->runs[height].files[i])) return false;
+    }
+    lsm->erase_below = 0;
+    return true;
 }

@@ -51,6 +51,7 @@ struct lsm_file {
     uint64_t position;
     /* The result of file_count_readers when the file was written, or else at its first sweep. */
     uint32_t reader_count;
+    uint64_t erased_below;    /* That of the job that has written it, or 0 after a restart. */
     struct arena *hole_arena; /* It has sorted.holes, and is NULL before the first survey. */
     bool slows_scans;         /* That work has made it due. */
     bool is_described;
@@ -112,6 +113,7 @@ struct lsm_job {
     uint64_t input_bytes;
     bool has_retention;          /* The horizon and the key spaces of `merge` are set. */
     uint64_t retention_removals; /* The tree's removal_count at that moment. */
+    uint64_t erased_below;       /* The erasure for which that horizon is late enough, or 0. */
     struct id_set spaces;        /* It includes all key spaces of the inputs. */
     struct id_set stale_spaces;  /* These became stale after the retention was set. */
 
@@ -158,7 +160,9 @@ struct lsm_tree {
     uint64_t removal_count; /* It rises whenever files leave a run. */
     struct list manifests;  /* Those that wait for a flush. */
     struct lsm_sweep sweep;
-    uint64_t survey_count; /* See struct lsm_hole. */
+    struct dead_ranges dead;
+    uint64_t erased_generation; /* The buffer that was filling when the last erasure began. */
+    uint64_t survey_count;      /* See struct lsm_hole. */
 };
 
 /* The backoff after a job has found the disk full. */
@@ -183,6 +187,7 @@ struct lsm {
     struct lsm_retry flush_retry, compaction_retry;
     bool is_sweep_first; /* Sweeps and the compactions of levels take turns. */
     struct lsm_disk_room room;
+    uint64_t erase_below; /* The timestamp of the running erasure, or 0 (SWEEP-4). */
     struct lsm_files files;
     struct lsm_counters counters;
 };
@@ -291,6 +296,10 @@ uint64_t compaction_backlog_bytes(const struct lsm_tree *tree);
 
 /* Returns how many snapshots and restore points may need the file's old versions (past.c). */
 uint32_t file_count_readers(const struct sorted_file *file, const struct lsm_horizon *horizon);
+/* Returns whether the running erasure has yet to push a file down or to rewrite it (past.c). */
+bool file_awaits_erasure(const struct lsm_tree *tree, uint32_t height, struct sorted_file *file);
+/* Returns the timestamp below which only restore points need old versions. */
+uint64_t sweep_oldest_snapshot(const struct lsm_tree *tree);
 void sweep_want(struct lsm_tree *tree);
 /* Returns whether a sweep is running, or waits only for the end of its pause. */
 bool sweep_has_work(const struct lsm_tree *tree);

@@ -17,6 +17,8 @@
  *       that LevelDB begins after too many seeks.
  *   (SWEEP-3) Restore points end one by one. A file with old versions is rewritten whenever half of
  *       its points have ended, so the history costs it only a logarithmic number of rewrites.
+ *   (SWEEP-4) An erasure tolerates no garbage. Each file that is older than it goes to the bottom,
+ *       where it is rewritten unless it has only the newest versions of live key spaces.
  */
 #include "storage/lsm/private.h"
 
@@ -163,6 +165,15 @@ static bool has_lost_readers(const struct visit *visit) {
     return 2 * count <= file->reader_count;
 }
 
+/* SWEEP-4 */
+static bool is_due_for_erasure(const struct visit *visit) {
+    struct lsm_tree *tree = visit->tree;
+    if (!file_awaits_erasure(tree, visit->height, visit->file)) return false;
+    if (visit->oldest_snapshot >= tree->lsm->erase_below) return true;
+    tree->sweep.awaited_timestamp = MIN(tree->sweep.awaited_timestamp, tree->lsm->erase_below);
+    return false;
+}
+
 /* Returns whether a file is small enough to be joined with those from `first` on. Files that only
  * the growth of the data has made small keep to one key space, so that a DROP can remove them. */
 static bool is_small(const struct lsm *lsm, const struct sorted_file *first,
@@ -196,14 +207,15 @@ static bool visit_remedy(const struct visit *visit, uint64_t live_count, struct 
     const struct sorted_file *file = visit->file;
     struct sorted_run files = {&visit->file, 1};
     bool has_floor = tree_floor(tree, visit->height, lsm_span_of(files)).files.count > 0;
-    const bool slows_scans = lsm_file_of(visit->file)->slows_scans && hides_only_garbage(visit);
-    if (has_floor && (slows_scans || (hides_much(visit) && hides_only_garbage(visit))) &&
+    const bool is_due = (lsm_file_of(visit->file)->slows_scans && hides_only_garbage(visit)) ||
+                        is_due_for_erasure(visit);
+    if (has_floor && (is_due || (hides_much(visit) && hides_only_garbage(visit))) &&
         compaction_push(tree, visit->height, tree->sweep.index, out))
         return true;
     uint64_t garbage_count = file->entry_count - file->key_count;
     if (!has_floor) garbage_count += file->tombstone_count;
     bool has_garbage =
-        lsm_file_of(visit->file)->is_stale || (slows_scans && !has_floor) ||
+        lsm_file_of(visit->file)->is_stale || (is_due && !has_floor) ||
         dropped_bytes(visit, live_count) * visit->share >= file->plain_bytes ||
         (garbage_count * visit->share >= file->entry_count && has_lost_readers(visit));
     if (!has_garbage) files = small_neighbours(visit);
@@ -241,17 +253,16 @@ static uint32_t visit_file(const struct visit *visit, struct effects *out) {
     return 1;
 }
 
-static uint64_t oldest_snapshot(const struct lsm_tree *tree) {
+uint64_t sweep_oldest_snapshot(const struct lsm_tree *tree) {
     const struct lsm_horizon horizon = lsm_tree_horizon(tree);
-    const uint64_t open_from = lsm_horizon_open_from(&horizon);
-    return horizon.snapshot_count == 0 ? open_from : MIN(horizon.snapshots[0], open_from);
+    return MIN(lsm_horizon_oldest(&horizon), lsm_horizon_open_from(&horizon));
 }
 
 /* The runs may change between two calls, so that files are missed. Another sweep then follows. */
 static void sweep_continue(struct lsm_tree *tree, struct effects *out) {
     struct lsm_sweep *sweep = &tree->sweep;
     struct visit visit = {.tree = tree,
-                          .oldest_snapshot = oldest_snapshot(tree),
+                          .oldest_snapshot = sweep_oldest_snapshot(tree),
                           .horizon = lsm_tree_horizon(tree),
                           .share = tree->lsm->room.is_tight ? GARBAGE_SHARE_TIGHT : GARBAGE_SHARE};
     for (uint32_t work = 0; work < STEP_FILES && sweep->runs_left > 0;) {
@@ -272,7 +283,7 @@ bool sweep_has_work(const struct lsm_tree *tree) {
     const struct lsm_sweep *sweep = &tree->sweep;
     if (tree->view_count == 0) return false;
     return sweep->runs_left > 0 || (sweep->awaited_timestamp != UINT64_MAX &&
-                                    oldest_snapshot(tree) >= sweep->awaited_timestamp);
+                                    sweep_oldest_snapshot(tree) >= sweep->awaited_timestamp);
 }
 
 static bool sweep_is_due(struct lsm_tree *tree) {
@@ -281,7 +292,8 @@ static bool sweep_is_due(struct lsm_tree *tree) {
     if (tree->view_count == 0) return false;
     if (sweep->runs_left == 0 && sweep->awaited_timestamp == UINT64_MAX) return false;
     if (lsm->now_us >= sweep->next_us) {
-        if (sweep->runs_left > 0 || oldest_snapshot(tree) >= sweep->awaited_timestamp) return true;
+        if (sweep->runs_left > 0 || sweep_oldest_snapshot(tree) >= sweep->awaited_timestamp)
+            return true;
         sweep->next_us = lsm->now_us + PAUSE_US;
     }
     lsm_wake(lsm, sweep->next_us);

@@ -144,6 +144,10 @@ struct lsm_view lsm_tree_view(const struct lsm_tree *tree) {
     return (struct lsm_view){tree->lsm->cache, tree->view, tree->view_count};
 }
 
+struct dead_ranges *lsm_tree_dead_ranges(struct lsm_tree *tree) {
+    return &tree->dead;
+}
+
 /* ---- the tree ---- */
 
 struct lsm_tree *lsm_tree_open(struct lsm *lsm, const struct lsm_owner *owner) {

@@ -4,6 +4,7 @@
 
 #include "storage/lsm/block_cache.h"
 #include "storage/lsm/cursor.h"
+#include "storage/lsm/dead_ranges.h"
 
 struct lsm_view {
     struct block_cache *cache;
@@ -13,6 +14,7 @@ struct lsm_view {
 /* The runs are valid until the step ends (LSM-1). */
 struct lsm_view lsm_tree_view(const struct lsm_tree *tree);
 struct block_cache *lsm_block_cache(const struct lsm *lsm);
+struct dead_ranges *lsm_tree_dead_ranges(struct lsm_tree *tree);
 
 /* These work like lsm_get and lsm_cursor_open. */
 MUST_USE enum status lsm_view_get(const struct lsm_view *view, const struct lsm_key *key,

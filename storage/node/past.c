@@ -7,6 +7,7 @@
 
 #include "base/planted.h"
 #include "row/json/json_build.h"
+#include "storage/log/space.h"
 #include "storage/lsm/estimate.h"
 #include "storage/node/store_private.h"
 #include "storage/rows/fragment_past.h"
@@ -14,6 +15,8 @@
 
 #define WEIGH_US   500000
 #define TRIM_SHARE 4 /* Each request gives up this fraction of the points. */
+/* An erasure leaves this time to the controller, which has to remove the dropped tables first. */
+#define ERASE_DELAY_US 3000000
 
 void store_past_open(struct store *store) {
     store->common.past.points.is_kept = true;
@@ -60,7 +63,9 @@ static uint64_t retired_plain_bytes(const struct shard *shard, struct slice reti
 
 static void list_take(struct store *store, const struct horizon *horizon) {
     struct store_past *past = &store->common.past;
-    struct reader reader = reader_of(horizon->past), points = reader_of(reader_slice(&reader));
+    struct reader reader = reader_of(horizon->past);
+    const uint64_t erased = reader_u64(&reader);
+    struct reader points = reader_of(reader_slice(&reader));
     const struct slice retired = reader_take(&reader, reader_left(&reader));
     struct arena arena;
     arena_open(&arena, store->common.options.source, 0);
@@ -79,6 +84,8 @@ static void list_take(struct store *store, const struct horizon *horizon) {
     if (known_count < past->points.count) lsm_on_points_removed(store->common.lsm);
     retired_change(store, past->retired, retired);
     past->serial = horizon->past_serial;
+    if (erased != past->erased) past->erased_us = store->common.now_us;
+    past->erased = erased;
     past->points.timestamps = (const void *)timestamps.data;
     past->points.count = count;
     past->times_us = (const void *)times.data;
@@ -95,6 +102,43 @@ void store_past_on_horizon(struct store *store, const struct horizon *horizon) {
     const uint64_t below =
         horizon->points_below != 0 ? horizon->points_below : horizon->complete_below;
     past->points.below = MAX(past->points.below, below);
+}
+
+/* ---- erasure ---- */
+
+static bool erasure_is_due(const struct store *store) {
+    const struct store_past *past = &store->common.past;
+    if (store->common.now_us < past->erased_us + ERASE_DELAY_US) return false;
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (!store->shards[i]->is_loading && store->shards[i]->past.erased < past->erased)
+            return true;
+    return false;
+}
+
+/* Only a checkpoint after the last step records the erasure, so a restart repeats it. */
+static void erasure_advance(struct store *store) {
+    struct store_past *past = &store->common.past;
+    switch (past->erasure) {
+    case PAST_ERASES_NOTHING:
+        if (!erasure_is_due(store)) return;
+        past->erasing = past->erased;
+        past->erasure = PAST_ERASES_TREES;
+        lsm_erase_begin(store->common.lsm, past->erasing);
+        return;
+    case PAST_ERASES_TREES:
+        if (!lsm_erase_end(store->common.lsm)) return;
+        past->erasure = PAST_ERASES_LOG;
+        space_erase(store->space);
+        return;
+    case PAST_ERASES_LOG:
+        if (space_is_erasing(store->space)) return;
+        past->erasure = PAST_ERASES_NOTHING;
+        for (uint32_t i = 0; i < store->shard_count; i++)
+            store->shards[i]->past.erased = past->erasing;
+        store->common.is_checkpoint_wanted = true;
+        store_want_turn_end(&store->common);
+        return;
+    }
 }
 
 /* ---- disk space (H6) ---- */
@@ -123,6 +167,7 @@ void store_past_on_space(struct store *store, struct effects *out) {
     struct store_common *common = &store->common;
     struct store_past *past = &common->past;
     const uint16_t primary = store_primary_of(common, SHARD_SYSTEM);
+    erasure_advance(store);
     if (past->serial == 0 || primary == 0 || common->now_us < past->weighed_us + WEIGH_US) return;
     past->weighed_us = common->now_us;
     past->bytes = history_bytes(store);
@@ -153,4 +198,8 @@ void store_past_describe(const struct store *store, struct json_builder *json) {
                     first == past->points.count ? 0 : now_us - MIN(now_us, past->times_us[first]));
     json_add_number(json, "history_points", past->points.count - first);
     json_add_number(json, "history_bytes", past->bytes);
+    bool is_erasing = false;
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        is_erasing |= store->shards[i]->past.erased < past->erased;
+    json_add_bool(json, "history_erasing", is_erasing);
 }

@@ -10,8 +10,8 @@ struct store;
 void store_past_open(struct store *store);
 void store_past_close(struct store *store);
 void store_past_on_horizon(struct store *store, const struct horizon *horizon);
-/* Asks the system shard to give up restore points if they take too much. Call it after each
- * measurement of the disk. */
+/* Asks the system shard to give up restore points if they take too much. It also advances an
+ * erasure. Call it after each measurement of the disk. */
 void store_past_on_space(struct store *store, struct effects *out);
 void store_past_describe(const struct store *store, struct json_builder *json);
 

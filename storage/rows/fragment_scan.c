@@ -314,6 +314,8 @@ static struct lsm_range scan_rest(const struct fragment_scan *scan, struct arena
                                     .is_long = scan->is_long,
                                     .passing = scan->omits_lost ? LSM_PASS_LOST : LSM_PASS_FILLED,
                                     .expired = scan_expired(scan),
+                                    .point = scan->view.is_past ? scan->view.snapshot : 0,
+                                    .skips_dead = !scan->view.is_past,
                                     .prefix = scan_filter_prefix(scan, arena)};
     return merge_range_after(range, scan->resume);
 }

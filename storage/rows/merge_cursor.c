@@ -115,6 +115,7 @@ static void sources_open(struct merge_cursor *cursor, struct lsm_range range) {
         /* The files have neither filters for prefixes nor expiries for intents. */
         range.prefix = SLICE_EMPTY;
         range.expired = (struct lsm_expiry){0};
+        range.skips_dead = false;
         range.passing = LSM_PASS_FILLED; /* No repair restores a lost intent. */
     }
 }

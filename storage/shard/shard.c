@@ -77,7 +77,7 @@ static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
                                     .horizon = owner_horizon,
                                     .definition = owner_definition,
                                     .position = owner_position};
-    shard->past = (struct shard_past){0};
+    shard->past = (struct shard_past){.erased = store->past.erased};
     shard->tree = lsm_tree_open(store->lsm, &owner);
     struct fragments_options options = {
         .memory = &store->memory,

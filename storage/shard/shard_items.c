@@ -165,9 +165,9 @@ static void items_capture(struct shard_items *scan) {
                                         .position = MAX(shard->log.applied, shard->log.reach),
                                         .decided = shard->times.max_commit_timestamp,
                                         .history = shard->times.history_start};
-    scan->past_limits =
-        (struct item_past_limits){MAX(shard->past.serial, shard->store->past.serial),
-                                  shard->past.moved_below, shard->past.repaired_below};
+    scan->past_limits = (struct item_past_limits){
+        MAX(shard->past.serial, shard->store->past.serial), shard->past.moved_below,
+        shard->past.repaired_below, shard->past.erased};
 }
 
 static void items_take_head(struct shard_items *scan) {
@@ -401,7 +401,8 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_PAST_LIMITS:
         shard->past = (struct shard_past){.serial = item->past_limits.serial,
                                           .moved_below = item->past_limits.moved_below,
-                                          .repaired_below = item->past_limits.repaired_below};
+                                          .repaired_below = item->past_limits.repaired_below,
+                                          .erased = item->past_limits.erased};
         return STATUS_OK;
     case ITEM_COUNTER:
         system_apply_counter(shard, item->counter.reserved_below, item->counter.fence_count);

@@ -14,6 +14,10 @@ struct store_past {
     uint64_t bytes;           /* An estimate of the disk space that only the history needs. */
     uint64_t weighed_us;      /* The time of that estimate. */
     struct arena list_arena;
+    /* The serial of the last PURGE HISTORY, when the store has learnt of it, and the serial that the
+     * store works on. */
+    uint64_t erased, erased_us, erasing;
+    enum { PAST_ERASES_NOTHING, PAST_ERASES_TREES, PAST_ERASES_LOG } erasure;
 };
 
 struct shard_past {
@@ -22,6 +26,7 @@ struct shard_past {
     /* The files may lack versions of the points below these timestamps. The first applies only to
      * the tables whose rows move with their buckets. */
     uint64_t moved_below, repaired_below;
+    uint64_t erased;  /* The serial of the last erasure that has reached all files. */
     uint64_t flushed; /* The files have every commit up to this timestamp. */
     /* They will have those up to `awaited` once the buffer of this generation is flushed. */
     uint64_t awaited, generation;

@@ -104,7 +104,8 @@ static bool record_log(struct shard *shard, struct record_past change, uint64_t 
     past_thin(shard, window_us, below, &change, out->arena);
     const bool is_rolled_back =
         past->serial <= shard->store->timestamp_floor && shard->store->timestamp_floor != 0;
-    if (change.points.size + change.removed.size + change.forgotten.size == 0 && !is_rolled_back)
+    if (change.points.size + change.removed.size + change.forgotten.size == 0 && !change.erases &&
+        !is_rolled_back)
         return true;
     change.serial = clock_snapshot(shard, out);
     if (change.serial == 0) return false;
@@ -131,7 +132,8 @@ static bool hold_log(struct shard *shard, struct past_hold *hold, struct record_
 
 /* The list of each replica is the only memory of a point, so one that is on its way could outlive
  * the removal. The caller therefore repeats this until it returns true. */
-static bool points_remove(struct shard *shard, uint64_t below, struct effects *out) {
+static bool points_remove(struct shard *shard, struct record_past record, uint64_t below,
+                          struct effects *out) {
     struct system_past *past = &shard->system->past;
     bool is_complete = true;
     holds_review(shard);
@@ -143,7 +145,7 @@ static bool points_remove(struct shard *shard, uint64_t below, struct effects *o
             past->holds[i] = past->holds[--past->hold_count];
     }
     past_note_commit(shard); /* The present may have lost its point. */
-    return record_log(shard, (struct record_past){0}, below, out) && is_complete;
+    return record_log(shard, record, below, out) && is_complete;
 }
 
 void past_on_applied(struct shard *shard) {
@@ -253,6 +255,7 @@ static int id_compare(const void *a, const void *b) {
 struct slice past_encode(struct shard *shard, struct effects *out) {
     const struct system_past *past = &shard->system->past;
     struct buffer list = buffer_of(out->arena);
+    buffer_append_le64(&list, past->erased);
     buffer_append_sized(&list, past_pack_points(past, out->arena));
     const size_t ids_at = list.size;
     if (past->point_count > 0 && shard_dictionary_is_readable(shard))
@@ -268,7 +271,7 @@ void past_on_trim(struct shard *shard, const struct message *message, struct eff
     if (message->past_trim.below == UINT64_MAX)
         past->paused_until_us = shard->store->now_us + PAUSE_US;
     if (past->position <= shard->log.applied)
-        (void)points_remove(shard, message->past_trim.below, out);
+        (void)points_remove(shard, (struct record_past){0}, message->past_trim.below, out);
 }
 
 /* ---- requests ---- */
@@ -376,7 +379,8 @@ static enum status on_erase(struct shard *shard, uint64_t time_us, struct effect
     for (uint32_t i = 0; i < past->hold_count; i++)
         if (past->holds[i].point.time_us < time_us)
             below = MAX(below, past->holds[i].point.timestamp + 1);
-    return points_remove(shard, below, out) ? STATUS_OK : STATUS_BUSY;
+    return points_remove(shard, (struct record_past){.erases = 1}, below, out) ? STATUS_OK
+                                                                               : STATUS_BUSY;
 }
 
 static enum status request_run(struct shard *shard, const struct message *message,

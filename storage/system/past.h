@@ -30,6 +30,7 @@ struct past_hold {
 
 struct system_past {
     uint64_t serial, next_id;
+    uint64_t erased; /* The serial of the last record that erases, or 0. */
     struct kept_point points[PAST_POINTS_MAX];    /* They ascend by timestamp. */
     struct past_change changes[PAST_CHANGES_MAX]; /* They ascend by id, and own their details. */
     uint32_t point_count, change_count;

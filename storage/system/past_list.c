@@ -85,11 +85,12 @@ enum status past_apply(struct system_past *past, const struct record_past *recor
     points_remove(past, record->removed);
     changes_remove(past, record->forgotten, source);
     past->serial = record->serial;
+    if (record->erases) past->erased = record->serial;
     return status;
 }
 
 void past_forget(struct system_past *past, struct chunk_source *source) {
-    past->serial = past->next_id = past->point_count = 0;
+    past->serial = past->erased = past->next_id = past->point_count = 0;
     changes_remove(past, SLICE_EMPTY, source);
 }
 
@@ -105,6 +106,7 @@ void past_items(const struct system_past *past, struct buffer *items) {
     struct item item = {.kind = ITEM_PAST,
                         .past = {.serial = past->serial,
                                  .next_id = past->next_id,
+                                 .erased = past->erased,
                                  .points = past_pack_points(past, items->arena)}};
     item_append(items, &item);
     item.past.points = SLICE_EMPTY;

@@ -58,6 +58,7 @@ enum status system_apply_past(struct shard *shard, const struct record_past *rec
 enum status system_apply_past_item(struct shard *shard, const struct item_past *item) {
     if (shard->system == NULL) return STATUS_CORRUPT;
     shard->system->past.next_id = item->next_id;
+    shard->system->past.erased = item->erased;
     return system_apply_past(shard, &(struct record_past){.serial = item->serial,
                                                           .points = item->points,
                                                           .changes = item->changes});

@@ -176,7 +176,7 @@ Test(files, cursors_agree_with_a_model_after_random_merges) {
         for (uint64_t round = 0; round < 12; round++) {
             for (uint32_t i = draw(&model, 2u << draw(&model, 11)); i > 0; i--)
                 model_append(&model);
-            world->merge.horizon = (struct lsm_horizon){2 * round, model.snapshots, 2};
+            world->merge.horizon = (struct lsm_horizon){2 * round, model.snapshots, 2, {0}};
             merge(world, draw(&model, 1 + draw(&model, world->view.run_count + 1)));
             for (uint32_t i = 0; i < 40; i++) model_get(&model);
             for (uint32_t i = 0; i < 10; i++) model_scan(&model);
@@ -203,7 +203,7 @@ Test(files, a_merge_keeps_only_what_a_snapshot_or_an_older_file_needs) {
     cr_assert_eq(history.version_count, 1000);
 
     const uint64_t snapshot = 17;
-    world->merge.horizon = (struct lsm_horizon){999, &snapshot, 1};
+    world->merge.horizon = (struct lsm_horizon){999, &snapshot, 1, {0}};
     merge(world, 1);
     const struct sorted_file *file = world->runs[0].files[0];
     cr_assert(file->entry_count == 3 && file->key_count == 1);

@@ -511,3 +511,115 @@ Test(tree, the_sample_of_a_small_index_is_even_beside_others_in_its_blocks) {
     }
     tree_world_close(world);
 }
+
+/* ---- the history ---- */
+
+static void point_take(struct tree_world *world) {
+    world->points[world->point_count++] = world->timestamp;
+}
+
+static struct lsm_histories histories_of(struct tree_world *world, uint64_t space) {
+    struct lsm_histories histories;
+    cr_assert_eq(
+        lsm_inspect_space(world->tree, space, &world->disk, &world->world_arena, &histories),
+        STATUS_OK);
+    return histories;
+}
+
+Test(tree, a_row_keeps_exactly_the_versions_of_its_restore_points) {
+    struct tree_world *world = tree_world_open(1, MIB);
+    const uint64_t space = lsm_space_create(world->tree);
+    for (uint32_t i = 1; i <= 40; i++) {
+        tree_world_put(world, space, 0, i < 40 ? 8 : 0);
+        if (i % 10 == 5) point_take(world);
+    }
+    settle(world);
+    const uint64_t kept[] = {40, 35, 25, 15, 5};
+    struct lsm_histories histories = histories_of(world, space);
+    cr_assert_eq(histories.list[0].version_count, ARRAY_COUNT(kept));
+    for (size_t i = 0; i < ARRAY_COUNT(kept); i++)
+        cr_assert_eq(histories.list[0].versions[i].timestamp, kept[i]);
+    world->point_count = 0;
+    lsm_on_points_removed(world->lsm);
+    settle(world);
+    cr_assert_eq(world->disk_bytes, 0);
+    tree_world_close(world);
+}
+
+/* Returns how many keys a scan passes up to its first live one, and puts that into *key_out. */
+static uint32_t scan_first(struct tree_world *world, const struct lsm_range *range,
+                           uint32_t *key_out) {
+    for (;; tree_world_await_blocks(world)) {
+        struct lsm_cursor *cursor = lsm_cursor_open(world->tree, range, &world->step_arena);
+        struct lsm_history history;
+        enum status status;
+        for (uint32_t count = 0; (status = lsm_cursor_next(cursor, &history)) == STATUS_OK;
+             count++) {
+            *key_out = load_be32(history.key.bytes.data);
+            const uint64_t snapshot = range->point != 0 ? range->point : world->snapshot;
+            if (visible_at(&history, snapshot != 0 ? snapshot : UINT64_MAX) != 0) return count;
+        }
+        cr_assert_eq(status, STATUS_NOT_CACHED);
+    }
+}
+
+Test(tree, a_scan_of_a_restore_point_reaches_the_end_of_a_long_history) {
+    struct tree_world *world = tree_world_open(1, MIB);
+    world->holds_compactions = true;
+    const struct lsm_range range = {
+        .space = lsm_space_create(world->tree), .upper.side = LSM_AFTER_PREFIX, .point = 1};
+    for (uint32_t i = 0; i < 500; i++) tree_world_put(world, range.space, 7, 8);
+    world->timestamp = 1; /* The GC horizon lags during the flush. */
+    point_take(world);
+    settle(world);
+    world->timestamp = 500;
+    uint32_t key;
+    cr_assert_eq(scan_first(world, &range, &key), 0);
+    cr_assert_eq(key, 7);
+    tree_world_close(world);
+}
+
+/* LSM-DEAD-1 */
+Test(tree, scans_pass_the_deleted_rows_of_the_history_only_once) {
+    enum { ROWS = 1000, DELETED = 400 };
+    struct tree_world *world = tree_world_open(1, MIB);
+    struct lsm_range range = {
+        .space = load(world, ROWS), .upper.side = LSM_AFTER_PREFIX, .skips_dead = true};
+    point_take(world);
+    world->snapshot = world->timestamp;
+    for (uint32_t i = 0; i < 2 * DELETED; i++)
+        tree_world_put(world, range.space, i < DELETED ? i : ROWS - 1 - (i - DELETED), 0);
+    settle(world);
+    uint32_t key;
+    cr_assert_eq(scan_first(world, &range, &key), 0); /* The snapshot sees the row. */
+    world->snapshot = 0;
+    for (uint32_t i = 0; i < 2; i++) {
+        range.is_backward = i == 0;
+        (void)scan_first(world, &range, &key);
+        cr_assert_eq(scan_first(world, &range, &key), 0);
+        cr_assert_eq(key, range.is_backward ? ROWS - 1 - DELETED : DELETED);
+    }
+    tree_world_put(world, range.space, 100, 8);
+    settle(world);
+    cr_assert_eq(scan_first(world, &range, &key), 0);
+    cr_assert_eq(key, 100);
+    tree_world_close(world);
+}
+
+/* SWEEP-4 */
+Test(tree, an_erasure_removes_a_single_old_version_once_its_snapshot_ends) {
+    enum { ROWS = 2000 };
+    struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
+    const uint64_t space = load(world, ROWS);
+    world->snapshot = world->timestamp;
+    tree_world_put(world, space, 5, 8);
+    tree_world_put(world, space, 1500, 0);
+    lsm_erase_begin(world->lsm, world->timestamp);
+    tree_world_run(world, 5 * SECOND_US);
+    cr_assert_not(lsm_erase_end(world->lsm));
+    world->snapshot = 0;
+    tree_world_run(world, 5 * SECOND_US);
+    cr_assert(lsm_erase_end(world->lsm));
+    cr_assert_eq(lsm_space_size(world->tree, space).entry_count, ROWS - 1);
+    tree_world_close(world);
+}

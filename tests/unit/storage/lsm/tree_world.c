@@ -48,7 +48,11 @@ static void file_free(struct tree_world *world, struct memory_file *file) {
 
 static struct lsm_horizon horizon_of(void *context) {
     const struct tree_world *world = context;
-    return (struct lsm_horizon){world->timestamp, &world->snapshot, world->snapshot != 0};
+    return (struct lsm_horizon){
+        world->timestamp,
+        &world->snapshot,
+        world->snapshot != 0,
+        {world->point_count > 0, world->timestamp, world->points, world->point_count}};
 }
 
 struct lsm_tree *tree_world_add_tree(struct tree_world *world) {

@@ -25,6 +25,8 @@ struct tree_world {
     uint64_t now_us, deadline_us, step_count;
     uint64_t timestamp; /* Of the last commit. */
     uint64_t snapshot;  /* The one open snapshot, or 0. */
+    uint64_t points[4]; /* The restore points, in ascending order. */
+    uint32_t point_count;
 
     struct task_disk disk;
     struct map files;

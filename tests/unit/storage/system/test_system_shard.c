@@ -424,7 +424,8 @@ static void tell_horizon(struct shard_world *world, uint64_t complete_below,
     if (live_snapshot != 0) pack_u64(&live, live_snapshot);
     struct message *message = world_request(world, MESSAGE_HORIZON, 1);
     message->header.shard = 0;
-    message->horizon = (struct horizon){complete_below, buffer_slice(&live)};
+    message->horizon =
+        (struct horizon){.complete_below = complete_below, .snapshots = buffer_slice(&live)};
     world_send(world, message);
     world_run(world);
 }
