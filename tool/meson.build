@@ -156,6 +156,7 @@ tool_sources = files(
     'status/status_backups.c',
     'status/status_binlog.c',
     'status/status_blockers.c',
+    'status/status_history.c',
     'status/status_hosts.c',
     'status/status_leases.c',
     'status/status_print.c',
@@ -174,6 +175,7 @@ tool_sources = files(
     'status/top/screen.c',
     'status/top/snapshot.c',
     'status/top/terminal.c',
+    'undo/undo.c',
 )
 
 subdir('console/pages')

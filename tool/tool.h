@@ -41,6 +41,7 @@ int tool_binlog(int argument_count, char **arguments);
 int tool_switchover(int argument_count, char **arguments);
 int tool_backup(int argument_count, char **arguments);
 int tool_restore(int argument_count, char **arguments);
+int tool_undo(int argument_count, char **arguments);
 int tool_upgrade(int argument_count, char **arguments);
 /* Runs stop, kill, pause, resume or pid, as named by arguments[0]. */
 int tool_node(int argument_count, char **arguments);

@@ -197,6 +197,7 @@ static struct json_builder health_of(const struct view *view, const struct conso
     part_add(&json, "nodes", nodes_of(view));
     part_add(&json, "shards", shards_of(view));
     if (view->report->backups != NULL) part_add(&json, "backups", backups_of(view));
+    part_add(&json, "history", report_history(view->report, view->arena));
     part_add(&json, "followers", followers_of(view));
     if (view->monitor->recorder.problem != NULL)
         json_add_text(&json, "history_problem", view->monitor->recorder.problem);

@@ -370,6 +370,8 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     etcd_print(report);
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);
+    const char *history = report_history_text(report);
+    if (history[0] != '\0') printf("\nhistory: %s\n", history);
     if (report->backups != NULL) printf("\n%s", backups_text(report->backups, &report->arena));
     if (report->backups == NULL && report_has_flag(report, "lacks_backup"))
         printf("\nbackups: none. The cluster has tables, but no backup of it is known. See "
@@ -485,6 +487,8 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_text(&json, "leases", report_leases_text(report));
     json_add_text(&json, "zone_advice", report_zone_advice(report));
     if (report_binlog(report) != NULL) json_add(&json, "binlog", report_binlog(report));
+    const struct json history = report_history(report, &report->arena);
+    json_add(&json, "history", &history);
     if (report->backups != NULL) json_add(&json, "backups", report->backups);
     json_add_bool(&json, "lacks_backup", report_has_flag(report, "lacks_backup"));
     if (json_array_length(restores_of(report)) > 0)

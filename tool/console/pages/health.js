@@ -1,9 +1,10 @@
 /* health.js: the Health page, and the cluster's verdict on all other pages.
  *
- * The page runs no SQL. Its data comes from the console's own survey of the daemons, so it works
- * while storage, the SQL daemons or etcd are down.
+ * The page's data comes from the console's own survey of the daemons, so it works while storage,
+ * the SQL daemons or etcd are down. Only the recent changes need SQL, and they are left out then.
  */
 import { session } from './api.js';
+import { changesCard } from './changes.js';
 import { command } from './code.js';
 import { h } from './dom.js';
 import { eventsCard } from './events.js';
@@ -62,6 +63,13 @@ function backupFigure(backups) {
     };
 }
 
+function historyFigure({ reach_seconds: reach, window_seconds: limit, points, bytes } = {}) {
+    const label = 'Undo reaches back';
+    if (limit === 0) return { label, value: 'off', note: 'tessera_history_seconds is 0' };
+    if (points === 0) return { label, value: 'none', note: 'no restore point is kept' };
+    return { label, value: format.age(reach), note: points && `takes ${format.bytes(bytes)}` };
+}
+
 function lagFigure(followers = []) {
     const lags = followers.map(({ lag_seconds: lag }) => lag);
     const isKnown = lags.length > 0 && lags.every((lag) => lag != null);
@@ -91,13 +99,14 @@ function diskFigure(nodes) {
     };
 }
 
-function summary({ health, nodes, shards, backups, followers }) {
+function summary({ health, nodes, shards, history, backups, followers }) {
     return figures([
         shareFigure('Daemons', nodes, ({ state }) => ['serving', 'spare'].includes(state),
             'serving'),
         shareFigure('Shards', shards, ({ copies }) => copies > 0,
             health === 'unknown' ? 'known to serve' : 'available'),
         diskFigure(nodes),
+        historyFigure(history),
         backupFigure(backups),
         lagFigure(followers),
     ]);
@@ -138,6 +147,7 @@ export function healthPage(parameters) {
         summary(health),
         hostCharts(parameters),
         eventsCard(health.is_reduced),
+        session.user !== null && ['healthy', 'degraded'].includes(health.health) && changesCard(),
         nodesCard(feed),
         hostsCard(feed),
         followersCard(health),

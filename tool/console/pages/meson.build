@@ -3,6 +3,7 @@ console_pages = files(
     'advice.js',
     'api.js',
     'blockers.js',
+    'changes.js',
     'chart.js',
     'code.js',
     'connections.js',

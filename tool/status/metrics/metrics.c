@@ -77,6 +77,10 @@ static struct json findings_of(const struct node_state *node, struct arena *aren
         json_add_bool(&findings, "is_disk_full", disk_note_is_full(store));
         json_add_bool(&findings, "is_damaged", disk_note_is_damaged(store));
     }
+    if (node_serves_history(node)) {
+        json_add(&findings, "history_us", json_get(store, "history_us"));
+        json_add(&findings, "history_points", json_get(store, "history_points"));
+    }
     if (meta == NULL) return findings.value;
     const bool is_leading = !json_is_text(json_get(meta, "state"), "standby");
     json_add_bool(&findings, "is_leading", is_leading);
