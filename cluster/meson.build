@@ -22,6 +22,8 @@ cluster_sources = files(
     'monitor/node_status.c',
     'monitor/table_io.c',
     'monitor/table_sizes.c',
+    'past/point.c',
+    'past/request.c',
     'quota/admit.c',
     'quota/databases.c',
     'quota/measure.c',

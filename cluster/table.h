@@ -6,6 +6,7 @@
 #include "row/format/key.h"
 
 struct partition_rule;
+struct table_past;
 
 /* A foreign key that references a table, as seen from that parent table. `table_id` is the child
  * table, which may be the parent itself. */
@@ -28,6 +29,7 @@ struct table {
     /* The table's PARTITION BY rule, or NULL. Shards store each partition as a table of its own.
      * Scans and writes hide that, so sql/ needs the rule only for partition pruning. */
     const struct partition_rule *partitions;
+    const struct table_past *past; /* If it is not NULL, scans read a restore point (past.h). */
 };
 
 static inline bool table_is_temporary(const struct table *table) {

@@ -46,6 +46,7 @@ static bool table_is_outdated(const struct schemas *schemas, struct schema_table
 
 bool schema_pin(struct cluster *cluster, struct schema_pins *pins, const struct table *table,
                 enum pin_kind kind) {
+    if (table->past != NULL) return true; /* No schema change can alter the past. */
     struct schema_table *own = (struct schema_table *)(uintptr_t)schema_table_of(table);
     for (uint32_t i = 0; i < pins->count; i++)
         if (pins->items[i].table == table && pins->items[i].kind >= kind) return true;

@@ -27,36 +27,73 @@ void dictionary_reader_close(struct txn *txn) {
     txn_rollback(txn, &floor);
 }
 
-enum status dictionary_pair_read(struct txn *txn, struct slice name, struct arena *arena,
-                                 struct slice *value_out) {
-    const struct table *table = schema_table_decode(
-        txn->cluster->schemas.newest, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
-    CHECK(table != NULL);
-    const struct value named = value_of_binary(name);
-    struct buffer key = buffer_of(arena), range = buffer_of(arena), value = buffer_of(arena);
-    enum status status = key_of_values(table->index_keys[0], &named, 1, &key);
-    CHECK(status == STATUS_OK);
-    pack_range(&range,
-               &(struct pack_range){RANGE_UPPER_PREFIX, buffer_slice(&key), buffer_slice(&key)});
+static enum status pairs_scan_open(struct txn *txn, const struct table *table, struct slice first,
+                                   struct slice last, struct arena *arena, struct scan **scan_out) {
+    const struct value names[2] = {value_of_binary(first), value_of_binary(last)};
+    struct buffer keys[2] = {buffer_of(arena), buffer_of(arena)}, range = buffer_of(arena);
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        const enum status status = key_of_values(table->index_keys[0], &names[i], 1, &keys[i]);
+        CHECK(status == STATUS_OK);
+    }
+    pack_range(&range, &(struct pack_range){RANGE_UPPER_PREFIX, buffer_slice(&keys[0]),
+                                            buffer_slice(&keys[1])});
     const struct scan_spec spec = {.table = table,
                                    .position_kind = POSITION_RANGES,
                                    .positions = buffer_slice(&range),
                                    .position_count = 1,
                                    .order = SCAN_INDEX_ORDER};
+    return scan_open(txn, &spec, arena, scan_out);
+}
+
+/* Joins the pieces of each value whose key lies between `first` and `last`. */
+static enum status pairs_visit(struct txn *txn, const struct table *table, struct slice first,
+                               struct slice last, struct arena *arena, pair_visitor *visit,
+                               void *context) {
+    struct buffer key = buffer_of(arena), value = buffer_of(arena);
     struct scan *scan;
     struct scan_batch batch;
-    status = scan_open(txn, &spec, arena, &scan);
+    enum status status = pairs_scan_open(txn, table, first, last, arena, &scan);
     if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK) {
-        for (uint32_t i = 0; i < batch.count; i++) {
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            const struct value name =
+                row_value(table->layout, batch.rows[i].bytes, PAIR_NAME, arena);
             const struct value piece =
                 row_value(table->layout, batch.rows[i].bytes, PAIR_VALUE, arena);
+            if (!slice_equal(value_slice(&name), buffer_slice(&key))) {
+                if (key.size > 0) status = visit(context, buffer_slice(&key), buffer_slice(&value));
+                buffer_replace(&key, value_slice(&name));
+                value.size = 0;
+            }
             buffer_append(&value, value_slice(&piece));
         }
     }
     scan_close(scan);
-    *value_out = buffer_slice(&value);
-    return status == STATUS_END ? STATUS_OK : status;
+    if (status != STATUS_END) return status;
+    return key.size > 0 ? visit(context, buffer_slice(&key), buffer_slice(&value)) : STATUS_OK;
+}
+
+enum status dictionary_pairs_visit(struct txn *txn, const struct table *table, struct slice prefix,
+                                   struct arena *arena, pair_visitor *visit, void *context) {
+    struct buffer last = buffer_of(arena);
+    buffer_append(&last, prefix);
+    buffer_append_byte(&last, UINT8_MAX); /* No name has this byte, because names are UTF-8. */
+    return pairs_visit(txn, table, prefix, buffer_slice(&last), arena, visit, context);
+}
+
+static enum status value_keep(void *value_out, struct slice key, struct slice value) {
+    (void)key;
+    *(struct slice *)value_out = value;
+    return STATUS_OK;
+}
+
+enum status dictionary_pair_read(struct txn *txn, struct slice name, struct arena *arena,
+                                 struct slice *value_out) {
+    const struct table *table = schema_table_decode(
+        txn->cluster->schemas.newest, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
+    CHECK(table != NULL);
+    *value_out = SLICE_EMPTY;
+    return pairs_visit(txn, table, name, name, arena, value_keep, value_out);
 }
 
 enum status dictionary_state_read(struct txn *txn, struct dictionary_state *state_out) {

@@ -7,6 +7,7 @@
 
 struct arena;
 struct cluster;
+struct table;
 struct txn;
 struct waiter;
 
@@ -16,6 +17,11 @@ void dictionary_reader_close(struct txn *txn);
 /* Reads the value of a key of the dictionary, which is empty if the key does not exist. */
 MUST_USE enum status dictionary_pair_read(struct txn *txn, struct slice name, struct arena *arena,
                                           struct slice *value_out);
+typedef enum status pair_visitor(void *context, struct slice key, struct slice value);
+/* Visits the pairs whose keys begin with `prefix`. `table` is the dictionary's own table. */
+MUST_USE enum status dictionary_pairs_visit(struct txn *txn, const struct table *table,
+                                            struct slice prefix, struct arena *arena,
+                                            pair_visitor *visit, void *context);
 
 struct dictionary_state {
     uint64_t cluster_id;

@@ -191,7 +191,7 @@ void schemas_close(struct schemas *schemas) {
         list_remove(link);
         schema_free(schemas, CONTAINER_OF(link, struct schema, link));
     }
-    schemas->newest = NULL;
+    schemas->newest = schemas->old = NULL;
 }
 
 /* ---- constraints ---- */
@@ -496,6 +496,52 @@ enum status schemas_take(struct schemas *schemas, const struct dictionary *dicti
         status = take_change(schemas, dictionary);
     if (status == STATUS_OLD_SCHEMA || status == STATUS_CORRUPT) schemas_drop_partial(schemas);
     return status;
+}
+
+/* ---- older versions (H3) ---- */
+
+struct schema *schemas_share_version(struct schemas *schemas, uint32_t version) {
+    if (schemas->newest->version == version) return schema_share(schemas->newest);
+    return schemas->old != NULL && schemas->old->version == version ? schema_share(schemas->old)
+                                                                    : NULL;
+}
+
+struct schema *schemas_begin_old(struct schemas *schemas) {
+    struct schema *schema = schema_make(schemas, 0);
+    list_push_first(&schemas->versions, &schema->link);
+    return schema;
+}
+
+enum status schema_add_pair(struct schema *schema, struct slice key, struct slice value) {
+    const uint8_t *slash = memchr(key.data, '/', key.size);
+    const struct slice name = slice_part(key, (size_t)(slash + 1 - key.data), key.size);
+    const bool is_table = slice_has_prefix(key, SLICE_LITERAL("table/"));
+    const size_t head_bytes = (is_table ? 2 : 1) * sizeof(uint32_t);
+    if (value.size < head_bytes) return STATUS_CORRUPT;
+    struct schema_entry entry = {.database = name,
+                                 .bytes = slice_part(value, head_bytes, value.size)};
+    if (is_table) {
+        struct table_head head;
+        if (table_read_head(entry.bytes, &head) != STATUS_OK) return STATUS_CORRUPT;
+        entry.database = head.database;
+        entry.name = head.name;
+        return push_table(schema, &entry);
+    }
+    const uint8_t *end = memchr(name.data, 0, name.size);
+    if (end != NULL) {
+        entry.database.size = (size_t)(end - name.data);
+        entry.name = slice_part(name, entry.database.size + 1, name.size);
+    }
+    push_name(end != NULL ? &schema->objects : &schema->databases, &entry);
+    return STATUS_OK;
+}
+
+void schemas_end_old(struct schema *schema, uint32_t version) {
+    struct schemas *schemas = schema->schemas;
+    schema->version = version;
+    push_dictionary_tables(schema);
+    if (schemas->old != NULL) schema_unref(schemas, schemas->old);
+    schemas->old = schema_share(schema);
 }
 
 /* ---- the functions for sql/ ---- */

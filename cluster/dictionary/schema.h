@@ -66,7 +66,7 @@ const struct table *schema_table_decode(const struct schema *schema, struct slic
                                         struct arena *arena);
 
 struct schema {
-    struct list_link link; /* In schemas->versions, which is sorted by version. */
+    struct list_link link; /* In schemas->versions. */
     uint32_t version;
     uint32_t ref_count;
     struct schemas *schemas;
@@ -84,6 +84,7 @@ struct schemas {
     struct list versions;
     struct list pinned;    /* The tables that have pins (struct schema_table). */
     struct schema *newest; /* NULL until the first dictionary has arrived. */
+    struct schema *old;    /* The version that was last read from a restore point, or NULL. */
     /* The next three fields track a transfer of the whole dictionary
      * (meta/dictionary/dictionary_push.c). */
     struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
@@ -107,6 +108,12 @@ void schemas_close(struct schemas *schemas);
  */
 MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
                                   uint64_t transfer_id);
+/* Takes a reference to a version that is in memory, or returns NULL. */
+struct schema *schemas_share_version(struct schemas *schemas, uint32_t version);
+/* These build an older version from its stored pairs (meta/state/state.h). The caller holds it. */
+struct schema *schemas_begin_old(struct schemas *schemas);
+MUST_USE enum status schema_add_pair(struct schema *schema, struct slice key, struct slice value);
+void schemas_end_old(struct schema *schema, uint32_t version);
 /* Encodes the field `outdated` of a LEARNED message in `arena` (pin.c). */
 struct slice schemas_list_outdated(struct schemas *schemas, struct arena *arena);
 /* Releases the pins of fibers that will never run again. */

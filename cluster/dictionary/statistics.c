@@ -463,7 +463,8 @@ static bool entry_is_old(const struct cluster *cluster, const struct statistics_
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
                                                   const struct table *table) {
     if (table_is_temporary(table)) return temp_statistics(table);
-    if (cluster->route.configuration == NULL) return NULL;
+    /* The present says little about the past of a table, which may have just been emptied. */
+    if (cluster->route.configuration == NULL || table->past != NULL) return NULL;
     struct statistics_entry *entry = entry_of(cluster, table);
     if (entry_is_old(cluster, entry, table) && entry_may_refresh(cluster, entry))
         entry_refresh(cluster, entry, table);
@@ -476,7 +477,8 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
     const struct table_statistics *known = cluster_statistics(cluster, table);
     const uint64_t until_us = cluster->now_us + FIRST_WAIT_US;
     while ((known == NULL || known->is_sampling || known->is_outdated) &&
-           cluster->route.configuration != NULL && cluster->now_us < until_us) {
+           cluster->route.configuration != NULL && table->past == NULL &&
+           cluster->now_us < until_us) {
         const struct statistics_entry *entry = entry_of(cluster, table);
         if (known == NULL || known->is_outdated ? entry->round == NULL
                                                 : entry->sampling_count > AWAITED_ROUNDS)
@@ -490,7 +492,7 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
 }
 
 void cluster_statistics_expire(struct cluster *cluster, const struct table *table) {
-    if (table_is_temporary(table)) return;
+    if (table_is_temporary(table) || table->past != NULL) return;
     struct statistics_entry *entry = entry_of(cluster, table);
     entry->known.is_outdated = true;
     entry->refreshed_us = 0;

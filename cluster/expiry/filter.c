@@ -100,6 +100,9 @@ struct expiry_filter expiry_filter_of_scan(const struct scan *scan) {
     struct txn *txn = scan->txn;
     const struct scan_spec *spec = &scan->spec;
     if (spec->expiry != NULL) return *spec->expiry;
+    if (spec->table->past != NULL && txn_hides_expired(txn, spec->table))
+        return expiry_filter_at(spec->table->definition, EXPIRY_LIVE_ROWS,
+                                spec->table->past->time_us);
     if (txn->snapshot == 0 || scan_lock_mode(txn, spec) != LOCK_NONE)
         return expiry_filter_of(txn, spec->table);
     return expiry_filter_of_snapshot(txn, spec->table);

@@ -98,7 +98,7 @@ void io_summary_merge(struct io_summary *summary, const struct io_summary *more)
 }
 
 void cluster_count_io(struct cluster *cluster, const struct table_io *io) {
-    if (io->row_count == 0 || table_is_temporary(io->table)) return;
+    if (io->row_count == 0 || table_is_temporary(io->table) || io->table->past != NULL) return;
     const struct table_definition *definition = io->table->definition;
     const uint32_t id = io->index == IO_NO_INDEX ? IO_NO_INDEX : definition->indexes[io->index].id;
     const uint64_t row_ns = io->waited_us * 1000 / io->row_count;

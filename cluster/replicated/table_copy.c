@@ -285,7 +285,7 @@ static void copy_begin(struct cluster *cluster, struct table_copy *copy, const s
 enum copy_use cluster_copy_use(struct cluster *cluster, const struct table *table, uint32_t index) {
     const struct table_definition *definition = table->definition;
     if (!table_is_replicated(definition) || (definition->options & TABLE_HIDDEN) != 0 ||
-        !copy_has_index(&definition->indexes[index]))
+        table->past != NULL || !copy_has_index(&definition->indexes[index]))
         return COPY_USE_NONE;
     const struct table_copy *copy = map_find(&cluster->table_copies.by_table, definition->id);
     if (copy != NULL && copy->machine.state == COPY_COMPLETE) return COPY_USE_LOCAL;

@@ -74,7 +74,7 @@ struct lookup {
 
 bool cluster_uses_index_table(const struct cluster *cluster, const struct table *table,
                               uint32_t index) {
-    return cluster_shard_count(cluster, table) >= SHARDS_MIN &&
+    return cluster_shard_count(cluster, table) >= SHARDS_MIN && table->past == NULL &&
            schema_table_of(table)->index_tables[index].row_partition != NULL &&
            table->definition->indexes[index].state == INDEX_PUBLIC &&
            !cluster_has_lost_entries(cluster, table);

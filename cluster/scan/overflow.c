@@ -42,7 +42,9 @@ static enum read_target part_request(const struct overflow *overflow, struct sli
     struct txn *txn = overflow->txn;
     const struct route_map *map = route_map_of(&txn->cluster->route, spec->table);
     const uint32_t place = map->place_of_bucket[overflow->bucket]; /* OVERFLOW-4 */
-    const struct txn_shard *entry = txn_shard_find_used(txn, map->shards[place]);
+    const struct table_past *past = spec->table->past;
+    const struct txn_shard *entry =
+        past != NULL ? NULL : txn_shard_find_used(txn, map->shards[place]);
     struct claim *claim = entry == NULL ? NULL : entry->claim;
     struct route_shard backup;
     bool is_at_backup = wanted == TARGET_NEAR_BACKUP && entry == NULL &&
@@ -68,6 +70,7 @@ static enum read_target part_request(const struct overflow *overflow, struct sli
         .position_kind = POSITION_POINTS,
         .positions = arena_copy(txn->cluster->out->arena, points),
     };
+    if (past != NULL) table_past_fill_read(past, message);
     const enum read_target target = is_at_backup ? TARGET_NEAR_BACKUP : TARGET_PRIMARY;
     read_set_target(&message->read, target);
     claim_keep(claim, message);
@@ -195,6 +198,9 @@ static enum status overflow_run(struct overflow *overflow) {
 enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     struct scan *scan = part->scan;
     bool is_stub = row_is_stub(row_io->bytes);
+    if (table_is_of_altered_past(scan->spec.table) &&
+        expiry_rejects(&scan->expiry, scan->spec.table->layout, row_io->bytes))
+        return STATUS_END;
     if (scan->spec.takes_stubs || !(is_stub || scan->keeps_program)) return STATUS_OK;
     struct overflow overflow = {
         .part = part, .txn = scan->txn, .arena = &scan->row_arena, .row = row_io->bytes};

@@ -184,7 +184,7 @@ enum status scan_plan_status(const struct cluster *cluster, const struct table *
     if (is_of_plan && cluster->schemas.newest->version > table->definition->schema_version) {
         const struct table *newest =
             schema_table_by_id(cluster->schemas.newest, table->definition->id);
-        if (newest != table) return STATUS_OLD_SCHEMA;
+        if (newest != table && table->past == NULL) return STATUS_OLD_SCHEMA;
     }
     return status;
 }
@@ -269,6 +269,7 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
     read->expiry_threshold = (uint64_t)scan->expiry.threshold;
     if (part->buckets != NULL || scan->map->has_moved)
         read->buckets = route_map_name_buckets(scan->map, part->buckets, &message->header, arena);
+    if (spec->table->past != NULL) table_past_fill_read(spec->table->past, message);
     if (scan->keeps_program) {
         read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
         return;
@@ -310,8 +311,9 @@ static enum read_target part_choose_backup(const struct scan_part *part,
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    const bool needs_primary =
-        entry != NULL || scan_is_locking(part->scan) || txn_reads_dirty(part->scan->txn);
+    const bool needs_primary = entry != NULL || scan_is_locking(part->scan) ||
+                               txn_reads_dirty(part->scan->txn) ||
+                               part->scan->spec.table->past != NULL;
     part->target = needs_primary ? TARGET_PRIMARY : part_choose_backup(part, &backup);
     if (part->target != TARGET_PRIMARY)
         return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
@@ -347,7 +349,9 @@ enum status scan_part_request(struct scan_part *part) {
         if (status != STATUS_OK) return scan_fail(scan, status);
         entry->lock_round = part_lock_round(part);
     } else {
-        entry = scan->entries_of != NULL ? NULL : txn_shard_find_used(txn, part->shard);
+        entry = scan->entries_of != NULL || scan->spec.table->past != NULL
+                    ? NULL
+                    : txn_shard_find_used(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
     part->requests_keys =
@@ -470,6 +474,7 @@ static void scan_choose_locks(struct scan *scan) {
 }
 
 enum status scan_need_snapshot(struct txn *txn, const struct table *table) {
+    if (table->past != NULL) return STATUS_OK;
     enum status status = txn_need_snapshot(txn);
     if (status != STATUS_OK || txn->is_kept) return status;
     bool is_older = txn->snapshot_schema < table->definition->creation_version;
@@ -515,6 +520,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->txn = txn;
     scan->spec = *spec;
     scan->spec.lock_mode = scan_lock_mode(txn, spec);
+    if (spec->table->past != NULL) scan->spec.join = NULL;
     scan->arena = arena;
     scan->entries_of = targets->entries_of;
     scan->map = route_map_hold(targets->map);
@@ -524,6 +530,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->opened_batch = txn_coming_batch(txn);
     list_push_last(&txn->scans, &scan->txn_link);
     scan->keeps_program =
+        table_is_of_altered_past(spec->table) ||
         spec->parameters.size > MIN(PARAMETER_BYTES_MAX, cluster->options.row_bytes_max);
     scan->failed = STATUS_OK;
     scan->rows = NULL;
@@ -561,11 +568,11 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
 enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                                 struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
-    if (spec->lock_mode != LOCK_NONE) {
+    if (spec->lock_mode != LOCK_NONE && spec->table->past == NULL) {
         enum status writable = txn_check_writable(txn, spec->table);
         if (writable != STATUS_OK) return writable;
     }
-    if (txn->row_cache.tables != NULL) {
+    if (txn->row_cache.tables != NULL && spec->table->past == NULL) {
         enum status cached = cached_scan_open(txn, spec, arena, scan_out);
         if (cached != STATUS_NOT_FOUND) return cached;
     }
@@ -597,7 +604,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
         database_quotas_enter(txn->cluster, txn->waiter, spec->table);
     enum status status = expiry_await_time(txn, spec->table);
     if (status != STATUS_OK) return status;
-    if (table_is_replicated(spec->table->definition)) {
+    if (table_is_replicated(spec->table->definition) && spec->table->past == NULL) {
         struct copy_rows *copy;
         status = table_copy_take(txn, spec, &copy);
         if (status != STATUS_OK) return status;

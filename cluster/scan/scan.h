@@ -7,6 +7,7 @@
 #ifndef CLUSTER_SCAN_SCAN_H
 #define CLUSTER_SCAN_SCAN_H
 
+#include "cluster/past/table_past.h"
 #include "cluster/transaction.h"
 #include "cluster/txn/reroute.h"
 #include "row/table/expiry.h"
@@ -282,6 +283,7 @@ void scan_unlock_rejected(struct scan *scan);
 /* Returns the spec's lock mode, or LOCK_SHARED if the statement's plain reads must lock (SCAN-4).
  */
 static inline enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
+    if (spec->table->past != NULL) return LOCK_NONE;
     return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
 }
 /* Makes sure that the transaction has a snapshot. Returns OLD_SNAPSHOT if the table was created,
@@ -388,10 +390,14 @@ static inline uint16_t scan_index_id(const struct table *table, uint32_t index) 
     return index == 0 ? 0 : (uint16_t)table->definition->indexes[index].id;
 }
 
-/* Returns the schema version that the scan's requests name. A kept snapshot names none, so that the
+static inline bool scan_has_old_definition(const struct scan *scan) {
+    return scan->txn->is_kept || table_is_of_altered_past(scan->spec.table);
+}
+/* Returns the schema version that the scan's requests name. An old definition names none, so that the
  * shards return the rows as they are stored, however often the table has been altered since. */
 static inline uint32_t scan_schema_version(const struct scan *scan) {
-    return scan->txn->is_kept ? 0 : (uint32_t)scan->spec.table->definition->schema_version;
+    return scan_has_old_definition(scan) ? 0
+                                         : (uint32_t)scan->spec.table->definition->schema_version;
 }
 
 /* Returns the table id under which shards store a partition. `partition` counts from 1, and is 0
@@ -497,7 +503,8 @@ static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct s
     if (txn_hides_expired(txn, spec->table) &&
         (spec->position_kind != POSITION_POINTS || spec->position_count > 1))
         return false;
-    return spec->extent == SCAN_WHOLE_STATEMENT && txn_may_read_newest(txn);
+    return spec->extent == SCAN_WHOLE_STATEMENT && txn_may_read_newest(txn) &&
+           spec->table->past == NULL;
 }
 
 /* Returns OLD_SCHEMA if a shard refused a request as INVALID or CORRUPT and the table has changed

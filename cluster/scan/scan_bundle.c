@@ -58,7 +58,7 @@ static void bundle_offer(struct shard_bundle *bundle, struct scan_spec *spec) {
         (join == NULL ? 0 : join->program.size + join->parameters.size + join->joins.size);
     struct bundled_read *read = &bundle->reads[bundle->count];
     read->spec = spec;
-    bundle->count += bytes <= READ_BYTES_MAX &&
+    bundle->count += bytes <= READ_BYTES_MAX && spec->table->past == NULL &&
                      spec->parameters.size <= bundle->txn->cluster->options.row_bytes_max &&
                      find_only_split(bundle->txn, spec, bundle->arena, &read->split) &&
                      read->split.shard == bundle->reads[0].split.shard;

@@ -23,7 +23,8 @@ bool table_keys_are_alike(const struct column_type *a, const struct column_type 
 }
 
 static bool is_sharded(const struct table *table) {
-    return !table_is_temporary(table) && !table_is_replicated(table->definition);
+    return !table_is_temporary(table) && !table_is_replicated(table->definition) &&
+           table->past == NULL;
 }
 
 bool tables_are_colocated(const struct table *a, const struct table *b) {

@@ -59,6 +59,9 @@ static enum status part_refused(struct scan_part *part, enum status status) {
         return STATUS_OK;
     }
     if (status == STATUS_OLD_MAP) return part_moved(part);
+    if (status == STATUS_OLD_SCHEMA && table_is_of_altered_past(scan->spec.table))
+        return scan_fail(scan,
+                         STATUS_SNAPSHOT_ENDED); /* The dropped table has been removed (H5). */
     struct txn_refusal refusal = {&part->rpc, status, scan_is_counted(scan)};
     struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
     if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
@@ -287,8 +290,9 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     const struct scan_spec *spec = &scan->spec;
     scan->unfinished = NULL;
     uint32_t count = scan_merge_rows(scan);
-    if (scan->txn->is_kept && !scan_rows_fit(scan, count))
-        return scan_fail(scan, STATUS_OLD_SCHEMA);
+    if (scan_has_old_definition(scan) && !scan_rows_fit(scan, count))
+        return scan_fail(scan,
+                         spec->table->past != NULL ? STATUS_SNAPSHOT_ENDED : STATUS_OLD_SCHEMA);
     bool is_joined = spec->join != NULL && !scan->keeps_program;
     if (scan->unfinished != NULL) {
         is_joined &= !row_is_stub(scan->rows[0].bytes);

@@ -113,7 +113,11 @@ static struct bound_access *access_of(struct binder *binder, const struct bound_
         bool is_same = access->security == binder->security &&
                        slice_equal(access->schema, table->schema) &&
                        slice_equal(access->table, table->name);
-        if (is_same) return access;
+        /* A name may have other columns in the past (H3). */
+        const struct bound_table *named = access->named;
+        if (is_same && access->base == (table->kind == BOUND_BASE ? table->base : NULL) &&
+            (named == NULL || named->column_count == table->column_count))
+            return access;
     }
     struct bound_access *access =
         BIND_PUSH(binder->arena, &statement->accesses, &statement->access_count);

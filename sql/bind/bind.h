@@ -8,6 +8,7 @@
 
 struct ast_column;
 struct ast_statement;
+struct bind_input;
 
 /* A view's WITH CHECK OPTION. These values are stored in the dictionary. */
 enum bind_view_check { VIEW_CHECK_NONE, VIEW_CHECK_LOCAL, VIEW_CHECK_CASCADED };
@@ -74,6 +75,10 @@ struct bind_catalog {
      * NULL. */
     enum status (*user_variable)(const struct bind_catalog *catalog, struct slice name,
                                  struct column_type *type_out);
+    /* Returns the catalog of a past moment, or leaves an error in the diagnostics. It is NULL where
+     * AS OF TIMESTAMP is not allowed. */
+    enum status (*find_past)(const struct bind_input *input, const struct ast_expr *moment,
+                             const struct bind_catalog **catalog_out);
 };
 
 /* No declared column has this name, because it ends with a space. */

@@ -290,6 +290,28 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
     return bind_hints(binder, &ref->hints, *out);
 }
 
+/* Binds a table, or a view with all that it reads, by the definitions of a past moment (H3). */
+static enum status bind_named_past(struct binder *binder, const struct ast_table_ref *ref,
+                                   struct bound_table **out) {
+    const struct bind_input *present = binder->input;
+    struct bound_cte *cte;
+    if (present->catalog->find_past == NULL || present->defines_view || binder->view_depth > 0)
+        return diagnostics_unsupported(binder->diagnostics, "AS OF TIMESTAMP in a definition");
+    enum status status = bind_find_cte(binder, &ref->name, &cte);
+    if (status != STATUS_OK) return status;
+    if (cte != NULL || bind_temporary(binder, &ref->name) != NULL)
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "AS OF TIMESTAMP for a temporary table or a CTE");
+    struct bind_input *past = arena_new(binder->arena, struct bind_input);
+    *past = *present;
+    status = present->catalog->find_past(present, ref->as_of, &past->catalog);
+    if (status != STATUS_OK) return status;
+    binder->input = past;
+    status = bind_named(binder, ref, out);
+    binder->input = present;
+    return status;
+}
+
 /* ---- adding tables to the scope ---- */
 
 static enum status scope_add(struct binder *binder, struct bound_table *table) {
@@ -320,7 +342,9 @@ static enum status bind_table(struct binder *binder, const struct ast_table_ref 
     uint8_t names_a_target = binder->names_a_target;
     enum status status;
     switch (ref->kind) {
-    case AST_TABLE_NAMED: status = bind_named(binder, ref, &table); break;
+    case AST_TABLE_NAMED:
+        status = (ref->as_of != NULL ? bind_named_past : bind_named)(binder, ref, &table);
+        break;
     case AST_TABLE_DERIVED: status = bind_derived(binder, ref, &table); break;
     default:
         table = table_new(binder, BOUND_JSON);

@@ -23,7 +23,8 @@ static const struct bound_table *list_reads(struct bound_subquery *const *list, 
 
 static bool is_reader(const struct bound_table *table, uint64_t table_id) {
     if (table->kind == BOUND_BASE)
-        return table->base->definition->id == table_id && !table->sees_statement;
+        return table->base->definition->id == table_id && table->base->past == NULL &&
+               !table->sees_statement;
     return table->is_mergeable_view && query_reads(table->query, table_id) != NULL;
 }
 

@@ -169,6 +169,8 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
     server->only_follows =
         schema_object(schema, SYSTEM_DATABASE, SLICE_LITERAL(ONLY_FOLLOWS_NAME), &bytes);
     system_zone_renew(server, schema);
+    /* The system shard reads this one from the dictionary itself, so no daemon has its own (H1). */
+    struct value window = variable_default(VARIABLE_tessera_history_seconds);
     while ((variable = next(schema, &cursor, &persisted)) != VARIABLE_COUNT) {
         /* The stamp identifies one SET PERSIST. Each is applied only once, so that an unrelated
          * dictionary change does not undo a later SET GLOBAL (PERSISTED-1). */
@@ -178,7 +180,10 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
                                           : persisted.from == PERSISTED_FROM_NOW);
         if (is_due && persisted_is_legal(server, variable, &persisted.value))
             settings_apply_global(server, variable, &persisted.value);
+        if (variable == VARIABLE_tessera_history_seconds) window = persisted.value;
     }
+    if (window.u != settings_global(server, VARIABLE_tessera_history_seconds).u)
+        settings_apply_global(server, VARIABLE_tessera_history_seconds, &window);
 }
 
 /* ---- SET PERSIST, RESET PERSIST ---- */

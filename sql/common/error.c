@@ -106,6 +106,13 @@ void diagnostics_warn(struct diagnostics *diagnostics, enum condition_level leve
     diagnostics_add(diagnostics, &condition);
 }
 
+void diagnostics_note_text(struct diagnostics *diagnostics, enum mysql_error number,
+                           const char *text) {
+    struct condition condition =
+        condition_of(diagnostics, CONDITION_NOTE, number, slice_of_text(text));
+    diagnostics_add(diagnostics, &condition);
+}
+
 void diagnostics_warn_text(struct diagnostics *diagnostics, enum mysql_error number,
                            const char *format, ...) {
     char text[MYSQL_ERROR_TEXT_MAX];

@@ -58,6 +58,8 @@ void diagnostics_no_effect(struct diagnostics *diagnostics, const char *what);
 /* Adds a note or a warning. The arguments fill in the message format from mysql_error.def. */
 void diagnostics_warn(struct diagnostics *diagnostics, enum condition_level level,
                       enum mysql_error number, ...);
+void diagnostics_note_text(struct diagnostics *diagnostics, enum mysql_error number,
+                           const char *text);
 /* Adds a warning with a custom message format. */
 void diagnostics_warn_text(struct diagnostics *diagnostics, enum mysql_error number,
                            const char *format, ...) PRINTF_LIKE(3, 4);

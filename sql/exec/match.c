@@ -121,6 +121,8 @@ static enum status count_terms(struct searching *searching, uint32_t from) {
 
 static enum status weigh(struct searching *searching) {
     struct exec_context *context = searching->execution->context;
+    if (searching->table->past != NULL) /* The weights need the number of rows. */
+        return diagnostics_unsupported(context->eval->diagnostics, "MATCH with AS OF TIMESTAMP");
     enum status status =
         cluster_statistics_recount(context->cluster, context->waiter, searching->table);
     if (status != STATUS_OK) return exec_report_failure(searching->execution, status);

@@ -401,7 +401,12 @@ struct ast_type *build_type_values(struct parser *p, int kind,
 void build_type_byte(struct ast_type *type);
 struct ast_create_table *build_create_like(struct parser *p, const struct ast_name *like);
 struct ast_clone *build_clone(struct parser *p, const struct ast_name *target,
-                              const struct ast_name *source, int if_not_exists);
+                              const struct ast_name *source, int if_not_exists,
+                              struct ast_expr *as_of);
+void build_flashback(struct parser *p, const struct ast_name *source,
+                     const struct ast_name *target);
+void build_undo(struct parser *p, struct ast_expr *id, bool skips_conflicts);
+void build_purge_history(struct parser *p, struct ast_expr *before);
 struct ast_create_table *build_create_select(struct parser *p, struct ast_query *query);
 struct ast_table_elements *build_element(struct parser *p, struct ast_column *column,
                                          struct ast_key *key, const struct ast_check *check);

@@ -67,10 +67,30 @@ struct ast_create_table *build_create_like(struct parser *p, const struct ast_na
 }
 
 struct ast_clone *build_clone(struct parser *p, const struct ast_name *target,
-                              const struct ast_name *source, int if_not_exists) {
+                              const struct ast_name *source, int if_not_exists,
+                              struct ast_expr *as_of) {
     struct ast_clone *clone = build_new(p, struct ast_clone);
-    *clone = (struct ast_clone){if_not_exists != 0, *target, *source};
+    *clone = (struct ast_clone){if_not_exists != 0, *target, *source, as_of};
     return clone;
+}
+
+void build_flashback(struct parser *p, const struct ast_name *source,
+                     const struct ast_name *target) {
+    struct ast_flashback *flashback = build_new(p, struct ast_flashback);
+    *flashback = (struct ast_flashback){*target, *source};
+    build_statement(p, AST_FLASHBACK, flashback);
+}
+
+void build_undo(struct parser *p, struct ast_expr *id, bool skips_conflicts) {
+    struct ast_undo *undo = build_new(p, struct ast_undo);
+    *undo = (struct ast_undo){id, skips_conflicts};
+    build_statement(p, AST_UNDO, undo);
+}
+
+void build_purge_history(struct parser *p, struct ast_expr *before) {
+    struct ast_purge *purge = build_new(p, struct ast_purge);
+    purge->before = before;
+    build_statement(p, AST_PURGE_HISTORY, purge);
 }
 
 struct ast_create_table *build_create_select(struct parser *p, struct ast_query *query) {

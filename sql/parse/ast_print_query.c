@@ -118,6 +118,10 @@ static void print_table(struct buffer *out, const struct ast_table_ref *ref) {
         print_name(out, &ref->name);
         print_identifiers(out, &ref->partitions, " partition (");
         print_alias(out, ref->alias);
+        if (ref->as_of != NULL) {
+            buffer_append_text(out, " as of timestamp ");
+            ast_print_expr(out, ref->as_of);
+        }
         print_index_hints(out, &ref->hints);
         return;
     case AST_TABLE_DERIVED:

@@ -68,6 +68,7 @@ struct ast_table_ref {
     struct ast_name name;
     struct ast_identifiers partitions; /* The list in PARTITION (p0, p1). */
     struct ast_index_hints hints;
+    struct ast_expr *as_of; /* The moment of AS OF TIMESTAMP, or NULL. */
     /* These fields belong to AST_TABLE_DERIVED. */
     struct ast_query *query;
     bool is_lateral;

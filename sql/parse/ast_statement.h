@@ -50,6 +50,9 @@
     S(ALTER_LOGFILE_GROUP, tablespace, "ALTER LOGFILE GROUP")                                      \
     S(DROP_LOGFILE_GROUP, tablespace, "DROP LOGFILE GROUP")                                        \
     S(CLONE, clone, "CREATE .. CLONE")                                                             \
+    S(FLASHBACK, flashback, "FLASHBACK")                                                           \
+    S(UNDO, undo, "FLASHBACK TRANSACTION")                                                         \
+    S(PURGE_HISTORY, purge, "PURGE HISTORY")                                                       \
     S(CREATE_USER, user, "CREATE USER")                                                            \
     S(ALTER_USER, user, "ALTER USER")                                                              \
     S(DROP_USER, user, "DROP USER")                                                                \
@@ -258,7 +261,7 @@ struct ast_kill {
 
 struct ast_purge {
     struct slice file;       /* The file of PURGE BINARY LOGS TO. */
-    struct ast_expr *before; /* The time of PURGE BINARY LOGS BEFORE, or NULL. */
+    struct ast_expr *before; /* The time after BEFORE, or NULL. */
 };
 
 /* A FLUSH or RESET statement. */
@@ -309,6 +312,7 @@ struct ast_lock_tables {
 struct ast_begin {
     bool with_snapshot;
     enum ast_access access;
+    struct ast_expr *as_of; /* The moment of AS OF TIMESTAMP, or NULL. */
 };
 
 /* The options of COMMIT and ROLLBACK. The variable completion_type decides those that are unset. */
@@ -418,6 +422,8 @@ struct ast_statement {
         struct ast_routine *routine;
         struct ast_database *database;
         struct ast_clone *clone;
+        struct ast_flashback *flashback;
+        struct ast_undo *undo;
         struct ast_tablespace *tablespace;
         struct ast_user *user;
         struct ast_rename_user *rename_user;

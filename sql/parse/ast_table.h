@@ -338,6 +338,18 @@ struct ast_database {
 struct ast_clone {
     bool if_not_exists;
     struct ast_name target, source;
+    struct ast_expr *as_of; /* The moment of AS OF TIMESTAMP, or NULL. */
+};
+
+/* FLASHBACK TABLE, or FLASHBACK DATABASE, whose names have no `object`. Without TO, they are equal. */
+struct ast_flashback {
+    struct ast_name target, source;
+};
+
+/* FLASHBACK TRANSACTION. */
+struct ast_undo {
+    struct ast_expr *id;
+    bool skips_conflicts;
 };
 
 /* The sizes that a statement may give a tablespace, a log file group or one of their files. */

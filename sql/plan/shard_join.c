@@ -51,7 +51,8 @@ static void list_add(struct planner *planner, struct expr_list *list, struct exp
 /* ---- the chain ---- */
 
 bool plan_table_is_in_shards(const struct table *table) {
-    return !table_is_temporary(table) && !table_is_replicated(table->definition);
+    return !table_is_temporary(table) && !table_is_replicated(table->definition) &&
+           table->past == NULL;
 }
 
 /* Returns whether the scan returns all rows that pass its conditions, and takes no locks. */

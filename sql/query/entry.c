@@ -38,6 +38,7 @@
 #include "sql/function/function.h"
 #include "sql/parse/normalise.h"
 #include "sql/plan/verify.h"
+#include "sql/query/past.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -372,18 +373,18 @@ static enum status entry_bind(struct session *session, const struct query *query
 static enum status entry_compile(struct session *session, const struct query *query,
                                  const struct plan_input *given, struct plan_entry *entry,
                                  bool *is_cacheable_out) {
-    struct catalog catalog;
-    catalog_open(&catalog, session);
+    struct catalog *catalog = past_catalog_open(session, &entry->arena);
     enum status status = entry_parse(session, query, entry);
     if (status != STATUS_OK) return status;
     uint32_t warnings = session->frame->diagnostics->warning_count;
-    status = entry_bind(session, query, &catalog, entry);
+    status = entry_bind(session, query, catalog, entry);
     /* A plan whose binding raised a warning is not cached, because later executions would not
      * repeat the warning. */
     bool warns = session->frame->diagnostics->warning_count != warnings;
     if (status == STATUS_OK && entry->bound->kind == BOUND_QUERY)
         status = into_check(session, entry->bound->query);
     if (status == STATUS_OK) status = system_table_check_writes(session, entry->bound);
+    if (status == STATUS_OK) status = past_check_reads_only(session, entry->bound);
     if (status != STATUS_OK) return status;
     note_triggers(session, entry->bound);
     struct plan_input plan = {
@@ -411,7 +412,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
     entry->schema_version = schema_version(session->schema);
     entry->sized_us = session->server->wall_us;
     *is_cacheable_out =
-        catalog.depends_on_variables == 0 && !warns && entry->bound->depends_on_values == 0;
+        catalog->depends_on_variables == 0 && !warns && entry->bound->depends_on_values == 0;
     return status;
 }
 
@@ -549,7 +550,7 @@ static enum status entry_find_or_compile(struct session *session, const struct q
     struct plan_cache *cache = session->server->plans;
     struct slice key = SLICE_EMPTY;
     bool is_own = false; /* The cache has a plan that is private to this session. */
-    if (query->key.size > 0) {
+    if (query->key.size > 0 && session->transaction->past == NULL) { /* QUERY-PAST-1 */
         key = key_of(session, query, KEY_OF_ALL, session->frame->arena);
         *entry_out = entry_find(session, key);
         if (*entry_out == NULL && session->temp_tables != NULL) {

@@ -7,6 +7,7 @@ sources = files(
     'full_disk.c',
     'gtid_next.c',
     'into.c',
+    'past.c',
     'pin.c',
     'purge.c',
     'query.c',

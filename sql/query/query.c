@@ -32,6 +32,7 @@
 #include "sql/dml/stored_rows.h"
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
+#include "sql/query/past.h"
 #include "sql/query/purge.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
@@ -589,7 +590,9 @@ enum status query_run(struct session *session, const struct query *query) {
     const enum stored_code allowed = frame->stored_code;
     if (query->is_own && !query->is_translated) frame->stored_code = STORED_CODE_NONE;
     struct variable_before *before = set_var_begin(session, query->text);
+    const uint32_t past_count = session->past_count;
     enum status status = query_attempts(session, query);
+    if (session->past_count > past_count) past_close_later(session, past_count);
     if (before != NULL) set_var_end(session, before);
     frame->stored_code = allowed;
     return status;

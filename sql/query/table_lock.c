@@ -268,6 +268,7 @@ static enum status pass_statement(struct session *session, const struct ast_stat
         status = pass_other(session);
         return status == STATUS_OK ? pass_names(session, &statement->drop->names) : status;
     case AST_CLONE:
+    case AST_FLASHBACK:
     case AST_CREATE_DATABASE:
     case AST_ALTER_DATABASE:
     case AST_DROP_DATABASE:

@@ -37,6 +37,7 @@
 #include "sql/common/error_reason.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
+#include "sql/query/past.h"
 #include "sql/query/read_group.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
@@ -128,6 +129,8 @@ static enum status refuse_in_branch(struct session *session) {
 static void transaction_forget(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     transaction->txn = NULL;
+    past_close(transaction->past);
+    transaction->past = NULL;
     transaction->is_explicit = transaction->is_running = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
     transaction->has_sent_rows = 0;
@@ -566,13 +569,26 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     struct transaction *transaction = transaction_of(session);
     uint8_t isolation = transaction->next_isolation, access = transaction->next_access;
     if (transaction->txn != NULL) isolation = AST_ISOLATION_UNSET, access = AST_ACCESS_UNSET;
-    enum status status = transaction_commit_implicitly(session);
+    if (begin->as_of != NULL && begin->access != AST_READ_ONLY)
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "AS OF TIMESTAMP without READ ONLY");
+    const struct past *past = NULL;
+    enum status status =
+        begin->as_of != NULL ? past_open_moment(session, begin->as_of, &past) : STATUS_OK;
+    if (status == STATUS_OK) status = transaction_commit_implicitly(session);
     if (status == STATUS_OK) status = table_lock_release_for_begin(session);
     if (status != STATUS_OK) return status;
     transaction->next_isolation = isolation;
     transaction->next_access = begin->access != AST_ACCESS_UNSET ? (uint8_t)begin->access : access;
     transaction_open(session, TXN_EXPLICIT, begin->access);
     transaction->is_explicit = transaction->is_begun = 1;
+    if (past != NULL) {
+        transaction->statement_count++; /* A retry would read the present (TRANSACTION-3). */
+        status = past_open(session_cluster(session), session->waiter, past_point_of(past),
+                           &transaction->past);
+        if (status != STATUS_OK) transaction_roll_back(session);
+        return status == STATUS_OK ? status : past_refuse(session, status);
+    }
     if (!begin->with_snapshot) return STATUS_OK;
     /* Count this as a statement, so that the next one is not retried in a new transaction, which
      * would have another snapshot (TRANSACTION-3). */

@@ -29,6 +29,7 @@ enum branch_phase { BRANCH_IS_NONE, BRANCH_IS_ACTIVE, BRANCH_IS_IDLE, BRANCH_IS_
 struct transaction {
     /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
+    struct past *past; /* The restore point of START TRANSACTION .. AS OF TIMESTAMP, or NULL. */
     struct savepoint *savepoints;
     uint32_t span_savepoint;  /* That of its newest open span, or 0. */
     uint64_t opened_count;    /* The session's transactions so far. */

@@ -145,6 +145,8 @@ struct session {
     struct table_uses table_uses;
     /* The table definitions that the running statement uses (sql/query/pin.c). */
     struct schema_pins pins;
+    struct past *pasts[8]; /* The restore points that it reads (sql/query/past.h). */
+    uint32_t past_count;
     /* The controller runs a schema change job for this session, and waits for its part of the work.
      */
     bool has_job;

@@ -104,8 +104,10 @@ enum status needs_for_reset(struct session *session, const struct ast_statement 
 /* ---- other statements ---- */
 
 enum status needs_for_purge(struct session *session, const struct ast_statement *statement) {
-    (void)statement;
-    return privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(BINLOG_ADMIN));
+    const bool is_of_history = statement->kind == AST_PURGE_HISTORY;
+    return privilege_check_global(
+        session, PRIVILEGE(SUPER) |
+                     (is_of_history ? PRIVILEGE(SYSTEM_VARIABLES_ADMIN) : PRIVILEGE(BINLOG_ADMIN)));
 }
 
 /* Checks an XA statement. Only XA RECOVER needs a privilege here. xa.c checks that only the account

@@ -16,6 +16,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/replica.h"
 #include "sql/query/gtid_next.h"
+#include "sql/query/past.h"
 #include "sql/query/read_only.h"
 #include "sql/query/transaction.h"
 #include "sql/session/log/query_log.h"
@@ -49,7 +50,8 @@ static bool is_fixed_in_session(enum variable variable) {
 
 /* Returns whether the cluster stores the variable, whether SET GLOBAL or SET PERSIST sets it. */
 static bool is_of_cluster(enum variable variable) {
-    return variable == VARIABLE_gtid_purged || read_only_is_variable(variable);
+    return variable == VARIABLE_gtid_purged || variable == VARIABLE_tessera_history_seconds ||
+           read_only_is_variable(variable);
 }
 
 static enum status check_scope(struct session *session, const struct ast_setting *setting,
@@ -231,6 +233,8 @@ static enum status take_effect(struct session *session, const struct ast_setting
             return gtid_next_set(session, &computed->value);
         if (computed->variable == VARIABLE_gtid_purged)
             return gtid_purged_set(session, &computed->value);
+        if (computed->variable == VARIABLE_tessera_history_seconds)
+            return past_set_window(session, &computed->value);
         if (read_only_is_variable(computed->variable))
             return read_only_set(session, computed->variable, &computed->value);
         if (scope_is_kept(setting->scope)) return STATUS_OK; /* See persist_all. */

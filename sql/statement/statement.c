@@ -30,6 +30,7 @@
 #include "sql/parse/lexer.h"
 #include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
+#include "sql/query/past.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -115,6 +116,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_FLUSH] = {flush_run, needs_for_flush, RULE_COMMITS},
     [AST_RESET] = {reset_run, needs_for_reset, 0},
     [AST_PURGE] = {purge_run, needs_for_purge, RULE_NO_SQL_PREPARE},
+    [AST_PURGE_HISTORY] = {past_purge_run, needs_for_purge, 0},
     [AST_HANDLER] = {handler_run, needs_for_handler, RULE_UNPREPARED},
     [AST_HELP] = {help_run, needs_nothing, RULE_UNPREPARED},
     [AST_CHECKSUM_TABLE] = {checksum_run, needs_for_maintenance, 0},
@@ -269,6 +271,7 @@ void statement_close(struct session *session) {
     }
     schema_unpin(session_cluster(session), &session->pins, 0);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
+    past_close_later(session, 0);
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
         arena_close(&own->diagnostics_arenas[i]);
     arena_close(&own->arena);
@@ -405,6 +408,7 @@ void statement_end_keeping(struct session *session) {
     if (session->record->origin != STATEMENT_INTERNAL) log_finished(session);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
+    if (session->past_count > 0) past_close_later(session, 0);
     session->frame->sink = NULL;
     statement_show(session, COMMAND_SLEEPS, SLICE_EMPTY);
 }

@@ -273,6 +273,15 @@ outer_opt ::= OUTER.
 table_factor(A) ::= table_name(N) partitions_opt(P) table_alias(S) index_hints(H). {
     A = build_table_named(p, N, P, S);
     A->hints = *H; }
+table_factor(A) ::= table_name(N) partitions_opt(P) as_of(E) table_alias(S) index_hints(H). {
+    A = build_table_named(p, N, P, S);
+    A->as_of = E;
+    A->hints = *H; }
+/* TiDB puts the alias first. */
+table_factor(A) ::= table_name(N) partitions_opt(P) given_alias(S) as_of(E) index_hints(H). {
+    A = build_table_named(p, N, P, S);
+    A->as_of = E;
+    A->hints = *H; }
 table_factor(A) ::= query_parens(Q) derived_alias(S) ident_list_opt(C). { A = build_table_derived(p, Q, S, C); }
 table_factor(A) ::= LATERAL query_parens(Q) derived_alias(S) ident_list_opt(C). {
     A = build_table_derived(p, Q, S, C);
@@ -285,8 +294,15 @@ table_factor(A) ::= JSON_TABLE(T) LP expr(E) COMMA text(P) COLUMNS LP json_colum
     A->json_columns = *C; }
 %type table_alias {struct slice}
 table_alias(A) ::= . { A = SLICE_EMPTY; }
-table_alias(A) ::= ident(A).
-table_alias(A) ::= AS ident_or_text(B). { A = B; }
+table_alias(A) ::= given_alias(A).
+%type given_alias {struct slice}
+given_alias(A) ::= ident(A).
+given_alias(A) ::= AS ident_or_text(B). { A = B; }
+%type as_of {struct ast_expr *}
+as_of(A) ::= AS OF TIMESTAMP|TIMESTAMP_PREFIX expr(E). { A = E; }
+%type as_of_opt {struct ast_expr *}
+as_of_opt(A) ::= . { A = NULL; }
+as_of_opt(A) ::= as_of(A).
 %type derived_alias {struct slice}
 derived_alias(A) ::= . [SUBQUERY] { A = SLICE_EMPTY; }
 derived_alias(A) ::= ident(A).

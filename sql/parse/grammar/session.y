@@ -78,6 +78,9 @@ statement ::= USE ident(N). {
     build_statement(p, AST_USE, use); }
 statement ::= BEGIN work_opt. { build_statement(p, AST_BEGIN, build_new(p, struct ast_begin)); }
 statement ::= START TRANSACTION start_modes(B). { build_statement(p, AST_BEGIN, B); }
+statement ::= START TRANSACTION start_mode_list(B) as_of(E). {
+    B->as_of = E;
+    build_statement(p, AST_BEGIN, B); }
 %type start_modes {struct ast_begin *}
 start_modes(A) ::= . { A = build_new(p, struct ast_begin); }
 start_modes(A) ::= start_mode_list(A).

@@ -193,6 +193,8 @@ reset_item(A) ::= BINARY(T) LOGS AND IDENT. { A = build_words(p, NULL, &T); }
 
 statement ::= PURGE BINARY LOGS TO text(T). { build_purge(p, T, NULL); }
 statement ::= PURGE BINARY LOGS BEFORE expr(E). { build_purge(p, SLICE_EMPTY, E); }
+statement ::= PURGE HISTORY. { build_purge_history(p, NULL); }
+statement ::= PURGE HISTORY BEFORE expr(E). { build_purge_history(p, E); }
 
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N). { build_maintain(p, AST_ANALYZE_TABLE, N, B); }
 statement ::= update_histogram histogram_renewal.

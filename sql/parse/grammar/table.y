@@ -7,9 +7,9 @@ statement ::= CREATE temporary(T) TABLE if_not_exists(I) table_name(N) create_bo
     C->if_not_exists = I;
     C->table = *N;
     build_statement(p, AST_CREATE_TABLE, C); }
-statement ::= CREATE temporary(T) TABLE if_not_exists(I) table_name(N) CLONE table_name(S). {
+statement ::= CREATE temporary(T) TABLE if_not_exists(I) table_name(N) CLONE table_name(S) as_of_opt(E). {
     if (T) build_mysql_error(p, ER_NOT_SUPPORTED_YET, "CREATE TEMPORARY TABLE .. CLONE");
-    build_statement(p, AST_CLONE, build_clone(p, N, S, I)); }
+    build_statement(p, AST_CLONE, build_clone(p, N, S, I, E)); }
 temporary(A) ::= . { A = 0; }
 temporary(A) ::= TEMPORARY. { A = 1; }
 
@@ -503,9 +503,20 @@ statement ::= DROP VIEW if_exists(I) table_names(N) drop_behaviour. {
 
 statement ::= CREATE DATABASE if_not_exists(I) database_name(N) database_options(O). {
     build_statement(p, AST_CREATE_DATABASE, build_database(p, N, O, I)); }
-statement ::= CREATE DATABASE if_not_exists(I) database_name(N) CLONE database_name(S). {
+statement ::= CREATE DATABASE if_not_exists(I) database_name(N) CLONE database_name(S) as_of_opt(E). {
     const struct ast_name target = {.schema = N}, source = {.schema = S};
-    build_statement(p, AST_CLONE, build_clone(p, &target, &source, I)); }
+    build_statement(p, AST_CLONE, build_clone(p, &target, &source, I, E)); }
+
+statement ::= FLASHBACK TABLE table_name(N). { build_flashback(p, N, N); }
+statement ::= FLASHBACK TABLE table_name(N) TO table_name(T). { build_flashback(p, N, T); }
+statement ::= FLASHBACK DATABASE database_name(N). {
+    const struct ast_name name = {.schema = N};
+    build_flashback(p, &name, &name); }
+statement ::= FLASHBACK DATABASE database_name(N) TO database_name(T). {
+    const struct ast_name source = {.schema = N}, target = {.schema = T};
+    build_flashback(p, &source, &target); }
+statement ::= FLASHBACK TRANSACTION expr(E). { build_undo(p, E, false); }
+statement ::= FLASHBACK TRANSACTION expr(E) SKIP CONFLICTS. { build_undo(p, E, true); }
 statement ::= ALTER DATABASE database_name(N) database_option_list(O). {
     build_statement(p, AST_ALTER_DATABASE, build_database(p, N, O, 0)); }
 statement ::= ALTER DATABASE database_option_list(O). {
