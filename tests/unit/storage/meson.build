@@ -60,6 +60,7 @@ shard_tests = {
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',
     'system/named_lock': 'system/test_named_lock.c',
+    'system/past': 'system/test_past.c',
     'system/system_shard': 'system/test_system_shard.c',
     'txn/branch': 'txn/test_branch.c',
     'txn/bucket_use': 'txn/test_bucket_use.c',
