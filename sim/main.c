@@ -496,6 +496,9 @@ int main(int argc, char **argv) {
             pins_add(pins, faults[planted_fault].pins);
             /* Eviction would only slow the search for any other fault. */
             if (strstr(pins, "evict") == NULL) pins_add(pins, "-eviction");
+            /* The same holds for the history. */
+            if (strstr(pins, "history") == NULL && strstr(pins, "restore-points") == NULL)
+                pins_add(pins, "-restore-points");
             break;
         case 'r': recorded_path = optarg; break;
         case 'o': options.only = found_of(optarg); break;

@@ -21,6 +21,7 @@ sim_sources = files(
     'core/config_store.c',
     'core/disk.c',
     'core/feature.c',
+    'core/history_level.c',
     'core/node_memory.c',
     'core/sim.c',
     'core/sim_loop.c',

@@ -24,6 +24,7 @@
 
 #include <stdio.h>
 
+#include "sim/core/history_level.h"
 #include "sim/fault/cluster_stop.h"
 #include "sim/fault/daemon_pause.h"
 #include "sim/fault/disk_trouble.h"
@@ -721,6 +722,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     struct sim_cluster_options cluster_options = seed_options_draw(options->seed, options->pins);
     struct run run = {.has = cluster_options.has, .random = seed_stream(options->seed, "faults")};
     struct outage_counts outages = {0};
+    history_level_is_absent = !run.has[FEATURE_RESTORE_POINTS];
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;

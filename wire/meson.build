@@ -14,6 +14,7 @@ wire_sources = files(
     'node_clock.c',
     'pack.c',
     'past.c',
+    'past_level.c',
     'record.c',
     'step.c',
     'unreached.c',

@@ -26,6 +26,7 @@ const struct sim_world sim_worlds[] = {
     {"maxmemory", "maxmemory -workloads"},
     {"applier", "applier"},
     {"backups", "backups"},
+    {"history", "history"},
     {"partitions", "partitions"},
     {"controllers", "controllers"},
     {"failovers", "failovers"},

@@ -12,6 +12,7 @@
 #include "storage/node/store_private.h"
 #include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_persist.h"
+#include "wire/past_level.h"
 
 #define WEIGH_US   500000
 #define TRIM_SHARE 4 /* Each request gives up this fraction of the points. */
@@ -19,7 +20,7 @@
 #define ERASE_DELAY_US 3000000
 
 void store_past_open(struct store *store) {
-    store->common.past.points.is_kept = true;
+    store->common.past.points.is_kept = past_level_has_history(format_range_of_program().highest);
     arena_open(&store->common.past.list_arena, store->common.options.source, 0);
 }
 

@@ -221,7 +221,12 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
     uint64_t snapshot = clock_take_snapshot(clock);
-    if (message->snapshot.wants_floor) answer.header.timestamp_seen = clock_floor(shard, out);
+    if (message->snapshot.wants_floor) {
+        past_note_commit(shard);
+        /* The snapshot is a valid floor too, unless no two floors may be equal. */
+        if (shard_has_binlog(shard) || past_awaits_commit(&shard->system->past))
+            answer.header.timestamp_seen = clock_floor(shard, out);
+    }
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
     answer.snapshot_reply.time_us =

@@ -12,6 +12,7 @@
 #include "row/table/dictionary_table.h"
 #include "storage/system/private.h"
 #include "storage/txn/dictionary.h"
+#include "wire/past_level.h"
 
 #define POINT_US        1000000
 #define IDLE_US         60000000
@@ -25,7 +26,7 @@
 
 static bool is_supported(const struct shard *shard) {
     const struct cluster_configuration *configuration = shard->store->configuration;
-    return configuration != NULL && configuration->format_level >= FORMAT_LEVEL_0_12;
+    return configuration != NULL && past_level_has_history(configuration->format_level);
 }
 
 static bool is_ready(const struct shard *shard) {
@@ -160,13 +161,15 @@ void past_take_over(struct shard *shard) {
     struct system_past *past = &shard->system->past;
     past->hold_count = 0;
     past->position = past->paused_until_us = 0;
-    past->due_us = past->release_us = shard->store->now_us + POINT_US;
+    past->due_us = past->release_us =
+        is_supported(shard) ? shard->store->now_us + POINT_US : UINT64_MAX;
     past_note_commit(shard);
 }
 
 void past_note_commit(struct shard *shard) {
     struct system_past *past = &shard->system->past;
     past->commit_us = shard->store->now_us;
+    if (!is_supported(shard)) return;
     past->owed_count = 2;
     past->due_us = MIN(past->due_us, past->commit_us + POINT_US);
 }
@@ -206,6 +209,7 @@ static uint32_t dropped_count_max(const struct shard *shard) {
 
 void past_before_drop(struct shard *shard, struct effects *out) {
     struct system_past *past = &shard->system->past;
+    if (!is_supported(shard)) return;
     past->release_us = MIN(past->release_us, shard->store->now_us + RELEASE_SOON_US);
     struct past_hold *hold = is_on(shard, out) ? hold_take(shard, 0, out) : NULL;
     if (hold == NULL) return;
