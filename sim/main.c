@@ -56,6 +56,9 @@ struct totals {
     T(backup_reads, "backup reads")                                                                \
     T(contended_steps, "steps of contended quanta")                                                \
     T(snapshots, "snapshots")                                                                      \
+    T(past_reads, "reads of the past")                                                             \
+    T(past_refusals, "failed reads of the past")                                                   \
+    T(undos, "undos")                                                                              \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \
     T(changes, "schema changes")                                                                   \

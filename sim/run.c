@@ -7,7 +7,7 @@
  *   4. Some seeds run the scripts of sim/fault/, such as outages, partitions and full disks, or
  *      orderly restarts (sim/operator/restart.c).
  *   5. The clients finish, and an audit compares all data with the history.
- *   6. The idle storage nodes are checked for differences and leftovers.
+ *   6. The history is erased, and the idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive. Others
  *      start a storage node from an old copy that the controller cannot recognize.
  *
@@ -30,6 +30,7 @@
 #include "sim/fault/disk_trouble.h"
 #include "sim/fault/failover.h"
 #include "sim/fault/file_damage.h"
+#include "sim/fault/history_end.h"
 #include "sim/fault/link_cut.h"
 #include "sim/fault/lost_group.h"
 #include "sim/fault/outage.h"
@@ -390,7 +391,8 @@ static void busy(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_host_records)
         end_us = sim_now(run->sim) + (run->zones.hosts != NULL ? BUSY_US : HOSTS_BUSY_US);
-    if (run->has[FEATURE_UPGRADES] || run->has[FEATURE_EXPIRY]) end_us += BUSY_US;
+    if (run->has[FEATURE_UPGRADES] || run->has[FEATURE_EXPIRY] || run->has[FEATURE_HISTORY])
+        end_us += BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
         hosts_step(&run->joins);
@@ -609,6 +611,9 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
     result_out->power_failures = history->power_failures;
+    result_out->past_reads = history->past_reads;
+    result_out->past_refusals = history->past_refusals;
+    result_out->undos = history->undos;
     collect_faults(run, result_out);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
@@ -704,6 +709,7 @@ static void run_checks(struct run *run) {
     buckets_finish(&run->buckets);
     binlogs_finish(&run->binlogs);
     if (options->founder_count == 0) outage_check_resync(run->sim_cluster);
+    history_end_run(run->sim_cluster);
     run_rest(run);
     /* An idle cluster still searches for expired rows, in a short transaction each second. */
     if (options->has[FEATURE_EXPIRY] && sim_cluster_has_transactions(run->sim_cluster))

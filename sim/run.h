@@ -49,6 +49,7 @@ struct seed_result {
      * workload (OLTP-CLIENT-8). */
     uint64_t bookings;
     uint64_t evicted_keys;
+    uint64_t past_reads, past_refusals, undos; /* See sim/workload/past_client.h. */
     /* Counters of the bulk workload (sim/workload/bulk_client.h). */
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;

@@ -149,7 +149,8 @@ static void draw_workloads(struct sim_cluster_options *options) {
     /* Commits, moves and failovers then fall between the steps of a long read. */
     options->long_read_pause_us =
         seed_doubled(seed, "long read pause", has[FEATURE_BUCKET_CLIENTS] ? 1000 : 20, 3);
-    if (has[FEATURE_COLUMNS] || has[FEATURE_VARIANTS] || has[FEATURE_BINLOG]) {
+    if (has[FEATURE_COLUMNS] || has[FEATURE_VARIANTS] || has[FEATURE_BINLOG] ||
+        has[FEATURE_HISTORY]) {
         options->row_bytes_max = SHORT_ROW_BYTES;
         options->value_part_bytes = seed_doubled(seed, "value parts", 4000, 2);
         options->part_bytes *= 8;

@@ -11,9 +11,10 @@
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary.h"
 #include "meta/job/ddl_state.h"
+#include "wire/past_level.h"
 
 bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop) {
-    return state->placement.format_level < FORMAT_LEVEL_0_12 || drop->was_hidden ||
+    return !past_level_has_history(state->placement.format_level) || drop->was_hidden ||
            drop->version <= state->dictionary.released_version;
 }
 

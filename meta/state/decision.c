@@ -12,6 +12,7 @@
 
 #include "base/grow.h"
 #include "meta/state/physical_table.h"
+#include "wire/past_level.h"
 
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena) {
     const struct placement *from = &state->placement;
@@ -397,7 +398,7 @@ void decision_put_drop(struct decision *decision, const struct meta_drop *drop) 
     struct buffer value = buffer_of(decision->arena);
     pack_u32(&value, decision->dictionary_version);
     for (uint32_t i = 0; i < drop->index_table_count; i++) pack_u32(&value, drop->index_tables[i]);
-    if (drop->was_hidden && decision->proposed.format_level >= FORMAT_LEVEL_0_12)
+    if (drop->was_hidden && past_level_has_history(decision->proposed.format_level))
         put_u8(&value, DROP_OF_HIDDEN);
     decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, drop->table_id),
                  buffer_slice(&value));

@@ -95,6 +95,13 @@ static void count_xa_commit(struct checker *checker, const struct message *recei
 }
 
 static void count_message(struct checker *checker, const struct message *sent) {
+    checker->release_count += sent->header.kind == MESSAGE_PAST_RELEASE;
+    if (sent->header.kind == MESSAGE_HORIZON && sent->horizon.past.size > 0 &&
+        sent->horizon.past_serial > checker->past_serial) {
+        struct reader list = reader_of(sent->horizon.past);
+        checker->past_serial = sent->horizon.past_serial;
+        checker->has_points = reader_slice(&list).size > 0;
+    }
     if (sent->header.kind == MESSAGE_PREPARED && sent->prepared.status == STATUS_OK) {
         checker->prepared++;
         checker->prepared_to = sent->header.to_node;

@@ -99,6 +99,10 @@ struct checker {
     uint64_t disk_refusals;   /* The requests that were refused for a full disk (D6). */
     /* The proposals to remove a replica from the in-sync set, or to replace a stalled primary. */
     uint64_t removals_proposed;
+    uint64_t release_count; /* The PAST_RELEASE messages, each of which shows a listed drop (H5). */
+    /* The serial of the newest list of restore points that was sent, and whether it has any. */
+    uint64_t past_serial;
+    bool has_points;
 };
 
 /* Checks the effects of one step and updates the counters. This is a sim_observer whose context is

@@ -47,6 +47,7 @@ enum history_outcome {
     F(STALE, "stale")             /* a read misses an earlier acknowledged commit */               \
     F(SNAPSHOT, "snapshot")       /* a snapshot is inconsistent, or has changed */                 \
     F(FUTURE, "future")           /* a snapshot includes a later commit */                         \
+    F(PAST, "past")               /* a read of the past or an undo was wrong */                    \
     F(TWICE, "twice")             /* two clients got something that is exclusive */                \
     F(COUNT, "count")             /* a row count or an insert id was wrong */                      \
     F(INDEX, "index")             /* an index disagrees with its table */                          \
@@ -133,7 +134,9 @@ struct history {
      * changes, comparisons of an index with its table, and inserts or updates that committed under
      * a range lock (`bookings`). */
     uint64_t statements, errors, full_errors, changes, comparisons, bookings;
-    uint64_t evicted_keys; /* The Redis keys that a client has found evicted. */
+    uint64_t evicted_keys;              /* The Redis keys that a client has found evicted. */
+    uint64_t past_reads, past_refusals; /* The reads of the past that have succeeded and failed. */
+    uint64_t undos;                     /* The FLASHBACK statements whose result was checked. */
     /* The errors that only a failure should cause, and a description of the last one. */
     uint64_t interruptions;
     char interruption[160];

@@ -305,7 +305,9 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
         sim_cluster->stores[i].node = (uint16_t)(NODE_STORAGE_FIRST + i);
         sim_add_node(sim_cluster->sim, sim_cluster->stores[i].node,
                      sim_cluster_process_of_store(sim_cluster, i),
-                     options->census != NULL ? &sim_census_store_machine : &sim_store_machine,
+                     options->census != NULL         ? &sim_census_store_machine
+                     : options->has[FEATURE_HISTORY] ? &sim_punctual_store_machine
+                                                     : &sim_store_machine,
                      &sim_cluster->stores[i]);
     }
     for (uint32_t i = 0; i < options->sql_node_count; i++) {
@@ -520,6 +522,8 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
         return false;
     if (sim_cluster->options.has[FEATURE_EXPIRY] && !sim_cluster->is_expiry_audited) return false;
     if (sim_cluster->options.has[FEATURE_QUOTAS] && !sim_cluster->is_quota_audited) return false;
+    if (sim_cluster->options.has[FEATURE_HISTORY] && !sim_cluster->past_history.is_audited)
+        return false;
     if (sim_cluster->options.has[FEATURE_MAXMEMORY] &&
         !maxmemory_is_audited(&sim_cluster->maxmemory_history))
         return false;

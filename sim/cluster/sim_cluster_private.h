@@ -6,6 +6,7 @@
 #include "sim/cluster/sim_cluster.h"
 #include "sim/workload/key_client.h"
 #include "sim/workload/mixed_client.h"
+#include "sim/workload/past_client.h"
 #include "sim/workload/redis/maxmemory_client.h"
 #include "sim/workload/redis/redis_workload.h"
 #include "sim/workload/survivor_client.h"
@@ -43,6 +44,7 @@ struct sim_cluster {
     struct migration_history migration_history;
     struct rebuild_history rebuild_history;
     struct backup_history backup_history;
+    struct past_history past_history;
     struct key_history key_history;
     struct survivor_history survivor_history;
     struct redis_history redis_history;
@@ -79,8 +81,8 @@ struct sim_cluster {
 };
 
 /* The context of each of these machines is a struct sim_cluster_node. */
-extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_census_store_machine,
-    sim_sql_node_machine, sim_stream_machine;
+extern const struct sim_machine sim_controller_machine, sim_store_machine,
+    sim_punctual_store_machine, sim_census_store_machine, sim_sql_node_machine, sim_stream_machine;
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);

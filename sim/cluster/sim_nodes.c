@@ -131,10 +131,20 @@ static void store_machine_step(void *machine, const struct event *event, struct 
     struct event told = *event;
     if (event->kind == EVENT_MESSAGE)
         told.busy_percent = (event->now_us / HOT_US + event->message->header.to_node) % 3 ? 0 : 100;
+    store_step(machine, &told, out);
+}
+
+static void skewed_store_step(void *machine, const struct event *event, struct effects *out) {
     /* The wall clocks of the nodes differ by seconds. */
     if (event->kind == EVENT_MESSAGE && store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, event->message->header.to_node * 1000000ull);
-    store_step(machine, &told, out);
+    store_machine_step(machine, event, out);
+}
+
+/* The clients that read the past compare the times of restore points with their own clock. */
+static void punctual_store_step(void *machine, const struct event *event, struct effects *out) {
+    store_set_wall_offset(machine, event->now_us, SIM_EPOCH_US);
+    store_machine_step(machine, event, out);
 }
 
 static void census_store_step(void *machine, const struct event *event, struct effects *out) {
@@ -197,9 +207,13 @@ const struct sim_machine sim_stream_machine = {
 const struct sim_machine sim_controller_machine = {.open = controller_machine_open,
                                                    .step = controller_machine_step};
 const struct sim_machine sim_store_machine = {.open = store_machine_open,
-                                              .step = store_machine_step,
+                                              .step = skewed_store_step,
                                               .scheduler = store_machine_scheduler,
                                               .charge = store_machine_charge};
+const struct sim_machine sim_punctual_store_machine = {.open = store_machine_open,
+                                                       .step = punctual_store_step,
+                                                       .scheduler = store_machine_scheduler,
+                                                       .charge = store_machine_charge};
 const struct sim_machine sim_census_store_machine = {.open = store_machine_open,
                                                      .step = census_store_step,
                                                      .scheduler = store_machine_scheduler,

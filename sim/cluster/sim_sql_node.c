@@ -55,6 +55,7 @@ struct sql_node_machine {
     struct migration_client migration_clients[MIGRATION_CLIENTS];
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct backup_client backup_clients[BACKUP_ROLE_COUNT];
+    struct past_client past_clients[PAST_ROLE_COUNT];
     struct sql_client cache_clients[CACHE_CLIENT_COUNT];
     struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
@@ -256,6 +257,18 @@ static void sql_node_open_backup_clients(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         backup_client_open(client, &sql_client, &sql_node->node->sim_cluster->backup_history,
                            (enum backup_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_past_clients(struct sql_node_machine *sql_node,
+                                       const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    sim_cluster->past_history.has_short_window = sim_cluster->options.has[FEATURE_SHORT_HISTORY];
+    for (uint32_t i = 0; i < PAST_ROLE_COUNT; i++) {
+        struct past_client *client = &sql_node->past_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        past_client_open(client, &sql_client, &sim_cluster->past_history, (enum past_role)i);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
 }
@@ -480,6 +493,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         sql_node_open_redis_clients(sql_node, common);
     if (options->has[FEATURE_MAXMEMORY]) sql_node_open_maxmemory_clients(sql_node, common);
     if (options->has[FEATURE_BACKUPS]) sql_node_open_backup_clients(sql_node, common);
+    if (options->has[FEATURE_HISTORY]) sql_node_open_past_clients(sql_node, common);
     if (options->has[FEATURE_BUCKET_CLIENTS]) sql_node_open_bucket_clients(sql_node, common);
     if (options->has[FEATURE_REBUILD]) sql_node_open_rebuild_clients(sql_node, common);
     if (options->has[FEATURE_APPLIER]) sql_node_open_applier_client(sql_node, common);

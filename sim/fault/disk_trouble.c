@@ -12,6 +12,7 @@
  *   (DISK-TROUBLE-4) While all disks are slow alike, no node proposes to give up a replica (R10).
  *   (DISK-TROUBLE-5) While only the flushes of a node hang, its full write buffers do not grow
  *       (L9), and after HANG_LIMIT_US no commit waits for it any longer (R10).
+ *   (DISK-TROUBLE-6) A disk that stays full leaves the cluster no restore point (H6).
  *
  * At the end of the seed, all replicas must be in sync again (OUTAGE-3).
  */
@@ -56,7 +57,8 @@ static bool has_only_row_clients(const struct trouble *trouble) {
     const bool *has = sim_cluster_options(trouble->sim_cluster)->has;
     return !has[FEATURE_OLTP] && !has[FEATURE_BULK] && !has[FEATURE_DDL] &&
            !has[FEATURE_MIGRATIONS] && !has[FEATURE_COLUMNS] && !has[FEATURE_REBUILD] &&
-           !has[FEATURE_NAMED_LOCKS] && !has[FEATURE_BACKUPS] && !has[FEATURE_VARIANTS];
+           !has[FEATURE_NAMED_LOCKS] && !has[FEATURE_BACKUPS] && !has[FEATURE_VARIANTS] &&
+           !has[FEATURE_HISTORY];
 }
 
 /* Returns the number of acknowledged inserts of the key-value workload. */
@@ -66,6 +68,15 @@ static uint32_t insert_count(const struct trouble *trouble) {
     for (uint32_t i = 0; i < history->ledger_count; i++)
         count += history->ledger[i] == HISTORY_COMMITTED;
     return count;
+}
+
+/* DISK-TROUBLE-6. A daemon that writes nothing measures its disk only every two seconds. */
+static void await_no_points(struct trouble *trouble) {
+    const struct checker *checker = sim_cluster_checker(trouble->sim_cluster);
+    const uint64_t end_us = sim_now(trouble->sim) + RESTART_US;
+    while (checker->has_points && sim_now(trouble->sim) < end_us)
+        sim_run_for(trouble->sim, POLL_US);
+    if (checker->has_points) report(trouble, "the history is kept although a disk is full");
 }
 
 static void keep_one_full(struct trouble *trouble) {
@@ -84,6 +95,7 @@ static void keep_one_full(struct trouble *trouble) {
     sim_run_for(trouble->sim, FULL_US / 2);
     if (sim_counts(trouble->sim)->space_waits > waits && has_only_row_clients(trouble))
         report(trouble, "a full disk has used up its reserve, so its redo log has stopped");
+    await_no_points(trouble);
 }
 
 static void restart_all_full(struct trouble *trouble) {

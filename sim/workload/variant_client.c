@@ -40,6 +40,7 @@ static const struct varied_table {
     {FEATURE_KEYS, "batches.evens", "version", {"PRIMARY KEY"}},
     {FEATURE_VALUES, "wiki.pages", "views", {NULL}},
     {FEATURE_BACKUPS, "kept.accounts", "balance", {NULL}},
+    {FEATURE_HISTORY, "past.cells", "n", {"PRIMARY KEY"}},
     {FEATURE_BUCKET_CLIENTS, "moves.strip", "amount", {"PRIMARY KEY"}},
 };
 static_assert(ARRAY_COUNT(tables) <= VARIANT_TABLES_MAX, "each table has its progress");
