@@ -4,13 +4,14 @@
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
+#include "wire/past_level.h"
 
 #define REPEAT_US 2000
 
 enum status past_call(struct cluster *cluster, struct waiter *waiter, struct past_request request,
                       struct arena *arena, struct past_reply *reply_out) {
     *reply_out = (struct past_reply){0};
-    if (cluster_format_level(cluster) < FORMAT_LEVEL_0_12) return STATUS_NOT_FOUND;
+    if (!past_level_has_history(cluster_format_level(cluster))) return STATUS_NOT_FOUND;
     const uint64_t since_us = cluster->now_us;
     for (;;) {
         struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};

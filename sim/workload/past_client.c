@@ -13,7 +13,8 @@
 #define AUDIT_RELEASE_US 300000
 
 /* The value of row 1 is so long that the shards store it apart from the row. */
-#define BODY "CONCAT(REPEAT('x', IF(id = 1, 20000, 3)), n)"
+#define BODY    "CONCAT(REPEAT('x', IF(id = 1, 20000, 3)), n)"
+#define REBUILD "ALTER TABLE cells FORCE, ALGORITHM = COPY"
 
 static struct cluster *cluster_of(const struct past_client *client) {
     return client->sql_client.options.common.cluster;
@@ -170,7 +171,6 @@ static bool cells_read(struct past_client *client, uint64_t moment_us) {
     memset(client->cells, 0, sizeof client->cells);
     client->has_bad_row = false;
     answer.visit = cell_visit;
-    answer.judged_error = ER_UNKNOWN_ERROR; /* The history does not have that moment. */
     bool is_read = !has_transaction || sql_run(&answer, "START TRANSACTION READ ONLY %s", as_of);
     if (is_read && has_transaction) /* The point may go meanwhile. */
         sql_client_sleep(&client->sql_client,
@@ -238,17 +238,16 @@ static void read_some_point(struct past_client *client) {
     }
 }
 
-/* PAST-CLIENT-3. The rebuild takes a point of its own, and drops the table that the point needs. */
+/* PAST-CLIENT-3. Each rebuild takes a restore point, and drops the table that it shows. */
 static void audit(struct past_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (client->history->has_short_window &&
         !sql_run(&answer, "SET GLOBAL tessera_history_seconds = DEFAULT"))
         return;
     const int64_t state = write_next(client);
+    if (state == 0 || !sql_run(&answer, REBUILD)) return;
     const uint64_t moment_us = wall_us_of(client);
-    if (state == 0 || !sql_run(&answer, "CREATE OR REPLACE VIEW audited AS SELECT 1") ||
-        write_next(client) == 0 || !sql_run(&answer, "ALTER TABLE cells FORCE, ALGORITHM = COPY"))
-        return;
+    if (write_next(client) == 0 || !sql_run(&answer, REBUILD)) return;
     sql_client_sleep(&client->sql_client, AUDIT_RELEASE_US);
     client->history->is_audited =
         cells_read(client, moment_us) && cells_check(client, moment_us) == state;
