@@ -11,6 +11,8 @@ cluster_sources = files(
     'txn/change.c',
     'txn/deferred_write.c',
     'txn/row_cache.c',
+    'txn/risk.c',
+    'past/change.c',
     'txn/settled.c',
     'cluster.c',
     'expiry/filter.c',

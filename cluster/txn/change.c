@@ -22,6 +22,7 @@
 #include "cluster/txn/absent.h"
 #include "cluster/txn/deferred_write.h"
 #include "row/program/program.h"
+#include "cluster/past/change.h"
 
 /* The most requests in flight. One request is needed for each shard of each partition, which can be
  * more than this. */
@@ -147,6 +148,9 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .expiry_threshold = (uint64_t)expiry.threshold,
         .cache_bytes_max = change->cache.bytes_max,
     };
+    if (change->is_commit && txn->risk.risky_rows != 0)
+        message->change.risky_rows =
+            (uint32_t)(txn->risk.risky_rows - txn->risk.statement_rows - change->result.changed);
     if (part->split.buckets != NULL || change->map->has_moved)
         message->change.buckets =
             route_map_name_buckets(change->map, part->split.buckets, &message->header, out);
@@ -220,6 +224,8 @@ static enum status part_absorb(struct table_change *change, struct change_part *
                      &part->rpc);
     part->resume = written->resume;
     part->reroute.refusal_count = 0;
+    /* The shard has applied the same rule, and has not committed (H4). */
+    change->is_commit &= !risk_is_reached(&change->txn->risk, change->result.changed);
     uint32_t limit = change->spec->row_limit;
     bool is_full = limit != 0 && change->result.matched >= limit;
     part->is_done = !written->more || (is_full && !change->is_commit);
@@ -464,8 +470,11 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     txn_note_expressions(txn, spec->table);
     txn_settle_statements(txn);
     const struct split_spec search = change_split_spec(spec);
-    if (row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) &&
-        deferred_change_try(txn, spec, arena, result_out))
-        return STATUS_OK;
-    return change_in_shards(txn, spec, arena, result_out);
+    risk_note_table(txn, spec->table,
+                    spec->kind == CHANGE_DELETE ? PAST_REMOVES_KEYS : PAST_LEAVES_ROWS);
+    if (!row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) ||
+        !deferred_change_try(txn, spec, arena, result_out))
+        status = change_in_shards(txn, spec, arena, result_out);
+    if (status == STATUS_OK) txn->risk.statement_rows += result_out->changed;
+    return status;
 }

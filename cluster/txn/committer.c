@@ -94,6 +94,7 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
                                     .incarnation = txn->incarnation,
                                     .shard_count = txn->shard_count,
                                     .result = result,
+                                    .watch = result == NULL ? NULL : result->watch,
                                     .committer_arena = arena};
     machine_open(&committer->machine, states, (uint8_t)first);
     committer->annotation = annotation_encode(&txn->annotation, &committer->committer_arena);
@@ -106,8 +107,11 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
         shard->shard = txn->shards[i].shard;
         shard->request_count = txn->shards[i].request_count;
         shard->rpc.owner = RPC_OF_COMMITTER;
+        shard->owes_position = committer->watch != NULL && txn->shards[i].has_written;
+        if (shard->owes_position) committer->watch->missing_count++;
         txn->shards[i].claim = NULL; /* The transaction may close it before the committer ends. */
     }
+    if (committer->watch != NULL) committer->watch->committer = committer;
     committer->first_shard = txn_first_shard(txn);
     committer->has_written = committer->first_shard != 0;
     low_watermark_move(&txn->watermark_entry, &committer->watermark_entry);
@@ -146,6 +150,10 @@ static void committer_free(struct committer *committer) {
     struct cluster *cluster = committer->cluster;
     CHECK(committer->result == NULL);
     if (committer->abort_waiter != NULL) waiter_wake(committer->abort_waiter);
+    if (committer->watch != NULL) {
+        committer->watch->committer = NULL;
+        waiter_wake(committer->watch->waiter);
+    }
     for (uint32_t i = 0; i < committer->shard_count; i++) {
         rpc_forget(cluster, &committer->shards[i].rpc);
         low_watermark_note_shard(cluster, committer->shards[i].shard);
@@ -424,6 +432,17 @@ static void committer_note_reason(struct committer *committer,
         committer->result->reason = status;
 }
 
+/* Gives the watch the log position from a successful DONE. */
+static void shard_note_position(struct committer_shard *shard) {
+    struct commit_watch *watch = shard->committer->watch;
+    const uint64_t position = shard->rpc.answer.done.position;
+    if (watch == NULL || !shard->owes_position || position == 0) return;
+    watch->detail.positions[watch->detail.position_count++] =
+        (struct past_position){shard->shard, position};
+    watch->missing_count--;
+    shard->owes_position = false;
+}
+
 static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {
     if (!shard_said_ok(shard)) {
         committer_note_reason(committer, shard);
@@ -435,6 +454,7 @@ static void on_commit_answer(struct committer *committer, struct committer_shard
             committer_aborted(committer);
         return;
     }
+    shard_note_position(shard);
     if (committer->awaits_sync) { /* A shard reports an outcome only from a durable record. */
         committer_move(committer, COMMITTER_RESOLVING);
         return;
@@ -581,6 +601,7 @@ static void on_synced(struct committer *committer, struct committer_shard *shard
 
 static void on_end_answer(struct committer *committer, struct committer_shard *shard) {
     if (shard_said_ok(shard)) {
+        shard_note_position(shard);
         shard->is_acknowledged = true;
         if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
         return;
@@ -729,7 +750,7 @@ void committer_commit_with_writes(struct txn *txn, const struct message *writes,
     committer->awaits_sync =
         has_written && txn->options.awaits_sync && cluster_defers_syncs(committer->cluster);
     committer->is_lazy =
-        !is_one && !committer->awaits_sync && cluster_next_is_lazy(committer->cluster);
+        !is_one && !committer->awaits_sync && committer->watch == NULL && cluster_next_is_lazy(committer->cluster);
     committer->carries_writes = writes != NULL;
     committer->writes = writes;
     committer_send_all(committer);

@@ -34,6 +34,7 @@
 
 #include "base/machine.h"
 #include "cluster/txn/txn.h"
+#include "cluster/past/change.h"
 
 /* The waiting fiber's knowledge of the commit's outcome. The state only moves down this list. */
 enum result_state {
@@ -44,6 +45,20 @@ enum result_state {
     RESULT_CERTAIN,
     RESULT_LOST, /* The daemon was declared dead, so it will never learn the outcome. */
 };
+
+/* The commit of a risky transaction, which collects the log positions of its shards (H4). */
+struct commit_watch {
+    struct waiter *waiter;       /* It is woken when the committer ends. */
+    struct committer *committer; /* NULL before the commit, and after the committer has ended. */
+    struct past_change change;
+    struct past_detail detail;
+    uint32_t missing_count; /* The shards with writes that have not reported their positions. */
+};
+/* Takes the restore point before the commit of a transaction with a label. Returns NULL if the
+ * transaction will not be listed. The result is in txn_arena. */
+struct commit_watch *risk_begin_commit(struct txn *txn);
+/* Waits for the positions and lists the transaction, unless its commit timestamp is 0. */
+void risk_end_commit(struct txn *txn, struct commit_watch *watch, uint64_t timestamp);
 
 /* The outcome that a committer reports to the waiting fiber. It lies on that fiber's stack. */
 struct committer_result {
@@ -56,6 +71,7 @@ struct committer_result {
     struct change_result rows;
     /* The reason for an abort if it is more specific than ABORTED, and otherwise OK. */
     enum status reason;
+    struct commit_watch *watch; /* NULL unless the transaction is risky. */
 };
 
 struct committer_shard {
@@ -65,6 +81,7 @@ struct committer_shard {
     uint32_t request_count;
     uint32_t refusal_count;
     bool was_prepare_sent, is_prepared, is_acknowledged;
+    bool owes_position; /* It has writes, and the watch lacks the position of their commit. */
     bool has_replied;   /* It has accepted or refused the first PREPARE. */
     bool is_durable;    /* All replicas of the participant have synced its prepare record. */
     uint64_t timestamp; /* The commit timestamp that this participant has proposed. */
@@ -105,6 +122,7 @@ struct committer {
      * committers_have_left_commit compares this pointer, but it is never dereferenced. */
     const struct waiter *left_by;
     struct waiter *abort_waiter; /* The fiber in committer_await_abort, or NULL. */
+    struct commit_watch *watch; /* NULL unless a fiber waits for the log positions. */
     struct arena committer_arena;
 };
 

@@ -85,7 +85,7 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     LIST_EACH(link, &txn->scans) list_remove(link);
     list_remove(&txn->link);
     if (txn->shards != txn->shards_inline || txn->branch.size > 0 ||
-        !annotation_is_empty(&txn->annotation))
+        !annotation_is_empty(&txn->annotation) || txn->risk.has_allocated)
         arena_reset(&txn->txn_arena);
     list_push_first(&cluster->free_txns, &txn->link);
 }
@@ -335,6 +335,7 @@ void txn_begin_statement(struct txn *txn) {
     if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
     txn->statement_first = txn_next_number(txn);
     txn->has_batch = txn->reads_lock = txn->reads_nearest = txn->omits_lost = false;
+    txn->risk.statement_rows = txn->risk.risky_rows = 0;
     txn->error = (struct txn_error){0};
     txn_end_statement(txn);
 }
@@ -495,6 +496,7 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
     CHECK(statement <= txn->settled_from || statement >= txn->settled_below);
     if (!PLANTED(CACHE_UNDONE)) row_cache_clear(txn);
     if (txn->charges != NULL) quota_undo_from(txn, statement);
+    risk_undo_from(txn, statement);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;
@@ -897,6 +899,8 @@ void txn_note_expressions(struct txn *txn, const struct table *table) {
 enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
+    struct committer_result result = {
+        .waiter = txn->waiter, .watch = txn->risk.label == NULL ? NULL : risk_begin_commit(txn)};
     bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
     /* If the daemon was declared dead since the transaction began, its statements may have used an
      * outdated schema, so it must abort (V5). */
@@ -910,7 +914,6 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->shard_count > 0) txn_leave_unused_shards(txn);
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
-        struct committer_result result = {.waiter = txn->waiter};
         uint32_t shard_count = txn->shard_count; /* The committer resets the count. */
         const uint64_t since_us = txn->waiter->now_us;
         if (how == FINISH_PREPARE)
@@ -924,6 +927,7 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
                                            : &txn->cluster->two_phase_commits,
                           txn->waiter->now_us - since_us);
     }
+    if (result.watch != NULL) risk_end_commit(txn, result.watch, result.timestamp);
     if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables);
     if (txn->temp_tables != NULL && status != STATUS_OK) temp_undo_from(txn->temp_tables, 0);
     txn_free(txn, session_floor_out);

@@ -23,6 +23,7 @@
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
 #include "wire/annotation.h"
+#include "cluster/txn/risk_private.h"
 
 struct temp_tables;
 struct txn_charge;
@@ -155,6 +156,7 @@ struct txn {
     struct slice branch_owner; /* The account that prepared the XA branch, in txn_arena. */
     uint16_t branch_shard;     /* The shard that records the outcome of the XA branch. */
     struct txn_error error;
+    struct txn_risk risk;
     struct row_cache row_cache;
     struct txn_claims claims;
     struct txn_charge *charges; /* Its writes to databases with a quota. */
@@ -181,7 +183,7 @@ static inline bool txn_is_only_in(const struct txn *txn, uint16_t shard) {
 }
 /* Returns whether the transaction's last write may also carry its commit. */
 static inline bool txn_may_commit_with_write(const struct txn *txn) {
-    return txn->options.kind == TXN_AUTOCOMMIT && txn->options.claim_source == NULL;
+    return txn->options.kind == TXN_AUTOCOMMIT && txn->options.claim_source == NULL && !risk_is_reached(&txn->risk, 0);
 }
 /* Records the bucket map by which the transaction's first write is routed. Call it before routing
  * any write. */

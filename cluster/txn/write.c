@@ -59,6 +59,7 @@
 #include "cluster/txn/deferred_write.h"
 #include "cluster/txn/write_batch.h"
 #include "wire/txn_limit.h"
+#include "cluster/past/change.h"
 
 /* A batch that has met a lock is sent in pieces. The first piece after the lock wait has this many
  * writes, and later pieces double in size. So a batch with many locked rows is not resent as a
@@ -611,6 +612,19 @@ static void write_classify(const struct txn *txn, const struct write_spec *spec)
     if (bytes > SHORT_WRITE_BYTES_MAX) waiter_make_long(txn->waiter);
 }
 
+/* Notes the table, and returns the most rows that the writes update or delete (H4). */
+static uint32_t write_note_risk(struct txn *txn, const struct write_spec *spec) {
+    uint32_t count = 0;
+    uint8_t writes = 0;
+    for (uint32_t i = 0; i < spec->count; i++) {
+        count += spec->writes[i].kind != ROW_INSERT || spec->upsert != NULL;
+        if (spec->writes[i].kind != ROW_INSERT) writes |= PAST_REMOVES_KEYS;
+        if (spec->writes[i].kind != ROW_DELETE) writes |= PAST_LEAVES_ROWS;
+    }
+    risk_note_table(txn, spec->table, writes);
+    return (spec->table->definition->options & TABLE_HIDDEN) != 0 ? 0 : count;
+}
+
 enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     expiry_validate(txn); /* The write may also commit (WRITE-3). */
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
@@ -623,6 +637,8 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     txn_note_expressions(txn, spec->table);
     txn->written_tables |= UINT64_C(1) << spec->table->definition->id % 64;
     const uint32_t statement_first = txn_coming_batch(txn);
+    const uint64_t rows_before = txn->risk.statement_rows;
+    txn->risk.statement_rows += write_note_risk(txn, spec); /* It may rule out the commit. */
     if (status == STATUS_OK && spec->restater != NULL) {
         status = restate_old_rows(txn, spec, arena);
         expiry_validate(txn);
@@ -631,6 +647,8 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (status == STATUS_OK && !deferred_write_try(txn, spec, arena))
         status = batch_run(&(struct write_batch){.txn = txn, .spec = spec, .arena = arena});
     if (status != STATUS_OK && spec->restater != NULL) txn_undo_from(txn, statement_first);
+    if (status != STATUS_OK || spec->upsert != NULL)
+        txn->risk.statement_rows = rows_before + (status == STATUS_OK ? spec->upsert->changed : 0);
     return status;
 }
 

@@ -50,6 +50,7 @@ sources = files(
     'monitor/metadata_locks.c',
     'monitor/open_transactions.c',
     'monitor/operations.c',
+    'monitor/recent_changes.c',
     'monitor/resources.c',
     'monitor/session_rows.c',
     'monitor/statement_events.c',

@@ -330,7 +330,7 @@ static struct parent_lookup *lookups_new(const struct dml_foreign_keys *foreign_
                               (foreign_keys->parent_count + 1) * sizeof(struct parent_lookup));
 }
 
-static enum status parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
+enum status dml_parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
                                 const struct write_spec *spec, enum lock_mode lock_mode,
                                 struct arena *arena) {
     enum status status = STATUS_OK;
@@ -348,7 +348,7 @@ static enum status parents_read(struct txn *txn, const struct resolved_foreign_k
 
 enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *constraint,
                              const struct write_spec *spec, struct arena *arena) {
-    return parents_read(txn, constraint, spec, LOCK_NONE, arena);
+    return dml_parents_read(txn, constraint, spec, LOCK_NONE, arena);
 }
 
 enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
@@ -360,7 +360,7 @@ enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
         struct resolved_foreign_key constraint;
         if (!foreign_key_resolve_tables(schema, spec->table, i, &constraint))
             constraint.parent = NULL;
-        status = parents_read(txn, &constraint, spec, LOCK_SHARED, arena);
+        status = dml_parents_read(txn, &constraint, spec, LOCK_SHARED, arena);
         *violated_out = i;
     }
     return status;
@@ -667,12 +667,14 @@ static struct write_spec spec_of(const struct dml_batch *batch) {
         .table = batch->table, .writes = batch->writes, .count = batch->count};
 }
 
-static enum status visit_parents(struct dml_batch *batch) {
+static enum status batch_check_parents(const struct dml_batch *batch) {
     const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys,
                                         batch->arena, NULL};
     const struct write_spec spec = spec_of(batch);
     return check_all_parents(&sending, &spec, NULL);
 }
+
+static enum status visit_parents(struct dml_batch *batch) { return batch_check_parents(batch); }
 
 static enum status visit_children(struct dml_batch *batch) {
     const struct write_spec spec = spec_of(batch);
@@ -683,6 +685,13 @@ enum status dml_foreign_keys_catch_up(struct dml_batch *batch) {
     enum status status = dml_batch_revisit(batch, batch->unchecked, visit_parents);
     if (status == STATUS_OK) status = dml_batch_revisit(batch, batch->unchecked, visit_children);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(batch->execution, status);
+}
+
+enum status dml_foreign_keys_verify(const struct dml_batch *batch) {
+    const struct write_spec spec = spec_of(batch);
+    const enum status status = batch_check_parents(batch);
+    batch->foreign_keys->only_verifies = true;
+    return status == STATUS_OK ? enforce_all_children(batch->foreign_keys, &spec) : status;
 }
 
 static enum status send_mirrored(const struct dml_sending *sending, const struct write_spec *spec) {

@@ -215,9 +215,37 @@ static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32
     return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
 }
 
+/* Fails if a child of one of the keys has no parent. Another row may have taken the key over. */
+static enum status children_verify(struct dml_foreign_keys *foreign_keys,
+                                   const struct resolved_foreign_key *constraint,
+                                   const struct foreign_lookups *keys) {
+    struct execution *execution = foreign_keys->execution;
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = children_open(foreign_keys, constraint, keys, LOCK_EXCLUSIVE, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        struct arena *arena = execution->eval->arena;
+        struct row_write *writes = arena_array(arena, struct row_write, batch.count);
+        struct write_spec children = {.table = constraint->child, .writes = writes};
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct scan_row *row = &batch.rows[i];
+            const struct lookup_match match = lookup_keys_match(keys, row->ordinal, row->bytes, arena);
+            if (match.first < match.end)
+                writes[children.count++] = (struct row_write){.kind = ROW_INSERT, .row = row->bytes};
+        }
+        status = dml_parents_read(execution->context->txn, constraint, &children, LOCK_SHARED, arena);
+        if (status == STATUS_NOT_FOUND)
+            status = dml_report_violation(execution, ER_ROW_IS_REFERENCED_2, constraint);
+        exec_free_temporaries(execution);
+    }
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
                                 const struct write_spec *spec) {
-    if (spec->count < 2 || spec->writes[0].kind != ROW_UPDATE) return false;
+    if (spec->count < 2 || spec->writes[0].kind != ROW_UPDATE || foreign_keys->only_verifies) return false;
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         if (!constraint->is_parent_unique &&
@@ -279,6 +307,11 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count == 0) continue;
+        if (foreign_keys->only_verifies) {
+            const enum status verified = children_verify(foreign_keys, constraint, &keys);
+            if (verified != STATUS_OK) return verified;
+            continue;
+        }
         /* A batch never mixes deletes with updates, and inserts contribute no keys. So the first
          * write with a key decides between the ON DELETE and the ON UPDATE action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;

@@ -24,6 +24,7 @@ struct dml_foreign_keys {
     /* The lookups between dml_parents_begin and dml_parents_end, one for each of `parents`. */
     struct parent_lookup *early_lookups;
     bool holds_parents; /* Those lookups have found and locked all parents (FOREIGN-KEY-11). */
+    bool only_verifies; /* See dml_foreign_keys_verify. */
 };
 
 /* Returns whether foreign key checks may wait for locks. They may not between txn_begin_attempt and
@@ -90,6 +91,10 @@ void lookup_keys_mark(const struct foreign_lookups *keys, struct lookup_match ma
  * the ALTER TABLE instead, and returns OK (FOREIGN-KEY-6). */
 MUST_USE enum status dml_report_violation(struct execution *execution, enum mysql_error error,
                                           const struct resolved_foreign_key *constraint);
+/* Works like dml_parents_find, with locks of the given mode. */
+MUST_USE enum status dml_parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
+                                      const struct write_spec *spec, enum lock_mode lock_mode,
+                                      struct arena *arena);
 /* Removes the refused writes from `spec`, with a warning for each. A key that is not validated yet
  * removes none. */
 void dml_drop_refused(struct dml_foreign_keys *foreign_keys,

@@ -32,5 +32,6 @@ sources = files(
     'source.c',
     'stored_rows.c',
     'trigger.c',
+    'undo.c',
     'update_row.c',
 )

@@ -14,6 +14,7 @@ sources = files(
     'read_group.c',
     'read_only.c',
     'replan.c',
+    'risk.c',
     'savepoint.c',
     'set_var.c',
     'setup_update.c',

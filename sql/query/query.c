@@ -38,6 +38,8 @@
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
+#include "sql/query/risk.h"
+#include "sql/dml/undo.h"
 
 #define ATTEMPTS_MAX   20
 #define REPEAT_US      5000
@@ -253,6 +255,8 @@ static enum status attempt_exec(struct attempt *attempt) {
         status = dml_replay(&context, attempt->query->replay);
     } else if (attempt->query->stored != NULL) {
         status = dml_insert_stored(&context, attempt->query->stored);
+    } else if (attempt->query->undo != NULL) {
+        status = dml_undo(&context, attempt->query->undo);
     } else if (attempt->query->purge != NULL) {
         status = purge_execute(session, &context, attempt->query->purge);
     } else {
@@ -392,7 +396,7 @@ static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_
         return attempt_exec_budgeted(attempt);
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
                       attempt->query->replay == NULL && attempt->query->purge == NULL &&
-                      attempt->query->stored == NULL && !runs_once(attempt->session->frame);
+                      attempt->query->stored == NULL && attempt->query->undo == NULL && !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
@@ -431,12 +435,15 @@ static enum status query_attempt(struct session *session, const struct query *qu
         if (bound->kind == BOUND_QUERY || runs_once(session->frame))
             txn_set_claim_source(session->transaction->txn, session_source(session));
         /* Another server has decided on row events, and a copy must have every stored row. */
-        if (query->replay != NULL || query->stored != NULL || session->frame->copy != NULL)
+        if (query->replay != NULL || query->stored != NULL || query->undo != NULL || session->frame->copy != NULL)
             txn_set_expired(session->transaction->txn, EXPIRED_SHOWN);
         if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
         if (query->may_overlap) status = read_group_join(session, query, entry);
+        const bool may_write = bound->kind != BOUND_QUERY || bound->has_table_routine;
+        if (may_write) risk_begin_statement(session, query, bound);
         if (status == STATUS_OK) status = attempt_exec_outermost(&attempt, retry);
+        if (status == STATUS_OK && may_write) risk_end_statement(session, query, attempt.entry->ast);
         status = time_limit_end(session, cause_of(session, status));
         status = transaction_end_statement(session, status);
         if (status != STATUS_OK && is_failure_of_row(status)) describe_before_error(&attempt);

@@ -71,6 +71,8 @@ struct query {
     struct purge_batch *purge;
     /* Rows of a backup that are inserted in place of the statement's rows, or NULL. */
     const struct stored_rows *stored;
+    /* A transaction that is undone in place of the statement's rows (sql/dml/undo.h), or NULL. */
+    const struct undo *undo;
 };
 /* Plans and executes the statement in the session's transaction, and sends its rows to
  * session->frame->sink. It retries after a schema change or a failover if the client cannot notice

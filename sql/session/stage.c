@@ -14,6 +14,7 @@ static const struct {
     [STAGE_COPY] = {"copy to tmp table", "stage/sql/copy to tmp table"},
     [STAGE_COMMIT] = {"committing alter table to storage engine",
                       "stage/sql/committing alter table to storage engine"},
+    [STAGE_UNDO] = {"undoing", "stage/tessera/undoing"},
 };
 
 const char *stage_state(enum stage_kind kind) { return names[kind].state; }

@@ -18,6 +18,7 @@ enum stage_kind {
     STAGE_VALIDATE,    /* The rows are checked against new constraints. */
     STAGE_COPY,   /* The rows are copied into a new table, with or without concurrent writes. */
     STAGE_COMMIT, /* The rows are done, and the controller makes the change public. */
+    STAGE_UNDO,   /* FLASHBACK TRANSACTION restores rows. */
     STAGE_COUNT
 };
 
@@ -38,7 +39,7 @@ struct session_stage {
     uint64_t since_wall_us;
     /* The table that the statement changes, or 0, and its schema version when the stage began. */
     uint64_t table_id, table_version;
-    uint32_t pass_count; /* How often the stage reads each row of the table. */
+    uint32_t pass_count; /* How often the stage reads each row of the table. For STAGE_UNDO, the expected rows. */
     uint64_t rows_done;  /* This count omits the rows that the shards backfill on their own. */
     struct progress_report *report; /* NULL unless the client has sent one. */
 };

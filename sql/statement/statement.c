@@ -42,6 +42,7 @@
 #include "sql/statement/authorize.h"
 #include "sql/statement/backup.h"
 #include "sql/statement/clone/clone.h"
+#include "sql/statement/listed_ddl.h"
 #include "sql/statement/logged.h"
 #include "sql/statement/memory_grant.h"
 #include "sql/statement/replica/replica.h"
@@ -116,6 +117,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_FLUSH] = {flush_run, needs_for_flush, RULE_COMMITS},
     [AST_RESET] = {reset_run, needs_for_reset, 0},
     [AST_PURGE] = {purge_run, needs_for_purge, RULE_NO_SQL_PREPARE},
+    [AST_UNDO] = {flashback_transaction, needs_nothing, RULE_CHANGES}, /* It checks each table. */
     [AST_PURGE_HISTORY] = {past_purge_run, needs_for_purge, 0},
     [AST_HANDLER] = {handler_run, needs_for_handler, RULE_UNPREPARED},
     [AST_HELP] = {help_run, needs_nothing, RULE_UNPREPARED},
@@ -549,6 +551,13 @@ static enum status run_handler(struct session *session, statement_handler *handl
     return status;
 }
 
+static enum status run_ddl(struct session *session, const struct ast_statement *statement) {
+    const struct listed_ddl listed = listed_ddl_begin(session, statement);
+    const enum status status = run_handler(session, rules[statement->kind].run, statement);
+    listed_ddl_end(session, &listed, status);
+    return status;
+}
+
 static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -596,7 +605,8 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
-    status = run_handler(session, rule->run, statement);
+    status = statement_is_ddl(statement) ? run_ddl(session, statement)
+                                         : run_handler(session, rule->run, statement);
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);
@@ -617,8 +627,8 @@ static enum gtid_next_use gtid_use_of(const struct ast_statement *statement) {
     if (kind == AST_FLUSH || kind == AST_ANALYZE_TABLE || kind == AST_OPTIMIZE_TABLE ||
         kind == AST_REPAIR_TABLE)
         return GTID_NEXT_DDL;
-    bool writes =
-        (statement_is_query(kind) && kind != AST_SELECT) || kind == AST_LOAD || kind == AST_BINLOG;
+    bool writes = (statement_is_query(kind) && kind != AST_SELECT) || kind == AST_LOAD ||
+                  kind == AST_BINLOG || kind == AST_UNDO;
     return writes ? GTID_NEXT_DML : GTID_NEXT_OTHER;
 }
 

@@ -75,7 +75,7 @@ bool statement_keeps_diagnostics(const struct ast_statement *statement);
 statement_handler set_run, show_run, use_run, describe_run, explain_run, kill_run, flush_run,
     reset_run, alter_instance_run, handler_run, help_run, checksum_run, maintain_run,
     alter_table_run, prepare_run, execute_run, deallocate_run, do_run, load_run, xa_run, purge_run,
-    key_cache_run, histogram_run;
+    key_cache_run, histogram_run, flashback_transaction;
 /* Sends the columns Table, Op, Msg_type and Msg_text of a statement such as ANALYZE TABLE. */
 void maintain_columns(struct session *session);
 

@@ -41,8 +41,11 @@ enum status participant_admit_past(struct run *run, const struct shard_table *ta
                                    struct run_end *wait_out) {
     struct shard *shard = run->shard;
     struct shard_past *past = &shard->past;
-    const uint64_t point = run->message->read.snapshot;
-    const enum status status = point_check(shard, table, point);
+    const struct read *read = &run->message->read;
+    /* A scan for the rows of a later commit needs the versions of that commit in the files too. */
+    const uint64_t point = MAX(read->snapshot, read->changed_at);
+    enum status status = point_check(shard, table, read->snapshot);
+    if (status == STATUS_OK) status = point_check(shard, table, point);
     if (status != STATUS_OK) return status;
     if (past->generation != 0 && lsm_flushed(shard->tree).generation >= past->generation) {
         past->flushed = past->awaited;

@@ -241,6 +241,7 @@ live_tests = {
     'transactions/reclaim': ['extended'],
     'transactions/session_cleanup': [],
     'transactions/table_locks': [],
+    'transactions/undo': [],
     'transactions/upserts': [],
     'transactions/xa': ['extended'],
 }

@@ -63,6 +63,11 @@ enum status stage_estimate(struct session *self, const struct session_stage *sta
                            struct stage_progress *progress_out) {
     struct cluster *cluster = session_cluster(self);
     *progress_out = (struct stage_progress){0};
+    if (stage->kind == STAGE_UNDO) {
+        *progress_out = (struct stage_progress){true, stage->rows_done,
+                                                MAX(stage->rows_done, (uint64_t)stage->pass_count)};
+        return STATUS_OK;
+    }
     if (stage->kind == STAGE_NONE || stage->pass_count == 0) return STATUS_OK;
     const struct table *table = schema_table_by_id(self->schema, stage->table_id);
     if (table == NULL) return STATUS_OK;
@@ -125,7 +130,7 @@ static void session_encode(const struct session *session, struct buffer *out) {
     values[AT_ID].u = session->id;
     if (report == NULL) {
         const struct table_access *awaited = awaited_table(session);
-        values[AT_KIND] = text_value("alter table");
+        values[AT_KIND] = text_value(stage->kind == STAGE_UNDO ? "undo" : "alter table");
         values[AT_STEP] = text_value(session->wait_state != NULL ? session->wait_state
                                                                  : stage_state(stage->kind));
         values[AT_UNIT] = text_value("rows");
