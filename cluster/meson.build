@@ -13,6 +13,7 @@ cluster_sources = files(
     'txn/row_cache.c',
     'txn/risk.c',
     'past/change.c',
+    'past/dropped.c',
     'txn/settled.c',
     'cluster.c',
     'expiry/filter.c',

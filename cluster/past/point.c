@@ -5,6 +5,7 @@
  */
 #include "cluster/cluster_private.h"
 #include "cluster/dictionary/reader.h"
+#include "cluster/past/dropped.h"
 #include "cluster/past/table_past.h"
 #include "cluster/txn/txn.h"
 #include "row/table/dictionary_table.h"
@@ -107,6 +108,28 @@ static enum status past_load_schema(struct past *past, struct arena *arena) {
         if (status == STATUS_OK) schemas_end_old(past->schema, version);
     }
     schema_release(past->txn->cluster, held);
+    return status;
+}
+
+struct wanted_pair {
+    struct slice key;
+    struct buffer value;
+};
+
+static enum status wanted_take_pair(void *context, struct slice key, struct slice value) {
+    struct wanted_pair *wanted = context;
+    if (slice_equal(key, wanted->key)) buffer_append(&wanted->value, value);
+    return STATUS_OK;
+}
+
+enum status past_pair_read(const struct past *past, struct slice key, struct arena *arena,
+                           struct slice *value_out) {
+    const struct table *table = schema_table_decode(
+        past->schema, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
+    struct wanted_pair wanted = {key, buffer_of(arena)};
+    const enum status status = dictionary_pairs_visit(past->txn, past_table(past, table, arena),
+                                                      key, arena, wanted_take_pair, &wanted);
+    *value_out = buffer_slice(&wanted.value);
     return status;
 }
 

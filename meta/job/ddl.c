@@ -10,6 +10,7 @@
  */
 #include "base/grow.h"
 #include "meta/job/job.h"
+#include "row/table/dictionary_drop.h"
 #include "wire/pack.h"
 
 #define RENAMES_MAX 1024 /* The most tables in one RENAME. */
@@ -39,6 +40,11 @@ static enum status ddl_drop_database(const struct ddl_run *run) {
     if (!database_exists(run, database)) return STATUS_NOT_FOUND;
     decision_next_version(run->decision);
     decision_drop_database(run->decision, database);
+    struct buffer mark = buffer_of(run->decision->arena);
+    pack_u32(&mark, run->decision->dictionary_version);
+    buffer_append(&mark, database);
+    if (run->decision->proposed.format_level >= FORMAT_LEVEL_0_12)
+        decision_put(run->decision, DICTIONARY_KEY_LAST_DROP, buffer_slice(&mark));
     uint64_t cursor = 0;
     for (const struct meta_table *table;
          (table = map_next(&run->dictionary->tables, &cursor, NULL)) != NULL;)

@@ -86,7 +86,12 @@ static enum status check_revival(const struct decision *decision, const struct d
         table_check(definition) != STATUS_OK || !slice_equal(definition->name, part->name) ||
         !slice_equal(definition->database, part->database))
         return STATUS_INVALID;
+    struct buffer view = buffer_of(decision->arena);
+    buffer_append(&view, VIEW_PREFIX);
+    buffer_append(&view, part->name);
+    if (object_find(decision, part->database, buffer_slice(&view)) != NULL) return STATUS_DUPLICATE;
     if (part->based_on <= decision->released_version ||
+        map_find(&decision->state->dictionary.tables, definition->id) != NULL ||
         decision->proposed.format_level < FORMAT_LEVEL_0_12)
         return STATUS_SNAPSHOT_ENDED;
     for (struct physical_table physical = {0}; table_next_physical(definition, &physical);) {

@@ -22,6 +22,7 @@
 #include "sql/common/foreign_key.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/install.h"
 #include "sql/ddl/replica.h"
 #include "sql/session/settings.h"
 
@@ -422,6 +423,14 @@ enum status ddl_foreign_keys_check_rename(struct session *session,
     enum status status =
         ddl_was_accepted(&table) ? STATUS_OK : check_generated_names(&table, parent);
     return status == STATUS_OK ? check_children(&table, parent, database, name) : status;
+}
+
+enum status install_check_parent(struct session *session, const struct table_definition *child,
+                                 struct foreign_key_definition key) {
+    struct ddl_table table;
+    ddl_table_open(&table, session, child->database, child->name);
+    table.foreign_keys = &key;
+    return check_parent(&table, child, 0);
 }
 
 enum status ddl_foreign_keys_finish(struct ddl_table *table, struct table_definition *definition) {

@@ -35,6 +35,11 @@ struct install_target {
 MUST_USE enum status install_table(struct session *session, struct slice bytes,
                                    const struct install_target *target,
                                    struct table_definition **definition_out);
+/* Checks a foreign key of a table that returns against its parent, as CREATE TABLE would. The
+ * function is in foreign_key_fit.c. */
+MUST_USE enum status install_check_parent(struct session *session,
+                                          const struct table_definition *child,
+                                          struct foreign_key_definition key);
 /* Checks the privileges to create the table, and that its constraints' names are free. */
 MUST_USE enum status install_check_new_table(struct session *session,
                                              const struct table_definition *definition);

@@ -84,6 +84,9 @@ struct ddl_lock {
  * without an error in the diagnostics. After OLD_SCHEMA the caller must build its change again. */
 MUST_USE enum status table_lock_change(struct session *session, const struct ddl_lock *lock,
                                        struct ddl_change *change);
+/* Takes the lock of a DDL statement, unless the statement has it. Returns OLD_SCHEMA if it had to
+ * wait. The lock lasts until table_lock_follow. */
+MUST_USE enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock);
 /* Takes the lock again for a later step of the statement's own schema change. It fails as
  * table_lock_change does, but never with OLD_SCHEMA. */
 MUST_USE enum status table_lock_take_again(struct session *session, const struct ddl_lock *lock);

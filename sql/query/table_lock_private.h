@@ -187,9 +187,6 @@ MUST_USE enum status table_lock_take(struct session *session,
  * does. The session may keep a reservation, which lasts until it takes or drops its lock. */
 MUST_USE enum status table_lock_await_turn(struct session *session,
                                            const struct table_lock_request *request);
-/* Takes the lock of a DDL statement, unless the statement has it. Returns OLD_SCHEMA if it had to
- * wait. The lock lasts until table_lock_follow. */
-MUST_USE enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock);
 /* Fails with ER_LOCK_ABORTED (1689), and closes the connection after that error. */
 MUST_USE enum status table_lock_report_lost(struct session *session);
 /* Fails like table_lock_report_lost if the session lost its locks because this SQL daemon was

@@ -201,15 +201,20 @@ enum status needs_for_database(struct session *session, const struct ast_stateme
 
 /* The handler checks the privileges for the views and stored programs that it finds. */
 enum status needs_for_clone(struct session *session, const struct ast_statement *statement) {
-    const struct ast_clone *clone = statement->clone;
-    const uint64_t needed = PRIVILEGE(CREATE) | PRIVILEGE(INSERT);
-    if (clone->target.object.size == 0) {
-        const enum status status = on_database(session, needed, clone->target.schema);
-        return status == STATUS_OK ? on_database(session, PRIVILEGE(SELECT), clone->source.schema)
-                                   : status;
+    const bool is_clone = statement->kind == AST_CLONE;
+    const struct ast_name *source =
+        is_clone ? &statement->clone->source : &statement->flashback->source;
+    const struct ast_name *target =
+        is_clone ? &statement->clone->target : &statement->flashback->target;
+    const uint64_t writes = PRIVILEGE(CREATE) | PRIVILEGE(INSERT);
+    const uint64_t reads =
+        PRIVILEGE(SELECT) | (is_clone && statement->clone->as_of == NULL ? 0 : PRIVILEGE(DROP));
+    if (target->object.size == 0) {
+        const enum status status = on_database(session, writes, target->schema);
+        return status == STATUS_OK ? on_database(session, reads, source->schema) : status;
     }
-    const enum status status = on_new_name(session, needed, &clone->target);
-    return status == STATUS_OK ? on_stored(session, PRIVILEGE(SELECT), &clone->source) : status;
+    const enum status status = on_new_name(session, writes, target);
+    return status == STATUS_OK ? on_stored(session, reads, source) : status;
 }
 
 enum status needs_for_use(struct session *session, const struct ast_statement *statement) {

@@ -74,6 +74,9 @@ struct backup_visitor {
 /* Passes over all rows that a table had at a snapshot. */
 MUST_USE enum status backup_visit_rows(struct session *session, const struct kept_name *name,
                                        uint32_t table_id, const struct backup_visitor *visitor);
+/* Does the same for a table of the present, or one from past_table. */
+MUST_USE enum status backup_visit_table(struct session *session, const struct table *table,
+                                        const struct backup_visitor *visitor);
 MUST_USE enum status backup_send_checksum(struct session *session, const struct table *table);
 
 /* ---- restore_rows.c ---- */

@@ -108,6 +108,11 @@ static enum status reader_add(struct table_reader *reader, struct slice row) {
 
 /* ---- reading ---- */
 
+static enum status reader_refuse(const struct table_reader *reader, enum status status) {
+    if (reader->table->past == NULL) return backup_refuse(reader->session, status);
+    return diagnostics_status(reader->session->frame->diagnostics, status);
+}
+
 static enum status reader_add_batch(struct table_reader *reader, const struct scan_batch *batch) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++)
@@ -126,13 +131,13 @@ static enum status reader_read_partition(struct table_reader *reader) {
     struct scan_batch batch;
     enum status status =
         scan_open_buckets(reader->txn, &reader->spec, session->frame->arena, &scan);
-    if (status != STATUS_OK) return backup_refuse(session, status);
+    if (status != STATUS_OK) return reader_refuse(reader, status);
     while (status == STATUS_OK && reader->cursor.size == 0) {
         status = scan_next(scan, &batch);
         if (status == STATUS_OK)
             status = reader_add_batch(reader, &batch);
         else if (status != STATUS_END)
-            status = backup_refuse(session, status);
+            status = reader_refuse(reader, status);
     }
     scan_close(scan);
     return status == STATUS_END ? STATUS_OK : status;
@@ -221,26 +226,38 @@ enum status backup_visit_rows(struct session *session, const struct kept_name *n
     return status;
 }
 
-/* The definition is pinned, so that no shard returns a row that it cannot describe (V3). */
-enum status backup_send_checksum(struct session *session, const struct table *table) {
+/* A present definition is pinned, so that no shard returns a row that it cannot describe (V3). */
+static enum status reader_read_whole(struct table_reader *reader) {
+    struct session *session = reader->session;
     struct cluster *cluster = session_cluster(session);
     const uint32_t pin_count = session->pins.count;
-    if (!schema_pin(cluster, &session->pins, table, PIN_DEFINITION))
+    if (reader->table->past == NULL &&
+        !schema_pin(cluster, &session->pins, reader->table, PIN_DEFINITION))
         return diagnostics_error(session->frame->diagnostics, ER_TABLE_DEF_CHANGED);
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                         .kind = TXN_EXPLICIT,
                                         .access = TXN_READ_ONLY,
                                         .lock_wait_ms = PREPARE_WAIT_MS};
-    struct table_reader reader = {.session = session,
-                                  .txn = txn_open(cluster, session->waiter, &options),
-                                  .table = table,
-                                  .bytes_max = UINT64_MAX};
-    txn_set_expired(reader.txn, EXPIRED_SHOWN); /* The backup has these rows too. */
-    txn_begin_statement(reader.txn);
-    enum status status = reader_read(&reader);
+    reader->txn = txn_open(cluster, session->waiter, &options);
+    reader->bytes_max = UINT64_MAX;
+    txn_set_expired(reader->txn, EXPIRED_SHOWN); /* A backup has these rows too. */
+    txn_begin_statement(reader->txn);
+    const enum status status = reader_read(reader);
     uint64_t floor;
-    txn_rollback(reader.txn, &floor);
+    txn_rollback(reader->txn, &floor);
     schema_unpin(cluster, &session->pins, pin_count);
+    return status;
+}
+
+enum status backup_visit_table(struct session *session, const struct table *table,
+                               const struct backup_visitor *visitor) {
+    return reader_read_whole(
+        &(struct table_reader){.session = session, .table = table, .visitor = visitor});
+}
+
+enum status backup_send_checksum(struct session *session, const struct table *table) {
+    struct table_reader reader = {.session = session, .table = table};
+    const enum status status = reader_read_whole(&reader);
     if (status != STATUS_OK) return status;
     reader_answer_columns(session);
     return reader_send_sums(&reader);

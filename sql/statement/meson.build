@@ -12,6 +12,7 @@ sources = files(
     'bulk_table.c',
     'clone/clone.c',
     'clone/fill.c',
+    'clone/flashback.c',
     'clone/list.c',
     'describe.c',
     'event_guard.c',

@@ -95,6 +95,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_ALTER_LOGFILE_GROUP] = {ddl_tablespace_run, needs_for_tablespace, RULE_DDL},
     [AST_DROP_LOGFILE_GROUP] = {ddl_tablespace_run, needs_for_tablespace, RULE_DDL},
     [AST_CLONE] = {clone_run, needs_for_clone, RULE_DDL},
+    [AST_FLASHBACK] = {flashback_dropped, needs_for_clone, RULE_DDL},
     [AST_CREATE_USER] = {user_run, needs_for_create_user, RULE_DDL},
     [AST_ALTER_USER] = {user_run, needs_for_alter_user, RULE_DDL},
     [AST_DROP_USER] = {user_run, needs_for_drop_user, RULE_DDL},

@@ -24,6 +24,7 @@
  */
 #include "storage/txn/dictionary.h"
 
+#include "row/table/dictionary_drop.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "storage/rows/fragment_cache.h"
@@ -297,7 +298,8 @@ static enum status write_part(struct run *run) {
     own->next_part++;
     for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);) {
         own->has_drop |=
-            piece.bytes.size > 0 && slice_has_prefix(piece.name, DICTIONARY_DROP_PREFIX);
+            piece.bytes.size > 0 && (slice_has_prefix(piece.name, DICTIONARY_DROP_PREFIX) ||
+                                     slice_equal(piece.name, DICTIONARY_KEY_LAST_DROP));
         status = piece_write(&pairs, &piece);
     }
     if (pieces.failed) return STATUS_CORRUPT;

@@ -158,6 +158,7 @@ live_tests = {
     'schema/concurrent_changes': [],
     'schema/dictionary': [],
     'schema/exchange_partition': [],
+    'schema/flashback_dropped': [],
     'schema/foreign_key_migrations': [],
     'schema/foreign_keys': ['extended', 'alone'],
     'schema/instant_columns': [],

@@ -4,9 +4,12 @@
 #include "base/planted.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/past.h"
+#include "sql/common/error_reason.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/install.h"
+#include "sql/query/past.h"
 #include "sql/statement/backup.h"
 #include "sql/statement/clone/private.h"
 #include "sql/statement/restore_item.h"
@@ -40,12 +43,12 @@ static void name_put(struct buffer *out, struct slice database, struct slice tab
 
 static enum status item_install(struct clone *clone, struct clone_item *item) {
     struct session *session = clone->session;
-    const struct restore_request request = {
-        .database = clone->target.schema,
-        .table = item->table,
-        .is_of_clone = true,
-        .flags =
-            RESTORE_DISABLES_EVENTS | (clone_is_of_database(clone) ? 0 : RESTORE_COPIES_TABLE)};
+    const uint64_t flags =
+        RESTORE_DISABLES_EVENTS | (clone_is_of_database(clone) ? 0 : RESTORE_COPIES_TABLE);
+    const struct restore_request request = {.database = clone->target.schema,
+                                            .table = item->table,
+                                            .is_of_clone = true,
+                                            .flags = clone->purpose == CLONE_COPIES ? flags : 0};
     item->is_installed = true; /* A failure may leave it too. */
     const enum status status = restore_install(session, &request, &item->item);
     if (status != STATUS_OK || !item_is_table(&item->item)) return status;
@@ -105,8 +108,7 @@ static enum status tables_publish(struct clone *clone) {
         buffer_append_text(&text, text.size == 0 ? "RENAME TABLE " : ", ");
         name_put(&text, clone->target.schema, item->table);
         buffer_append_text(&text, " TO ");
-        name_put(&text, clone->target.schema,
-                 clone_is_of_database(clone) ? item->item.name : clone->target.object);
+        name_put(&text, clone->target.schema, clone_final_name(clone, item->item.name));
     }
     return text.size == 0 ? STATUS_OK : text_run(clone->session, &text);
 }
@@ -115,8 +117,21 @@ static enum status database_create(const struct clone *clone) {
     struct buffer text = buffer_of(clone->arena);
     buffer_append_text(&text, "CREATE DATABASE ");
     quote_name(&text, clone->target.schema);
-    buffer_printf(&text, " COLLATE '%s'", collation_find(clone->collation)->name);
+    buffer_printf(&text, " COLLATE '%s'",
+                  collation_find(database_options_decode(clone->options).collation)->name);
     return text_run(clone->session, &text);
+}
+
+/* A database that returns also gets its quota and the level of its rules. */
+static enum status options_restore(const struct clone *clone) {
+    const struct restore_request request = {.is_of_clone = true, .flags = RESTORE_SEEDS_STANDBY};
+    const struct backup_item item = {
+        .kind = ITEM_DATABASE, .database = clone->target.schema, .bytes = clone->options};
+    struct slice present;
+    if (!schema_object(clone->session->schema, item.database, SLICE_EMPTY, &present) ||
+        slice_equal(present, item.bytes))
+        return STATUS_OK;
+    return restore_install(clone->session, &request, &item);
 }
 
 /* ---- removing a clone that has failed ---- */
@@ -163,18 +178,23 @@ static void clone_remove(struct clone *clone) {
 
 /* ---- the statement ---- */
 
-static enum status clone_make(struct clone *clone) {
-    enum status status = clone_list(clone);
-    if (status == STATUS_OK && clone_is_of_database(clone)) status = database_create(clone);
+enum status clone_install(struct clone *clone) {
+    const bool restores = clone->purpose == CLONE_RESTORES;
+    enum status status = clone_is_of_database(clone) ? database_create(clone) : STATUS_OK;
     if (status != STATUS_OK) return status;
-    status = items_install(clone, ITEM_PROCEDURE, ITEM_FUNCTION);
-    if (status == STATUS_OK) status = items_install(clone, ITEM_EVENT, ITEM_EVENT);
+    if (restores && clone_is_of_database(clone)) status = options_restore(clone);
+    if (status == STATUS_OK) status = items_install(clone, ITEM_PROCEDURE, ITEM_FUNCTION);
+    if (status == STATUS_OK && !restores) status = items_install(clone, ITEM_EVENT, ITEM_EVENT);
     if (status == STATUS_OK) status = items_install(clone, ITEM_TABLE, ITEM_UNSHARDED_TABLE);
     if (status == STATUS_OK) status = items_install(clone, ITEM_TRIGGERS, ITEM_TRIGGERS);
     if (status == STATUS_OK) status = tables_publish(clone);
-    if (status == STATUS_OK) return views_install(clone);
-    clone_remove(clone);
-    return status;
+    if (status != STATUS_OK) {
+        clone_remove(clone);
+        return status;
+    }
+    status = views_install(clone);
+    /* An enabled event may run at once, so it comes last. */
+    return status == STATUS_OK && restores ? items_install(clone, ITEM_EVENT, ITEM_EVENT) : status;
 }
 
 static enum status snapshot_await(struct clone *clone) {
@@ -201,6 +221,16 @@ static enum status name_resolve(struct session *session, struct ast_name *name_i
     return STATUS_OK;
 }
 
+enum status clone_resolve(struct clone *clone) {
+    struct session *session = clone->session;
+    if (session->gtid_next != NULL) /* A GTID names one transaction, and a clone has several. */
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       clone->purpose == CLONE_COPIES ? "a clone with gtid_next"
+                                                                      : "FLASHBACK with gtid_next");
+    const enum status status = name_resolve(session, &clone->source);
+    return status == STATUS_OK ? name_resolve(session, &clone->target) : status;
+}
+
 static bool has_staged_table(const struct schema *schema, struct slice database) {
     struct slice name;
     for (struct schema_cursor cursor = {0}; schema_next_table(schema, database, &cursor, &name);)
@@ -208,8 +238,7 @@ static bool has_staged_table(const struct schema *schema, struct slice database)
     return false;
 }
 
-/* Returns END if the target exists and the statement has IF NOT EXISTS. */
-static enum status target_check(const struct clone *clone, const struct ast_clone *ast) {
+enum status clone_check_target(const struct clone *clone, const struct ast_clone *ast) {
     struct session *session = clone->session;
     struct diagnostics *diagnostics = session->frame->diagnostics;
     const struct ast_name *target = &clone->target;
@@ -221,13 +250,16 @@ static enum status target_check(const struct clone *clone, const struct ast_clon
                           view_find(session, target->schema, target->object, &view);
     const enum mysql_error number = is_database ? ER_DB_CREATE_EXISTS : ER_TABLE_EXISTS_ERROR;
     const char *name = session_text(session, is_database ? target->schema : target->object);
+    if (exists && ast == NULL)
+        return diagnostics_error_because(diagnostics, number, name,
+                                         "Add TO and a free name to the FLASHBACK statement");
     if (exists && !ast->if_not_exists) return diagnostics_error(diagnostics, number, name);
     if (exists && is_database && has_staged_table(session->schema, target->schema))
         return diagnostics_error_text(
             diagnostics, number, "Can't create database '%s'; it has an unfinished clone", name);
     if (exists) diagnostics_warn(diagnostics, CONDITION_NOTE, number, name);
     if (exists || is_database) return exists ? STATUS_END : STATUS_OK;
-    if (temporary_find(session, clone->source.schema, clone->source.object) != NULL)
+    if (ast != NULL && temporary_find(session, clone->source.schema, clone->source.object) != NULL)
         return diagnostics_unsupported(diagnostics, "cloning a temporary table");
     if (ddl_name_is_malformed(target->object))
         return diagnostics_error(diagnostics, ER_WRONG_TABLE_NAME, name);
@@ -236,24 +268,29 @@ static enum status target_check(const struct clone *clone, const struct ast_clon
     return status == STATUS_OK ? database_check_writable(session, target->schema) : status;
 }
 
+void clone_answer(const struct clone *clone) {
+    struct session *session = clone->session;
+    for (uint32_t i = 0; i < clone->warning_count; i++)
+        diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR, "%s",
+                              session_text(session, clone->warnings[i]));
+    *session->frame->answer = (struct answer){.affected_rows = clone->row_count};
+}
+
 enum status clone_run(struct session *session, const struct ast_statement *statement) {
+    const struct ast_clone *ast = statement->clone;
     struct clone clone = {.session = session,
                           .arena = session->frame->arena,
-                          .source = statement->clone->source,
-                          .target = statement->clone->target};
-    if (session->gtid_next != NULL) /* A GTID names one transaction, and a clone has several. */
-        return diagnostics_unsupported(session->frame->diagnostics, "a clone with gtid_next");
-    enum status status = name_resolve(session, &clone.source);
-    if (status == STATUS_OK) status = name_resolve(session, &clone.target);
-    if (status == STATUS_OK) status = target_check(&clone, statement->clone);
-    if (status == STATUS_OK) status = snapshot_await(&clone);
+                          .source = ast->source,
+                          .target = ast->target};
+    enum status status = clone_resolve(&clone);
+    if (status == STATUS_OK) status = clone_check_target(&clone, ast);
+    if (status == STATUS_OK)
+        status = ast->as_of != NULL ? past_open_moment(session, ast->as_of, &clone.past)
+                                    : snapshot_await(&clone);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    status = clone_make(&clone);
-    kept_release(session_cluster(session), &clone.snapshot);
-    if (status != STATUS_OK) return status;
-    for (uint32_t i = 0; i < clone.warning_count; i++)
-        diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR, "%s",
-                              session_text(session, clone.warnings[i]));
-    *session->frame->answer = (struct answer){.affected_rows = clone.row_count};
-    return STATUS_OK;
+    status = clone_list(&clone);
+    if (status == STATUS_OK) status = clone_install(&clone);
+    if (clone.past == NULL) kept_release(session_cluster(session), &clone.snapshot);
+    if (status == STATUS_OK) clone_answer(&clone);
+    return status;
 }

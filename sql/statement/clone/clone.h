@@ -1,7 +1,8 @@
 /* clone.h: CREATE TABLE .. CLONE and CREATE DATABASE .. CLONE (B6).
  *
- * A clone is a backup and a restore within one SQL daemon. It reads a kept snapshot, so it takes no
- * lock on its source, and installs stored state, so it evaluates no SQL of the source.
+ * A clone is a backup and a restore within one SQL daemon. It reads a kept snapshot or a restore
+ * point, so it takes no lock on its source, and installs stored state, so it evaluates no SQL of
+ * the source.
  *
  *     list and authorize --> routines, events --> fill tables under staging names --> triggers
  *                        --> one RENAME TABLE --> views
@@ -17,5 +18,7 @@
 #include "sql/statement/statement.h"
 
 statement_handler clone_run;
+/* Runs FLASHBACK TABLE and FLASHBACK DATABASE, to which CLONE-2 does not apply (flashback.c). */
+statement_handler flashback_dropped;
 
 #endif

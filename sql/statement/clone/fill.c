@@ -6,6 +6,7 @@
 #include "cluster/bulk.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/past.h"
 #include "cluster/table.h"
 #include "sql/dml/stored_rows.h"
 #include "sql/statement/backup.h"
@@ -85,9 +86,14 @@ static enum status rows_copy(struct fill *fill) {
     fill->chunk_arena = session->frame->arena;
     frame_push(session);
     frame_take_arena(session);
+    const struct backup_visitor visitor = {row_take, fill};
+    const uint32_t id = (uint32_t)fill->item->item.number;
+    const struct table *old =
+        clone->past == NULL ? NULL : schema_table_by_id(past_schema(clone->past), id);
     enum status status =
-        backup_visit_rows(session, &clone->snapshot, (uint32_t)fill->item->item.number,
-                          &(struct backup_visitor){row_take, fill});
+        old != NULL ? backup_visit_table(
+                          session, past_table(clone->past, old, session->frame->arena), &visitor)
+                    : backup_visit_rows(session, &clone->snapshot, id, &visitor);
     if (status == STATUS_OK) status = chunk_flush(fill);
     frame_pop(session);
     frame_pop(session);
