@@ -79,6 +79,7 @@ live_tests = {
     'cluster/tessera_command': ['alone'],
     'cluster/three_copies': ['extended'],
     'cluster/time_zone': ['extended'],
+    'cluster/undo_command': [],
     'cluster/up_clients': [],
     'cluster/upgrade': ['extended'],
     'cluster/upgrade_hosts': ['extended'],

@@ -467,6 +467,8 @@ def keeps_markup_as_text(scene, browser):
     expect_text("dialog")
     browser.click("dialog button", "Kill connection")
     wait.result(30)
+    browser.open("health")
+    expect_text("[aria-label='Recent changes']", "CREATE TABLE")
     browser.open("statements")
     browser.fill(".search", MARKUP)
     browser.click("tbody a", "UPDATE `<img")
