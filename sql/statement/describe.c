@@ -61,6 +61,8 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     json_add_number(json, "failed_connections", counters->aborted_connects);
     json_add_number(json, "received_bytes", counters->bytes_received);
     json_add_number(json, "sent_bytes", counters->bytes_sent);
+    json_add_number(json, "history_seconds",
+                    settings_global(server, VARIABLE_tessera_history_seconds).u);
     json_add_number(json, "slow_statements", counters->slow_queries);
     json_add_number(json, "memory_used", server->quotas.used[QUOTA_MEMORY_BYTES]);
     json_add_number(json, "plan_cache_hits", plans.hits);

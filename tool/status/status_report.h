@@ -128,8 +128,8 @@ struct blockers report_blockers(struct status_report *report, enum blocker_actio
 
 /* Returns whether the daemon has a primary, so that its history limits that of the cluster. */
 bool node_serves_history(const struct node_state *node);
-/* Returns an object with `reach_seconds`, `points`, `bytes` and `window_seconds`. It lacks the last
- * if no SQL daemon serves, and is empty if no primary has answered. */
+/* Returns an object with `reach_seconds`, `points`, `bytes`, `is_erasing` and `window_seconds`. It
+ * lacks the last if no SQL daemon serves, and is empty if no primary has answered. */
 struct json report_history(const struct status_report *report, struct arena *arena);
 /* Returns the same in words, or "". */
 const char *report_history_text(struct status_report *report);

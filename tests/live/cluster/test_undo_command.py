@@ -1,5 +1,6 @@
 """Tests `tessera undo`, and what `tessera status`, the metrics and the console say about the history."""
 import contextlib
+import json
 import os
 import pty
 import re
@@ -19,8 +20,7 @@ ROWS = 200
 
 @pytest.fixture(scope="module")
 def cluster():
-    # The third storage daemon is a spare, which has no history.
-    with Cluster("--storage", "3", "--replicas", "2") as running:
+    with Cluster() as running:
         yield running
 
 
@@ -35,6 +35,10 @@ def sql(cluster):
                           "INSERT INTO t VALUES " + ",".join(f"({i}, 0)" for i in range(ROWS))):
             run(connection, statement)
         yield lambda statement: run(connection, statement)
+
+
+def history_of(cluster):
+    return json.loads(cluster.tool("status", "--json"))["history"]
 
 
 def mistake(sql, statement):
@@ -142,17 +146,19 @@ def test_names_stay_text_and_a_reader_sees_no_change_of_others(cluster, sql, tmp
 
 def test_status_metrics_and_console_show_the_reach_and_the_size(cluster, sql):
     sql("DROP TABLE t")
-    assert wait_until(lambda: (found := cluster.status()["history"])["reach_seconds"] >= 2 and found["bytes"] > 0)
-    history = cluster.status()["history"]
+    assert wait_until(lambda: (found := history_of(cluster))["reach_seconds"] >= 2 and found["bytes"] > 0)
+    history = history_of(cluster)
     assert history["window_seconds"] == 86400 and history["points"] > 1
     assert re.search(r"^history: reaches back \w+ of 1d00h, and takes about [\d.]+[KM] ", cluster.tool("status"), re.M)
     samples = scrape(target_of(cluster))
     assert min(samples.values("tessera_history_age_seconds")) >= history["reach_seconds"]
     assert min(samples.values("tessera_history_points")) > 1 and samples.sum("tessera_history_size_bytes") > 0
     assert Console(cluster.console_url()).log_in().health()["history"]["reach_seconds"] >= 1
+    sql("PURGE HISTORY")
+    assert wait_until(lambda: "is still erasing" in cluster.tool("status"))
     sql("SET GLOBAL tessera_history_seconds = 1")
-    assert cluster.status()["history"]["reach_seconds"] <= 1
+    assert history_of(cluster)["reach_seconds"] <= 1
     sql("SET GLOBAL tessera_history_seconds = 0")
-    assert wait_until(lambda: cluster.status()["history"] == {"reach_seconds": 0, "points": 0, "bytes": 0, "window_seconds": 0})
+    assert wait_until(lambda: not any(history_of(cluster).values()))
     assert "history: off" in cluster.tool("status")
     sql("SET GLOBAL tessera_history_seconds = DEFAULT")
