@@ -35,6 +35,7 @@
 #include "storage/replica/leader_lease.h"
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
+#include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/shard/hand_over.h"
@@ -864,14 +865,15 @@ static bool is_index_table(struct slice definition) {
            fragment_is_index_table(head.options, head.name);
 }
 
-/* Adds the number of rows in the shard's tables, without the dictionary and the index tables, and
- * an estimate of those in memory. It reads two counters for each table. */
+/* Adds the number of rows in the shard's tables, without the dictionary, the index tables and the
+ * dropped ones, and an estimate of those in memory. It reads two counters for each table. */
 static void describe_rows(const struct shard *shard, struct json_builder *json) {
     uint64_t count = 0, resident_count = 0, cursor = 0;
     const struct shard_table *table;
     while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
         if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
         if (is_index_table(schema_definition_of(&shard->schema, table))) continue;
+        if (fragment_is_retired(table->fragment)) continue;
         const uint64_t row_count = fragment_expected_row_count(table->fragment);
         count += row_count;
         resident_count += MIN(row_count, fragment_resident_count(table->fragment));

@@ -79,3 +79,7 @@ void fragment_set_life(struct fragment *fragment, enum fragment_life life) {
     fragment->life = life;
     fragment_set_priority(fragment, life == FRAGMENT_RETIRED ? CACHE_LOW : fragment->own_priority);
 }
+
+bool fragment_is_retired(const struct fragment *fragment) {
+    return fragment->life == FRAGMENT_RETIRED;
+}

@@ -19,5 +19,6 @@ MUST_USE enum status fragment_scan_past(const struct fragment_scan *scan, struct
                                         struct fragment_batch *batch);
 /* Marks a dropped table that only the history keeps, so that its rows leave memory first (H5). */
 void fragment_set_life(struct fragment *fragment, enum fragment_life life);
+bool fragment_is_retired(const struct fragment *fragment);
 
 #endif

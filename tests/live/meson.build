@@ -125,6 +125,7 @@ live_tests = {
     'limits/account_memory': ['extended'],
     'limits/database_quotas': [],
     'limits/full_memory': ['extended', 'early'],
+    'limits/history_space': ['extended'],
     'limits/spilled_transactions': ['extended', 'all-alone'],
     'limits/large_data': ['search', 'all-alone'],
     'limits/latency': ['extended', 'all-alone'],

@@ -23,6 +23,7 @@ def total(cluster, name):
 @pytest.fixture(scope="module")
 def cluster():
     with with_test_build(Cluster("--memory", "512M")) as cluster:
+        cluster.mysql("SET GLOBAL tessera_history_seconds = 0")  # The history would keep a dropped table.
         yield cluster
 
 

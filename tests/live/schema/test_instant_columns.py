@@ -1,5 +1,5 @@
 """Tests ALTER TABLE .. ALGORITHM=INSTANT against a model, and that dropped columns give their space
-back.
+back once they have left the history.
 
 The model is a list of columns and a dictionary of rows. Random changes of columns, writes, index
 builds and restarts are applied to it and to every kind of table, which must then have its contents.
@@ -230,6 +230,7 @@ def test_fixed_width_columns_give_their_space_back(cluster):
         run(other.cursor(), "START TRANSACTION WITH CONSISTENT SNAPSHOT")
         run(cursor, "UPDATE wide SET k = k + 1000 WHERE id < %s", updated_count)
         run(cursor, "ALTER TABLE wide DROP pad, DROP n, ALGORITHM=INSTANT")
+        run(cursor, "PURGE HISTORY")
         assert run(other.cursor(), "SELECT * FROM wide ORDER BY id") == run(cursor, "SELECT * FROM narrow ORDER BY id")
         other.commit()
         run(cursor, "UPDATE wide SET k = k - 1000 WHERE id < %s", updated_count)
@@ -248,6 +249,7 @@ def test_long_values_give_their_space_back(cluster):
         digests = run(cursor, "SELECT id, MD5(kept) FROM files ORDER BY id")
         assert stored_bytes(cursor, "files") > LONG
         run(cursor, "ALTER TABLE files DROP old, MODIFY kept LONGBLOB FIRST, ALGORITHM=INSTANT")
+        run(cursor, "PURGE HISTORY")
         run(cursor, "UPDATE files SET n = n + 1")
         assert wait_until(lambda: stored_bytes(cursor, "files") < 500000, 120)
         assert run(cursor, "SELECT id, MD5(kept) FROM files ORDER BY id") == digests
@@ -259,6 +261,7 @@ def test_a_dropped_functional_index_gives_its_hidden_column_back(cluster):
         cursor.executemany("INSERT INTO padded VALUES (%s)", range(2000))
         assert stored_bytes(cursor, "padded") > 2000 * 1200
         assert cursor.execute("DROP INDEX wide ON padded") == 0
+        run(cursor, "PURGE HISTORY")
         assert wait_until(lambda: stored_bytes(cursor, "padded") < 2000 * 300, 120)
 
 

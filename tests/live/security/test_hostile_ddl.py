@@ -204,6 +204,7 @@ def test_a_table_that_cannot_be_deleted_yet_does_not_keep_others_in_memory(conne
     root.do(f"KILL QUERY {changer.id}")
     assert changed.result() == ER_QUERY_INTERRUPTED
     victim.do("CREATE TABLE t (a INT)", "DROP TABLE t")
+    root.do("PURGE HISTORY")
     assert wait_until(lambda: root.do(drops) == ((1,),))
     writer.do("COMMIT")
     assert wait_until(lambda: root.do(drops) == ((0,),))
