@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/grow.h"
 #include "io/log.h"
 #include "io/loop.h"
 #include "io/memory.h"
@@ -24,6 +25,9 @@
 #define CHANGES                                                                                    \
     "SELECT id, LEFT(time, 19), account, tables, row_count, statement, `undo`, time "              \
     "FROM tessera.recent_changes"
+#define ROWS_DONE                                                                                  \
+    "(SELECT CONCAT(done, ' of ', total, ' ', unit) FROM tessera.operations WHERE connection_id "  \
+    "= p.id LIMIT 1)"
 enum change_column { ID, TIME, ACCOUNT, TABLES, ROWS, STATEMENT, UNDO, EXACT_TIME, COLUMN_COUNT };
 enum { LIMIT_DEFAULT = 10, PROGRESS_EVERY_S = 1 };
 
@@ -37,7 +41,8 @@ struct undo {
     struct sql_servers servers;
     struct query_link link, watcher; /* The second one asks for the progress of the first. */
     const char *connection_id;
-    char *new_name; /* The value of --as, or NULL. */
+    bool sees_operations; /* The account may read tessera.operations, which counts the rows. */
+    char *new_name;       /* The value of --as, or NULL. */
     uint64_t limit;
     bool is_confirmed, is_dry_run, skips_conflicts;
     /* The statement that a thread is running on `link`, and its result. */
@@ -86,35 +91,38 @@ static void progress_print(struct undo *undo, uint64_t began_us) {
     struct query_link *watcher = &undo->watcher;
     const char *state = "";
     if (watcher->servers == NULL) return;
-    if ((!sql_link_is_open(&watcher->link) && !query_open(watcher, 0)) ||
+    if (!sql_link_is_open(&watcher->link) && query_open(watcher, 0))
+        undo->sees_operations =
+            sql_link_run(&watcher->link, SLICE_LITERAL("TABLE tessera.operations")) == STATUS_OK;
+    if (!sql_link_is_open(&watcher->link) ||
         !query_value(watcher, &state,
-                     "SELECT state FROM information_schema.processlist WHERE id = %s",
+                     "SELECT CONCAT_WS(', ', state, %s) FROM information_schema.processlist AS p "
+                     "WHERE id = %s",
+                     undo->sees_operations ? ROWS_DONE : "NULL",
                      query_string(watcher->arena, undo->connection_id)))
         watcher->servers = NULL;
     if (state[0] == '\0') return;
     report_line(arena_printf(watcher->arena, "  %lu s: %s",
                              (unsigned long)((clock_monotonic_us() - began_us) / 1000000), state));
-    fflush(stdout);
 }
 
-/* Runs a statement, and prints its progress and its warnings. Returns false after a message. */
+/* Runs a statement, and prints its progress. After a failure, the link has the error. */
 static bool statement_run(struct undo *undo, const char *statement, uint64_t *row_count_out) {
-    struct query_link *link = &undo->link;
     const uint64_t began_us = clock_monotonic_us();
     pthread_t thread;
     undo->statement = statement;
-    fflush(stdout);
     if (pthread_create(&thread, NULL, statement_main, undo) != 0) die_no_thread("a statement");
     for (struct timespec due;; progress_print(undo, began_us)) {
         clock_gettime(CLOCK_REALTIME, &due);
         due.tv_sec += PROGRESS_EVERY_S;
         if (pthread_timedjoin_np(thread, NULL, &due) == 0) break;
     }
-    if (undo->status != STATUS_OK) {
-        log_error("%s", link->link.error);
-        return false;
-    }
-    *row_count_out = sql_link_affected_rows(&link->link);
+    if (undo->status == STATUS_OK) *row_count_out = sql_link_affected_rows(&undo->link.link);
+    return undo->status == STATUS_OK;
+}
+
+static bool warnings_print(struct undo *undo) {
+    struct query_link *link = &undo->link;
     struct query_result warnings = {.column_count = 3};
     if (!query_fetch(link, &warnings, "SHOW WARNINGS")) return false;
     for (uint32_t i = 0; i < warnings.count; i++)
@@ -143,8 +151,10 @@ static bool user_agrees(void) {
 static bool transaction_try(struct undo *undo, const char *statement, const char *end,
                             uint64_t *row_count_out) {
     if (!query_execute(&undo->link, "BEGIN")) return false;
-    if (statement_run(undo, statement, row_count_out)) return query_execute(&undo->link, "%s", end);
-    const bool is_conflict = strstr(undo->link.link.error, "SKIP CONFLICTS") != NULL;
+    if (statement_run(undo, statement, row_count_out))
+        return warnings_print(undo) && query_execute(&undo->link, "%s", end);
+    log_error("%s", undo->link.link.error);
+    const bool is_conflict = undo->link.link.error_number == ER_CHECKREAD;
     printf("Nothing was changed.%s\n",
            is_conflict ? " --skip-conflicts leaves those rows, and restores the others." : "");
     return false;
@@ -169,41 +179,70 @@ static bool transaction_undo(struct undo *undo, const char *const *change) {
     return true;
 }
 
-/* FLASHBACK TABLE names no change, and takes the last drop of the name. */
-static bool drop_is_last(struct undo *undo, const char *const *change) {
-    struct query_link *link = &undo->link;
-    const char *later;
-    if (!query_value(link, &later,
-                     "SELECT MAX(id) FROM tessera.recent_changes WHERE id > %s AND "
-                     "CAST(`undo` AS BINARY) = %s",
-                     query_string(link->arena, change[ID]),
-                     query_string(link->arena, change[UNDO])))
-        return false;
-    if (later[0] == '\0') return true;
-    log_error("change %s has dropped that name again, and only the last drop can be undone. Copy "
-              "the earlier rows with CLONE .. AS OF TIMESTAMP '%s'.",
-              later, change[EXACT_TIME]);
-    return false;
+/* Returns the length of the text before its first `wanted` outside backticks, or its whole length. */
+static size_t unquoted_span(const char *text, char wanted) {
+    size_t size = 0;
+    for (bool is_quoted = false; text[size] != '\0' && (is_quoted || text[size] != wanted); size++)
+        is_quoted ^= text[size] == '`';
+    return size;
 }
 
+/* A table keeps its database. */
+static const char *statement_rename(struct arena *arena, const char *statement, const char *name) {
+    const char *database = statement + strcspn(statement, "`");
+    const size_t size = unquoted_span(database, '.');
+    return arena_printf(arena, "%s TO %.*s%s", statement, database[size] == '.' ? (int)size + 1 : 0,
+                        database, query_name(arena, name));
+}
+
+/* Runs the statements in any order that works, because a child table needs its parent first. */
+static bool statements_run(struct undo *undo, const char **statements, uint32_t count) {
+    const struct sql_link *link = &undo->link.link;
+    uint64_t row_count;
+    for (uint32_t next = 0; count > 0;) {
+        if (statement_run(undo, statements[next], &row_count)) {
+            if (!warnings_print(undo)) return false;
+            statements[next] = statements[--count];
+            next = 0;
+        } else if (link->error_number != ER_FK_CANNOT_OPEN_PARENT || ++next == count) {
+            log_error("%s", link->error);
+            for (uint32_t i = 0; i < count; i++)
+                report_line(arena_printf(undo->link.arena, "Not done: %s", statements[i]));
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The undo of a DROP TABLE has one statement for each of its tables. */
 static bool drop_undo(struct undo *undo, const char *const *change) {
     struct arena *arena = undo->link.arena;
-    const char *statement = change[UNDO];
-    uint64_t row_count;
-    if (!drop_is_last(undo, change)) return false;
-    if (undo->new_name != NULL)
-        statement = arena_printf(arena, "%s TO %s", statement, query_name(arena, undo->new_name));
-    report_line(arena_printf(arena, "The undo is %s.", statement));
-    if (undo->is_dry_run) return true;
-    if (!undo->is_confirmed && !user_agrees()) return false;
-    if (!statement_run(undo, statement, &row_count)) {
-        const uint32_t error = undo->link.link.error_number;
-        if (error == ER_TABLE_EXISTS_ERROR || error == ER_DB_CREATE_EXISTS)
-            printf("--as NAME brings it back under another name.\n");
+    const char **statements = NULL;
+    uint32_t count = 0, capacity = 0;
+    for (const char *rest = change[UNDO]; *rest != '\0'; rest += strspn(rest, "; ")) {
+        const size_t size = unquoted_span(rest, ';');
+        statements = array_grow(arena, statements, count, &capacity, sizeof *statements);
+        statements[count++] = arena_text(arena, slice_of(rest, size));
+        rest += size;
+    }
+    if (undo->new_name != NULL && count != 1) {
+        log_error("--as needs a change of one table. Run FLASHBACK TABLE .. TO for each instead.");
         return false;
     }
-    printf("Change %s is undone.\n", change[ID]);
-    return true;
+    if (undo->new_name != NULL)
+        statements[0] = statement_rename(arena, statements[0], undo->new_name);
+    for (uint32_t i = 0; i < count; i++)
+        report_line(arena_printf(arena, "The undo runs %s", statements[i]));
+    if (undo->is_dry_run) return true;
+    if (!undo->is_confirmed && !user_agrees()) return false;
+    if (statements_run(undo, statements, count)) {
+        printf("Change %s is undone.\n", change[ID]);
+        return true;
+    }
+    const uint32_t error = undo->link.link.error_number;
+    if (count == 1 && (error == ER_TABLE_EXISTS_ERROR || error == ER_DB_CREATE_EXISTS))
+        printf("--as NAME brings it back under another name.\n");
+    return false;
 }
 
 static bool change_undo(struct undo *undo, const char *id) {
@@ -220,7 +259,6 @@ static bool change_undo(struct undo *undo, const char *id) {
     }
     const char *const *change = rows.cells;
     change_print(link->arena, change);
-    fflush(stdout);
     if (change[UNDO][0] == '\0') {
         log_error("no statement undoes change %s. Read or clone its tables as they were before it, "
                   "with AS OF TIMESTAMP '%s'.",
@@ -245,6 +283,7 @@ static bool undo_run(struct undo *undo, const struct sql_options *options, const
         log_error("name the ID of the change to undo. `tessera undo` lists the changes.");
         return false;
     }
+    setvbuf(stdout, NULL, _IOLBF, 0); /* The errors on stderr must come in order. */
     /* The user will type the times into AS OF, in a session that has the default time zone. */
     if (!sql_servers_find(options, &undo->servers) || !query_open(&undo->link, 0) ||
         !query_execute(&undo->link, "SET time_zone = DEFAULT"))

@@ -98,7 +98,7 @@ def test_a_long_undo_shows_its_progress_and_an_interrupted_one_changes_nothing(c
     sql("BEGIN")
     sql("SELECT * FROM t WHERE id = 100 FOR UPDATE")
     with started(cluster, change, "--yes") as process:
-        assert any(re.match(r"  \d+ s: \w", line) for line in process.stdout)
+        assert any(re.match(rf"  \d+ s: .*, \d+ of {ROWS} rows", line) for line in process.stdout)
         process.send_signal(signal.SIGINT)
         process.wait(30)
     sql("ROLLBACK")
@@ -116,6 +116,15 @@ def test_a_drop_is_undone_unless_the_name_was_dropped_again(cluster, sql):
     assert "--as NAME" in undo(cluster, second, "--yes", status=1)
     undo(cluster, second, "--yes", "--as", "old`t")
     assert sql("SELECT COUNT(*) FROM `old``t`") == ((ROWS,),)
+
+
+def test_the_tables_of_one_drop_come_back_with_the_parent_first(cluster, sql):
+    sql("CREATE TABLE `c; d` (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES t (id)) SELECT id FROM t")
+    change = mistake(sql, "DROP TABLE `c; d`, t")
+    assert "needs a change of one table" in undo(cluster, change, "--yes", "--as", "u", status=1)
+    undo(cluster, change, "--yes")
+    undo(cluster, mistake(sql, "DROP DATABASE d"), "--yes", "--as", "e")
+    assert sql("SELECT COUNT(*) FROM e.`c; d` JOIN e.t USING (id)") == ((ROWS,),)
 
 
 def test_bad_input_is_refused(cluster, sql):
