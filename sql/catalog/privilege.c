@@ -8,6 +8,7 @@
 
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/database_pattern.h"
 #include "sql/catalog/named_grant.h"
@@ -304,9 +305,18 @@ enum status privilege_refuse_account(struct session *session) {
                              own != NULL && own->stored.size > 0 ? "YES" : "NO");
 }
 
+/* Any account may read tessera.recent_changes, which shows it only the rows that it may see. */
+static bool is_open_to_all(struct session *session, uint64_t needed, struct slice database,
+                           struct slice table) {
+    return (needed & ~PRIVILEGE(SELECT)) == 0 && slice_equal(database, TESSERA_DATABASE) &&
+           slice_equal(table, SLICE_LITERAL("recent_changes")) &&
+           built_in_table(session, database, table) != NULL;
+}
+
 enum status privilege_check_table(struct session *session, uint64_t needed, struct slice database,
                                   struct slice table) {
-    if (catalog_is_own(session, database)) return STATUS_OK;
+    if (catalog_is_own(session, database) || is_open_to_all(session, needed, database, table))
+        return STATUS_OK;
     if (catalog_is_virtual(database)) {
         if ((needed & ~PRIVILEGE(SELECT)) == 0) return STATUS_OK;
         return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
@@ -448,7 +458,8 @@ static enum status refuse(struct session *session, const struct lack *lack, stru
 }
 
 static enum status check_access(struct session *session, const struct bound_access *access) {
-    bool is_plain = catalog_is_own(session, access->schema) || catalog_is_virtual(access->schema);
+    bool is_plain = catalog_is_own(session, access->schema) || catalog_is_virtual(access->schema) ||
+                    is_open_to_all(session, access->privileges, access->schema, access->table);
     if (is_plain)
         return privilege_check_table(session, access->privileges, access->schema, access->table);
     const struct holders holders = holders_of(session);
@@ -531,7 +542,8 @@ bool privilege_reads_view_tables(struct session *session, const struct bound_sta
 enum status privilege_check_columns(struct session *session, uint64_t needed,
                                     const struct ast_name *table, const struct slice *columns,
                                     uint32_t column_count) {
-    if (catalog_is_virtual(table->schema))
+    if (catalog_is_virtual(table->schema) ||
+        is_open_to_all(session, needed, table->schema, table->object))
         return privilege_check_table(session, needed, table->schema, table->object);
     uint64_t missing = needed & ~privilege_table(session, table->schema, table->object);
     if (missing == 0 || catalog_is_own(session, table->schema)) return STATUS_OK;
