@@ -76,13 +76,21 @@ static enum status table_run(struct session *session, const struct past_changed_
     struct parse_result parsed;
     enum status status = parse_statement(session->frame->arena, &input, &parsed);
     if (status != STATUS_OK) return query_parse_error(session, status, &parsed.error);
-    parsed.statement->insert->table = catalog_name_of(table->definition, session->frame->arena);
-    frame_push_system(session);
+    struct ast_name *name = &parsed.statement->insert->table;
+    name->schema = arena_copy(session->frame->arena, table->definition->database);
+    name->object = arena_copy(session->frame->arena, table->definition->name);
+    if (temporary_find(session, name->schema, name->object) != NULL)
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "an undo in a table that a temporary table hides");
+    frame_push(session)->principal = &session->client;
     status = query_run(
         session,
         &(struct query){.ast = parsed.statement, .is_lenient = 1, .is_own = 1, .undo = undo});
     frame_pop(session);
-    return status;
+    /* The lock is that of the name, and the table may have been renamed during the wait for it. */
+    table = schema_table(session->schema, name->schema, name->object);
+    if (status != STATUS_OK || (table != NULL && table->definition->id == then->id)) return status;
+    return dml_undo_refuse_table(session->frame->diagnostics, then);
 }
 
 static enum status tables_run(struct session *session, const struct ast_statement *statement,

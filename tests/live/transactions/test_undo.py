@@ -169,6 +169,17 @@ def test_an_undo_needs_the_right_to_the_past_and_to_write(cluster, root):
         assert refusal == READ_ONLY and app.cursor().execute(undo) == 300
 
 
+def test_an_undo_respects_table_locks(cluster, root):
+    plain(root)
+    undo = mistake(root, "DELETE FROM t")
+    with connect(cluster.port, database="d") as other:
+        run_all(other, "LOCK TABLES t READ")
+        run(root, "SET lock_wait_timeout = 1")
+        assert (error_of(other, undo), error_of(root, undo)) == (1099, 1205)
+        run_all(other, f"LOCK TABLES t WRITE\n{undo}")
+        assert value(other, "SELECT COUNT(*) FROM t") == 300
+
+
 def test_concurrent_writers_keep_their_work(cluster, root):
     plain(root, 2000)
 
