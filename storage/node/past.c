@@ -172,6 +172,7 @@ void store_past_on_space(struct store *store, struct effects *out) {
     if (past->serial == 0 || primary == 0 || common->now_us < past->weighed_us + WEIGH_US) return;
     past->weighed_us = common->now_us;
     past->bytes = history_bytes(store);
+    if (past->bytes > common->options.disk_reserve_bytes / 2) past->large_us = common->now_us;
     const bool has_no_room = common->disks.spare_bytes == 0 || lacks_table_slots(store);
     if (!has_no_room && (past->points.count == 0 || past->bytes <= common->disks.spare_bytes))
         return;

@@ -13,6 +13,7 @@ struct store_past {
     struct slice retired;     /* The ascending u32 ids of the dropped tables that it keeps. */
     uint64_t bytes;           /* An estimate of the disk space that only the history needs. */
     uint64_t weighed_us;      /* The time of that estimate. */
+    uint64_t large_us;        /* When it was last large enough to wait for, or 0. */
     struct arena list_arena;
     /* The serial of the last PURGE HISTORY, when the store has learnt of it, and the serial that the
      * store works on. */

@@ -18,6 +18,7 @@
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_parts.h"
+#include "storage/txn/participant_past.h"
 #include "storage/txn/participant_scan.h"
 #include "storage/txn/participant_write.h"
 
@@ -307,7 +308,7 @@ struct run_end participant_change(struct run *run) {
     scan.locked_rows = locked_rows_of(run, change->cache_bytes_max);
     enum status status = txn_enter(run, &request);
     if (status != STATUS_OK) return write_failed(run, status, 0);
-    if (write_awaits_stamping(run)) return run_throttled(run);
+    if (write_awaits_stamping(run) || write_awaits_past(run)) return run_throttled(run);
     if (run_must_yield(run)) return run_yielded();
     work.progress = run->request == NULL ? NULL : run->request->change;
     if (work.progress != NULL) work.reported_bytes = work.progress->reported_bytes;

@@ -11,6 +11,8 @@
 #include "storage/rows/fragment_reindex.h"
 #include "storage/state/rows.h"
 
+#define FREEING_US 10000000 /* The time that compactions get to free the space of the history. */
+
 static enum status point_check(const struct shard *shard, const struct shard_table *table,
                                uint64_t point) {
     const struct store_past *past = &shard->store->past;
@@ -63,4 +65,12 @@ enum status participant_admit_past(struct run *run, const struct shard_table *ta
     }
     *wait_out = run_throttled(run);
     return STATUS_END;
+}
+
+bool write_awaits_past(const struct run *run) {
+    const struct store_common *store = run->shard->store;
+    if (!store->disks.own.is_low && !store->disks.is_any_full) return false;
+    const uint64_t since_us = run->request == NULL ? 0 : run->request->throttled_us;
+    return store->past.large_us != 0 && store->now_us < store->past.large_us + FREEING_US &&
+           (since_us == 0 || store->now_us < since_us + FREEING_US);
 }

@@ -8,5 +8,7 @@
  * request has to wait as *wait_out says, and SNAPSHOT_ENDED if the state is gone. */
 MUST_USE enum status participant_admit_past(struct run *run, const struct shard_table *table,
                                             struct run_end *wait_out);
+/* Returns whether a write should wait, because a nearly full disk is giving up its history (H6). */
+bool write_awaits_past(const struct run *run);
 
 #endif

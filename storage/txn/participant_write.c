@@ -39,6 +39,7 @@
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_parts.h"
+#include "storage/txn/participant_past.h"
 #include "storage/txn/participant_scan.h"
 #include "wire/txn_limit.h"
 
@@ -554,7 +555,8 @@ struct run_end participant_write(struct run *run) {
     if (status != STATUS_OK) return write_failed(run, status, 0);
     /* An invitation above the share would restart the wait for it, which could then never fail. */
     if (write->resend == RESEND_DROPPED) return write_invite(run);
-    if (write_awaits_loan(run) || write_awaits_stamping(run)) return run_throttled(run);
+    if (write_awaits_loan(run) || write_awaits_stamping(run) || write_awaits_past(run))
+        return run_throttled(run);
     if (run_must_yield(run)) return run_yielded();
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);

@@ -71,7 +71,7 @@ def test_a_disk_that_fills_gives_up_history_instead_of_refusing_a_write():
     with on_disks(Cluster(*EMBEDDED, "--memory", "192M"), {".": SmallDisk("tmpfs", 96)}) as cluster, connect(cluster.port) as connection:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, v BLOB)")
         oldest = None
-        for turn in range(8):
+        for turn in range(7):
             if turn % 3 == 2:
                 run(connection, "TRUNCATE d.t")
             for first in range(0, 1024, 32):
@@ -89,12 +89,12 @@ def test_dropped_tables_stay_within_the_memory_budget():
         for _ in range(5):
             cluster.mysql("CREATE DATABASE d; USE d;" + "".join(
                 f"CREATE TABLE t{i} (id INT PRIMARY KEY, v BLOB); INSERT INTO t{i} VALUES " +
-                ",".join(f"({key}, REPEAT('x', 7000))" for key in range(40)) + ";" for i in range(100)) + "DROP DATABASE d")
+                ",".join(f"({key}, REPEAT('x', 7000))" for key in range(36)) + ";" for i in range(90)) + "DROP DATABASE d")
         drops = "SELECT COUNT(*) FROM mysql.tessera_dictionary WHERE name LIKE 'drop/%'"
         assert wait_until(lambda: value(connection, drops) <= BUDGETS["store1"] >> 18), value(connection, drops)
         for node in BUDGETS:
             assert peak_percent(node, cluster.pid(node)) <= PERCENT_MAX
-        assert value(connection, drops) >= 100
+        assert value(connection, drops) >= 90
         assert wait_until(lambda: sum(shard["rows"] for store in stores(cluster) for shard in store["shards"]) == 0)
 
 

@@ -41,6 +41,7 @@ def check_a_megabyte_is_counted(connection, copies):
     written, used, _, pool = (later - earlier for later, earlier in zip(figures(), before))
     assert written >= copies * 10 ** 6 and used < copies * 1.8 * 10 ** 6 and copies * 10 ** 6 <= pool < copies * 1.8 * 10 ** 6
     run(connection, "DROP TABLE t")
+    run(connection, "PURGE HISTORY")
     assert wait_until(lambda: figures()[2] - before[2] >= copies * 10 ** 6)
     files = run(connection, "SELECT DISTINCT LEFT(FILE_NAME, 12) FROM performance_schema.file_summary_by_instance "
                             "WHERE EVENT_NAME LIKE '%/redo' AND COUNT_WRITE > 0 ORDER BY 1")
