@@ -90,6 +90,7 @@ sim_sources = files(
     'workload/source_model.c',
     'workload/restore_client.c',
     'workload/sql_client.c',
+    'workload/undo_client.c',
     'workload/upgrade_client.c',
     'workload/variant_client.c',
     'workload/workload.c',

@@ -100,6 +100,7 @@ static void count_message(struct checker *checker, const struct message *sent) {
         sent->horizon.past_serial > checker->past_serial) {
         struct reader list = reader_of(sent->horizon.past);
         checker->past_serial = sent->horizon.past_serial;
+        (void)reader_take(&list, sizeof(uint64_t)); /* The timestamp of the last purge. */
         checker->has_points = reader_slice(&list).size > 0;
     }
     if (sent->header.kind == MESSAGE_PREPARED && sent->prepared.status == STATUS_OK) {

@@ -10,6 +10,7 @@
 #include "sim/workload/redis/maxmemory_client.h"
 #include "sim/workload/redis/redis_workload.h"
 #include "sim/workload/survivor_client.h"
+#include "sim/workload/undo_client.h"
 #include "sim/workload/workload.h"
 
 struct sim_cluster_node {
@@ -45,6 +46,7 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct backup_history backup_history;
     struct past_history past_history;
+    struct undo_history undo_history;
     struct key_history key_history;
     struct survivor_history survivor_history;
     struct redis_history redis_history;

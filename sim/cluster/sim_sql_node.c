@@ -56,6 +56,7 @@ struct sql_node_machine {
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct backup_client backup_clients[BACKUP_ROLE_COUNT];
     struct past_client past_clients[PAST_ROLE_COUNT];
+    struct undo_client undo_clients[UNDO_CLIENT_COUNT];
     struct sql_client cache_clients[CACHE_CLIENT_COUNT];
     struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
@@ -269,6 +270,14 @@ static void sql_node_open_past_clients(struct sql_node_machine *sql_node,
         struct past_client *client = &sql_node->past_clients[i];
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         past_client_open(client, &sql_client, &sim_cluster->past_history, (enum past_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    const enum undo_role first = sql_node->node->index == 0 ? UNDO_OF_ROWS : UNDO_OF_DROPS;
+    for (uint32_t i = 0; i < UNDO_CLIENT_COUNT; i++) {
+        struct undo_client *client = &sql_node->undo_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        undo_client_open(client, &sql_client, &sim_cluster->undo_history,
+                         i == 0 ? first : UNDO_COUNTER);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
 }
