@@ -287,6 +287,10 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
                                .buffered_bytes = lsm_disk_usage(store->common.lsm).buffered_bytes,
                                .limit_bytes = memory_limit_bytes(&store->common.memory),
                                .charged_bytes = store->common.accounts.bytes,
+                               .past_serial = store->common.past.serial,
+                               .points_below = store->common.past.points.below,
+                               .points = store->common.past.points.timestamps,
+                               .point_count = store->common.past.points.count,
                                .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += unneeded_bytes(&store->shards[i]->fragments->garbage);

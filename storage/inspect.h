@@ -96,6 +96,10 @@ struct inspect_store {
     uint64_t backup_reads;   /* reads that this store has served as a backup replica (T11) */
     uint64_t pieces_read;    /* reads of the log on disk for replicas that were catching up */
     uint64_t commits_held;   /* times that commits were delayed to let a new replica catch up */
+    /* Its list of restore points, which is valid until the next step (H2). */
+    uint64_t past_serial, points_below;
+    const uint64_t *points;
+    uint32_t point_count;
 };
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);

@@ -12,6 +12,7 @@
 #include "meta/job/job.h"
 #include "row/table/dictionary_drop.h"
 #include "wire/pack.h"
+#include "wire/past_level.h"
 
 #define RENAMES_MAX 1024 /* The most tables in one RENAME. */
 
@@ -43,7 +44,7 @@ static enum status ddl_drop_database(const struct ddl_run *run) {
     struct buffer mark = buffer_of(run->decision->arena);
     pack_u32(&mark, run->decision->dictionary_version);
     buffer_append(&mark, database);
-    if (run->decision->proposed.format_level >= FORMAT_LEVEL_0_12)
+    if (past_level_has_history(run->decision->proposed.format_level))
         decision_put(run->decision, DICTIONARY_KEY_LAST_DROP, buffer_slice(&mark));
     uint64_t cursor = 0;
     for (const struct meta_table *table;

@@ -94,15 +94,20 @@ static void count_xa_commit(struct checker *checker, const struct message *recei
     checker->xa_commit_from = header->from_node;
 }
 
+static void note_points(struct checker *checker, const struct horizon *horizon) {
+    if (horizon->past.size == 0 || horizon->past_serial <= checker->past_serial) return;
+    struct reader list = reader_of(horizon->past);
+    (void)reader_take(&list, sizeof(uint64_t)); /* The timestamp of the last purge. */
+    struct reader points = reader_of(reader_slice(&list));
+    checker->past_serial = horizon->past_serial;
+    checker->point_count = 0;
+    for (struct past_point point; past_point_unpack(&points, &point);)
+        checker->points[checker->point_count++] = point.timestamp;
+}
+
 static void count_message(struct checker *checker, const struct message *sent) {
     checker->release_count += sent->header.kind == MESSAGE_PAST_RELEASE;
-    if (sent->header.kind == MESSAGE_HORIZON && sent->horizon.past.size > 0 &&
-        sent->horizon.past_serial > checker->past_serial) {
-        struct reader list = reader_of(sent->horizon.past);
-        checker->past_serial = sent->horizon.past_serial;
-        (void)reader_take(&list, sizeof(uint64_t)); /* The timestamp of the last purge. */
-        checker->has_points = reader_slice(&list).size > 0;
-    }
+    if (sent->header.kind == MESSAGE_HORIZON) note_points(checker, &sent->horizon);
     if (sent->header.kind == MESSAGE_PREPARED && sent->prepared.status == STATUS_OK) {
         checker->prepared++;
         checker->prepared_to = sent->header.to_node;
@@ -169,6 +174,21 @@ static void check_budget(struct checker *checker, uint16_t node,
                           node);
 }
 
+/* CHECKER-13. Both lists ascend. */
+static void check_points(struct checker *checker, uint16_t node,
+                         const struct inspect_store *store) {
+    if (store->past_serial >= checker->past_serial) return;
+    for (uint32_t i = 0, own = 0; i < checker->point_count; i++) {
+        const uint64_t point = checker->points[i];
+        if (point >= store->points_below) return;
+        while (own < store->point_count && store->points[own] < point) own++;
+        if (own == store->point_count || store->points[own] != point)
+            history_violation(checker->history, FOUND_PAST,
+                              "node %u lacks restore point %lu, and keeps no versions below %lu",
+                              node, (unsigned long)point, (unsigned long)store->points_below);
+    }
+}
+
 void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
                      const struct inspect_store *store) {
     struct checker_store *seen = &checker->stores[node - NODE_STORAGE_FIRST];
@@ -200,6 +220,7 @@ void checker_inspect(struct checker *checker, uint16_t node, const struct messag
                           message == NULL ? "no message" : message_name(message->header.kind));
     check_garbage(checker, node, store);
     check_budget(checker, node, store);
+    check_points(checker, node, store);
 }
 
 /* Reports a violation if a message or a disk write is too large (CHECKER-5). */

@@ -25,8 +25,10 @@
  *   (CHECKER-11) A backup with a loan has stored every record that any replica has confirmed (T16).
  *   (CHECKER-12) A node's rows stay near their budget (M1), and its open transactions leave a part
  *       of that free (M5).
+ *   (CHECKER-13) A node that lacks the newest list of restore points takes its own for complete
+ *       only below the points that it has missed (H2).
  *
- * CHECKER-4, CHECKER-6 and CHECKER-9 to CHECKER-12 look inside the nodes. The other checks see only
+ * CHECKER-4, CHECKER-6 and CHECKER-9 to CHECKER-13 look inside the nodes. The other checks see only
  * the effects of a step, so they do not depend on how the node implements a rule.
  */
 #ifndef SIM_CHECKER_CHECKER_H
@@ -100,9 +102,9 @@ struct checker {
     /* The proposals to remove a replica from the in-sync set, or to replace a stalled primary. */
     uint64_t removals_proposed;
     uint64_t release_count; /* The PAST_RELEASE messages, each of which shows a listed drop (H5). */
-    /* The serial of the newest list of restore points that was sent, and whether it has any. */
-    uint64_t past_serial;
-    bool has_points;
+    /* The newest list of restore points that was sent, with their timestamps. */
+    uint64_t past_serial, points[PAST_POINTS_MAX];
+    uint32_t point_count;
 };
 
 /* Checks the effects of one step and updates the counters. This is a sim_observer whose context is

@@ -74,9 +74,9 @@ static uint32_t insert_count(const struct trouble *trouble) {
 static void await_no_points(struct trouble *trouble) {
     const struct checker *checker = sim_cluster_checker(trouble->sim_cluster);
     const uint64_t end_us = sim_now(trouble->sim) + RESTART_US;
-    while (checker->has_points && sim_now(trouble->sim) < end_us)
+    while (checker->point_count > 0 && sim_now(trouble->sim) < end_us)
         sim_run_for(trouble->sim, POLL_US);
-    if (checker->has_points) report(trouble, "the history is kept although a disk is full");
+    if (checker->point_count > 0) report(trouble, "the history is kept although a disk is full");
 }
 
 static void keep_one_full(struct trouble *trouble) {

@@ -11,6 +11,8 @@
 #define RECENT_POINTS    4
 #define AUDIT_TRIES      12
 #define AUDIT_RELEASE_US 300000
+/* A disk that was full stops the history for five seconds (H6). */
+#define AUDIT_PAUSE_US 700000
 
 /* The value of row 1 is so long that the shards store it apart from the row. */
 #define BODY    "CONCAT(REPEAT('x', IF(id = 1, 20000, 3)), n)"
@@ -251,7 +253,9 @@ static void audit(struct past_client *client) {
     sql_client_sleep(&client->sql_client, AUDIT_RELEASE_US);
     client->history->is_audited =
         cells_read(client, moment_us) && cells_check(client, moment_us) == state;
-    if (client->history->is_audited || ++client->history->audit_count < AUDIT_TRIES) return;
+    if (client->history->is_audited) return;
+    sql_client_sleep(&client->sql_client, AUDIT_PAUSE_US);
+    if (++client->history->audit_count < AUDIT_TRIES) return;
     history_violation(sql_history(&client->sql_client), FOUND_PAST,
                       "state %ld cannot be read after a rebuild, although nothing fails",
                       (long)state);

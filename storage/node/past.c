@@ -99,7 +99,7 @@ static void list_take(struct store *store, const struct horizon *horizon) {
 void store_past_on_horizon(struct store *store, const struct horizon *horizon) {
     struct store_past *past = &store->common.past;
     if (horizon->past.size > 0 && horizon->past_serial >= past->serial) list_take(store, horizon);
-    if (horizon->past_serial != past->serial && !PLANTED(TRUST_OLD_POINTS)) return;
+    if (horizon->past_serial != past->serial) return;
     const uint64_t below =
         horizon->points_below != 0 ? horizon->points_below : horizon->complete_below;
     past->points.below = MAX(past->points.below, below);

@@ -1,7 +1,6 @@
 /* fragment_past.c: lookups and scans of a restore point in the sorted files. */
 #include "storage/rows/fragment_past.h"
 
-#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
@@ -21,8 +20,7 @@ static bool history_has_commit(const struct lsm_history *history,
                                const struct fragment_commit_name *commit) {
     for (uint32_t i = 0; i < history->version_count; i++)
         if (history->versions[i].timestamp == commit->timestamp)
-            return ((history->versions[i].position ^ commit->position) & POSITION_MASK) == 0 ||
-                   PLANTED(UNDO_BY_TIMESTAMP);
+            return ((history->versions[i].position ^ commit->position) & POSITION_MASK) == 0;
     return false;
 }
 

@@ -1,6 +1,7 @@
 /* test_past.c: tests the list of restore points, and the reads of them. */
 #include "tests/unit/storage/shard_world.h"
 
+#include "storage/node/past.h"
 #include "storage/system/private.h"
 
 #include <criterion/criterion.h>
@@ -89,6 +90,55 @@ Test(past, the_list_survives_a_restart_from_a_checkpoint_and_the_log) {
     cr_assert_eq(read_at(world, first), 1);
     cr_assert_eq(read_at(world, second), 2);
     cr_assert_eq(read_at(world, third), 3);
+    world_close(world);
+}
+
+static struct done commit_row(struct shard_world *world, uint32_t id) {
+    const uint64_t txn = world_fresh_txn(world);
+    const struct world_write write = {
+        .shard = 2, .txn = txn, .request = 1, .kind = WRITE_PUT, .id = id, .k = (int32_t)id};
+    cr_assert_eq(world_write(world, &write), STATUS_OK);
+    struct message *message = world_request(world, MESSAGE_COMMIT, 2);
+    message->commit = (struct commit){WORLD_INCARNATION, txn, 1, SLICE_EMPTY};
+    return world_ask(world, message)->done;
+}
+
+Test(past, the_log_position_tells_commits_with_one_timestamp_apart) {
+    struct shard_world *world = world_with_history(1);
+    put(world, WRITE_PUT, 1);
+    const struct done commits[] = {commit_row(world, 2), commit_row(world, 3)};
+    cr_assert_eq(commits[0].timestamp, commits[1].timestamp);
+    const uint64_t point = put(world, WRITE_PUT, 4);
+    for (uint32_t i = 0; i < ARRAY_COUNT(commits); i++) {
+        struct message *scan = world_read_message(world, 2, 0, point);
+        struct buffer ranges = buffer_of(&world->arena);
+        pack_range(&ranges, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+        scan->read.position_kind = POSITION_RANGES;
+        scan->read.positions = buffer_slice(&ranges);
+        scan->read.is_past = 1;
+        scan->read.changed_at = commits[i].timestamp;
+        scan->read.changed_position = commits[i].position;
+        world_send(world, scan);
+        world_run_for(world, SECOND_US);
+        cr_assert_eq(world_read_result(world, scan), (int32_t)i + 2);
+        cr_assert_eq(world_answer(world, scan)->rows.row_count, 1);
+    }
+    world_close(world);
+}
+
+Test(past, a_daemon_that_has_missed_a_list_keeps_all_later_versions) {
+    struct shard_world *world = world_with_history(1);
+    put(world, WRITE_PUT, 1);
+    struct store *store = world->nodes[0].store;
+    const struct store_past *past = &store->common.past;
+    const uint64_t below = past->points.below;
+    struct horizon horizon = {
+        .complete_below = below + 9, .points_below = below + 9, .past_serial = past->serial + 1};
+    store_past_on_horizon(store, &horizon);
+    cr_assert_eq(past->points.below, below);
+    horizon.past_serial = past->serial;
+    store_past_on_horizon(store, &horizon);
+    cr_assert_eq(past->points.below, below + 9);
     world_close(world);
 }
 
