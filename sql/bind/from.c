@@ -304,7 +304,9 @@ static enum status bind_named_past(struct binder *binder, const struct ast_table
                                        "AS OF TIMESTAMP for a temporary table or a CTE");
     struct bind_input *past = arena_new(binder->arena, struct bind_input);
     *past = *present;
-    status = present->catalog->find_past(present, ref->as_of, &past->catalog);
+    status = bind_authorize(binder, &ref->name, NEED_SELECT);
+    if (status == STATUS_OK)
+        status = present->catalog->find_past(present, ref->as_of, &past->catalog);
     if (status != STATUS_OK) return status;
     binder->input = past;
     status = bind_named(binder, ref, out);

@@ -71,6 +71,11 @@ static enum status moment_eval(struct session *session, const struct ast_expr *m
 
 enum status past_refuse(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (status == STATUS_SNAPSHOT_ENDED)
+        return diagnostics_error_text(
+            diagnostics, ER_TABLE_DEF_CHANGED,
+            "The history no longer has these rows at that moment. It was purged or has given up "
+            "space, or the rows have been moved or repaired since");
     if (status != STATUS_NOT_FOUND) return diagnostics_status(diagnostics, status);
     const char *reason = cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_0_12
                              ? "its upgrade is not finished"

@@ -30,16 +30,16 @@
 #include "sql/dml/fill.h"
 #include "sql/dml/replay.h"
 #include "sql/dml/stored_rows.h"
+#include "sql/dml/undo.h"
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
 #include "sql/query/past.h"
 #include "sql/query/purge.h"
 #include "sql/query/read_group.h"
+#include "sql/query/risk.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
-#include "sql/query/risk.h"
-#include "sql/dml/undo.h"
 
 #define ATTEMPTS_MAX   20
 #define REPEAT_US      5000
@@ -396,7 +396,8 @@ static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_
         return attempt_exec_budgeted(attempt);
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
                       attempt->query->replay == NULL && attempt->query->purge == NULL &&
-                      attempt->query->stored == NULL && attempt->query->undo == NULL && !runs_once(attempt->session->frame);
+                      attempt->query->stored == NULL && attempt->query->undo == NULL &&
+                      !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
@@ -435,7 +436,8 @@ static enum status query_attempt(struct session *session, const struct query *qu
         if (bound->kind == BOUND_QUERY || runs_once(session->frame))
             txn_set_claim_source(session->transaction->txn, session_source(session));
         /* Another server has decided on row events, and a copy must have every stored row. */
-        if (query->replay != NULL || query->stored != NULL || query->undo != NULL || session->frame->copy != NULL)
+        if (query->replay != NULL || query->stored != NULL || query->undo != NULL ||
+            session->frame->copy != NULL)
             txn_set_expired(session->transaction->txn, EXPIRED_SHOWN);
         if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
@@ -443,7 +445,8 @@ static enum status query_attempt(struct session *session, const struct query *qu
         const bool may_write = bound->kind != BOUND_QUERY || bound->has_table_routine;
         if (may_write) risk_begin_statement(session, query, bound);
         if (status == STATUS_OK) status = attempt_exec_outermost(&attempt, retry);
-        if (status == STATUS_OK && may_write) risk_end_statement(session, query, attempt.entry->ast);
+        if (status == STATUS_OK && may_write)
+            risk_end_statement(session, query, attempt.entry->ast);
         status = time_limit_end(session, cause_of(session, status));
         status = transaction_end_statement(session, status);
         if (status != STATUS_OK && is_failure_of_row(status)) describe_before_error(&attempt);
@@ -599,6 +602,11 @@ enum status query_run(struct session *session, const struct query *query) {
     struct variable_before *before = set_var_begin(session, query->text);
     const uint32_t past_count = session->past_count;
     enum status status = query_attempts(session, query);
+    if (status != STATUS_OK && cause_of(session, status) == STATUS_SNAPSHOT_ENDED &&
+        (session->past_count > past_count || session->transaction->past != NULL)) {
+        diagnostics_clear(frame->diagnostics);
+        status = past_refuse(session, STATUS_SNAPSHOT_ENDED);
+    }
     if (session->past_count > past_count) past_close_later(session, past_count);
     if (before != NULL) set_var_end(session, before);
     frame->stored_code = allowed;

@@ -161,6 +161,7 @@ live_tests = {
     'schema/dictionary': [],
     'schema/exchange_partition': [],
     'schema/flashback_dropped': [],
+    'schema/past': [],
     'schema/foreign_key_migrations': [],
     'schema/foreign_keys': ['extended', 'alone'],
     'schema/instant_columns': [],
