@@ -36,6 +36,7 @@
 #include "meta/dictionary/dictionary_store.h"
 #include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
+#include "meta/state/physical_table.h"
 #include "row/json/json_build.h"
 
 /* How long a DDL request from a session with a table lock waits for a running schema change. The

@@ -41,8 +41,6 @@ void drop_on_release(struct controller *controller, const struct message *messag
 /* Makes the next decision release all that was dropped up to a dictionary version. */
 void release_up_to(struct controller *controller, uint32_t version);
 bool release_is_due(const struct controller *controller);
-/* Returns whether the history lets the shards carry out the drop. */
-bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop);
 
 /* ---- sending the dictionary to SQL daemons (dictionary_push.c) ---- */
 

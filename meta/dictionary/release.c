@@ -11,12 +11,7 @@
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary.h"
 #include "meta/job/ddl_state.h"
-#include "wire/past_level.h"
-
-bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop) {
-    return !past_level_has_history(state->placement.format_level) || drop->was_hidden ||
-           drop->version <= state->dictionary.released_version;
-}
+#include "meta/state/physical_table.h"
 
 bool release_is_due(const struct controller *controller) {
     return controller->ddl_state->release_version > controller->state.dictionary.released_version;

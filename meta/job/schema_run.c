@@ -239,7 +239,9 @@ static bool keeps_dropped_columns(struct controller *controller,
     struct physical_table physical = {0};
     while (definition->slots != NULL && table_next_physical(definition, &physical)) {
         const struct meta_drop *drop = physical_reclaim_find(&controller->state, physical.id);
-        if (drop != NULL && sql_daemons_keep(controller, drop)) return true;
+        if (drop != NULL &&
+            (!drop_is_released(&controller->state, drop) || sql_daemons_keep(controller, drop)))
+            return true;
     }
     return false;
 }
@@ -271,7 +273,7 @@ void physical_enter(struct controller *controller, struct schema_run *run,
     const struct physical_ids before = physical_ids_of(change->before, &run->run_arena);
     struct table_definition altered = physical_for_shards(change->definition, &run->run_arena);
     struct table_slots provisional;
-    /* A provisional definition keeps the values of dropped columns, for a rollback or a backup. */
+    /* A provisional definition keeps the values of dropped columns, for a rollback or old reads. */
     if (physical_begins_row_version(change->before, &altered) ||
         keeps_dropped_columns(controller, &altered)) {
         provisional = *altered.slots;

@@ -14,14 +14,15 @@
  *   (PHYSICAL-TABLE-4) The shards get a definition before it is published, and a rollback needs the
  *       values of the columns that it drops. So they get it marked as provisional, and the decision
  *       that publishes it schedules the SCHEMA_RECLAIM that removes the mark (V8).
- *   (PHYSICAL-TABLE-5) A backup defers that SCHEMA_RECLAIM (B1). The table's later definitions are
- *       then provisional too, and each of them schedules it again when it is published.
+ *   (PHYSICAL-TABLE-5) A backup or the history defers that SCHEMA_RECLAIM (B1, H5). The table's
+ *       later definitions are then provisional too, and each schedules it again when published.
  */
 #include <stdlib.h>
 
 #include "meta/state/physical_table.h"
 #include "row/table/partition.h"
 #include "row/text/collation.h"
+#include "wire/past_level.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */
 #define PHYSICAL_BYTES_MAX (256 * MIB)
@@ -232,6 +233,11 @@ bool physical_fit(const struct table_definition *definition, struct arena *arena
 bool physical_begins_row_version(const struct table_definition *before,
                                  const struct table_definition *after) {
     return before != NULL && after != NULL && table_row_version(after) > table_row_version(before);
+}
+
+bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop) {
+    return !past_level_has_history(state->placement.format_level) || drop->was_hidden ||
+           drop->version <= state->dictionary.released_version;
 }
 
 const struct meta_drop *physical_reclaim_find(const struct meta_state *state, uint64_t table_id) {

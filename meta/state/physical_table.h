@@ -58,5 +58,7 @@ bool physical_begins_row_version(const struct table_definition *before,
                                  const struct table_definition *after);
 /* Returns the pending record that frees the dropped columns of a physical table, or NULL. */
 const struct meta_drop *physical_reclaim_find(const struct meta_state *state, uint64_t table_id);
+/* Returns whether the history lets the shards carry out the drop (H5). */
+bool drop_is_released(const struct meta_state *state, const struct meta_drop *drop);
 
 #endif
