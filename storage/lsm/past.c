@@ -39,7 +39,15 @@ static double file_past_bytes(const struct lsm_tree *tree, uint32_t height,
     const struct sorted_run older =
         tree_floor(tree, height, lsm_span_of((struct sorted_run){&file, 1})).files;
     if (older.count == 0) return bytes;
-    return bytes + (double)(file->tombstone_count - old_count) * mean_value_bytes(older.files[0]);
+    /* An older file may have few values, or none. The tombstones cannot hide more than it has. */
+    const uint32_t sampled_count = MIN(older.count, (uint32_t)SAMPLED_FILES_MAX);
+    double older_bytes = 0, value_count = 0;
+    for (uint32_t i = 0; i < sampled_count; i++) {
+        older_bytes += (double)older.files[i]->size;
+        value_count += (double)(older.files[i]->entry_count - older.files[i]->tombstone_count);
+    }
+    const double share = (double)(file->tombstone_count - old_count) / MAX(value_count, 1.0);
+    return bytes + older_bytes * MIN(share, (double)older.count / sampled_count);
 }
 
 uint64_t lsm_tree_past_bytes(const struct lsm_tree *tree) {

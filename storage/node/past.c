@@ -155,7 +155,7 @@ static uint64_t history_bytes(const struct store *store) {
     const uint64_t live_bytes = lsm_disk_usage(common->lsm).live_bytes;
     const double compression =
         plain_bytes > live_bytes ? (double)live_bytes / (double)plain_bytes : 1;
-    return bytes + (uint64_t)((double)retired_bytes * compression);
+    return MIN(bytes + (uint64_t)((double)retired_bytes * compression), live_bytes);
 }
 
 static bool lacks_table_slots(const struct store *store) {
