@@ -15,7 +15,9 @@
 #include "row/table/dictionary_table.h"
 #include "wire/past_level.h"
 
-#define POSITIONS_WAIT_US 2000000
+/* A commit does not wait long for a shard that is away, but a large one needs time to complete. */
+#define POSITIONS_WAIT_US         2000000
+#define POSITIONS_WAIT_US_PER_ROW 10
 
 struct risk_label {
     struct past_label label;
@@ -134,9 +136,9 @@ static void positions_await(struct commit_watch *watch, uint64_t until_us) {
 }
 
 void risk_end_commit(struct txn *txn, struct commit_watch *watch, uint64_t timestamp) {
-    if (timestamp != 0)
-        positions_await(watch,
-                        txn->waiter->now_us + cluster_scaled(txn->cluster, POSITIONS_WAIT_US));
+    const uint64_t wait_us = cluster_scaled(txn->cluster, POSITIONS_WAIT_US) +
+                             txn->rows_written * POSITIONS_WAIT_US_PER_ROW;
+    if (timestamp != 0) positions_await(watch, txn->waiter->now_us + wait_us);
     if (watch->committer != NULL) watch->committer->watch = NULL;
     watch->detail.kind = watch->missing_count == 0 ? PAST_OF_ROWS : PAST_OF_ROWS_IN_PART;
     watch->change.after = timestamp;
