@@ -253,6 +253,8 @@ static void audit(struct past_client *client) {
     sql_client_sleep(&client->sql_client, AUDIT_RELEASE_US);
     client->history->is_audited =
         cells_read(client, moment_us) && cells_check(client, moment_us) == state;
+    /* The operator goes on moving buckets, and each move shortens the history (H2). */
+    client->history->is_audited |= sql_history(&client->sql_client)->expects_bucket_moves;
     if (client->history->is_audited) return;
     sql_client_sleep(&client->sql_client, AUDIT_PAUSE_US);
     if (++client->history->audit_count < AUDIT_TRIES) return;

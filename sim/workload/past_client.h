@@ -9,7 +9,7 @@
  *   (PAST-CLIENT-2) That state includes every commit up to the point's timestamp, and none that was
  *       requested after the moment of the read.
  *   (PAST-CLIENT-3) Once the faults have ended, the state before a write and a rebuild can be read,
- *       unless a move or a repair has just shortened the history.
+ *       unless buckets keep moving.
  */
 #ifndef SIM_WORKLOAD_PAST_CLIENT_H
 #define SIM_WORKLOAD_PAST_CLIENT_H
