@@ -74,14 +74,25 @@ bool past_detail_decode(struct slice bytes, struct arena *arena, struct past_det
     return !reader.failed;
 }
 
+/* A commit goes on after a KILL, so an earlier one must not keep it out of the list. */
+static enum status call_despite_kill(struct cluster *cluster, struct waiter *waiter,
+                                     struct past_request request, struct arena *arena,
+                                     struct past_reply *reply_out) {
+    const enum cancel_cause cause = waiter->cancel;
+    if (cause != CANCEL_SHUTDOWN) waiter_clear_cancel(waiter);
+    const enum status status = past_call(cluster, waiter, request, arena, reply_out);
+    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
+    return status;
+}
+
 struct past_change past_change_begin(struct cluster *cluster, struct waiter *waiter,
                                      enum past_op op) {
     struct past_point point = {0};
     struct past_reply reply;
     struct arena arena;
     arena_open(&arena, cluster->options.source, 0);
-    if (past_call(cluster, waiter, (struct past_request){.op = (uint8_t)op}, &arena, &reply) ==
-        STATUS_OK) {
+    if (call_despite_kill(cluster, waiter, (struct past_request){.op = (uint8_t)op}, &arena,
+                          &reply) == STATUS_OK) {
         struct reader reader = reader_of(reply.points);
         if (!past_point_unpack(&reader, &point)) point.timestamp = 0;
     }
@@ -92,7 +103,6 @@ struct past_change past_change_begin(struct cluster *cluster, struct waiter *wai
 void past_change_end(struct cluster *cluster, struct waiter *waiter, struct past_change change,
                      const struct past_detail *detail) {
     if (change.before == 0) return;
-    const enum cancel_cause cause = waiter->cancel;
     struct past_reply reply;
     struct arena arena;
     arena_open(&arena, cluster->options.source, 0);
@@ -103,9 +113,7 @@ void past_change_end(struct cluster *cluster, struct waiter *waiter, struct past
     }
     const struct past_request request = {
         .op = PAST_END, .timestamp = change.before, .change = buffer_slice(&packed)};
-    if (cause != CANCEL_SHUTDOWN) waiter_clear_cancel(waiter);
-    const enum status status = past_call(cluster, waiter, request, &arena, &reply);
+    const enum status status = call_despite_kill(cluster, waiter, request, &arena, &reply);
     (void)status; /* The change has been made, whether it is listed or not. */
-    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
     arena_close(&arena);
 }
