@@ -179,7 +179,7 @@ static bool transaction_undo(struct undo *undo, const char *const *change) {
     return true;
 }
 
-/* Returns the length of the text before its first `wanted` outside backticks, or its whole length. */
+/* Returns the length of the text before its first `wanted` outside backticks, or before its end. */
 static size_t unquoted_span(const char *text, char wanted) {
     size_t size = 0;
     for (bool is_quoted = false; text[size] != '\0' && (is_quoted || text[size] != wanted); size++)
