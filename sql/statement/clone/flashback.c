@@ -2,8 +2,8 @@
  *
  * The statement is a clone of the restore point just before the drop, which keeps all references.
  * If it can, it revives the dropped tables themselves in one change of the dictionary. It copies
- * their rows instead if the binlog is on, if that change is too large, or if one of the tables has
- * been revived already.
+ * their rows instead if the binlog is on, if a quota must count them, if that change is too large,
+ * or if one of the tables has been revived already.
  *
  *   (FLASHBACK-DROPPED-1) A revival locks the parents outside it. So no open transaction has deleted
  *       a parent row without knowing the child (JOB-3).
@@ -13,6 +13,7 @@
 #include "sql/statement/clone/clone.h"
 
 #include "cluster/binlog/client.h"
+#include "cluster/database_quota.h"
 #include "cluster/dictionary.h"
 #include "cluster/past/dropped.h"
 #include "cluster/table.h"
@@ -135,7 +136,12 @@ static enum status revive(struct clone *clone) {
 
 static enum status bring_back(struct clone *clone) {
     struct session *session = clone->session;
-    if (cluster_binlog(session_cluster(session)) != NULL) clone->purpose = CLONE_RESTORES;
+    /* Dropped tables count against no quota, so a tenant could collect them to exceed its own. */
+    const bool is_limited =
+        !session->quota.is_administrator &&
+        database_quota_of(session->schema, clone->target.schema).stored_bytes_max != 0;
+    if (is_limited || cluster_binlog(session_cluster(session)) != NULL)
+        clone->purpose = CLONE_RESTORES;
     clone->replaces = clone->purpose == CLONE_REVIVES && successor_find(clone) != NULL;
     enum status status = clone->replaces ? STATUS_OK : clone_check_target(clone, NULL);
     if (status == STATUS_OK) status = clone_list(clone);

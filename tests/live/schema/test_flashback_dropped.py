@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
+from bucket_mover import BUCKET_COUNT, Controller
 from database_contents import Server, expect_same
 from live import Cluster, wait_until
 from queries import error_of, run
@@ -80,6 +81,18 @@ def test_a_database_returns_after_a_restart_and_a_new_controller():
         assert run(admin, "SELECT * FROM summary, audit") == ((80, 200),)
 
 
+def test_a_dropped_table_moves_with_its_buckets():
+    with Cluster() as cluster:
+        admin, controller = shop(cluster, "d"), Controller(cluster)
+        before = state_of(admin, "orders", "items")
+        run(admin, "DROP TABLE items, orders")
+        controller.move(range(BUCKET_COUNT), 2)
+        assert wait_until(lambda: value(admin, "SELECT MAX(buckets) FROM tessera.shards") == BUCKET_COUNT)
+        controller.socket.close()
+        run_all(admin, "FLASHBACK TABLE orders\nFLASHBACK TABLE items")
+        assert state_of(admin, "orders", "items") == before and run(admin, "CHECK TABLE orders")[0][3] == "OK"
+
+
 def test_foreign_keys_return_in_both_directions_and_are_checked(cluster):
     admin = shop(cluster, "fk")
     before = state_of(admin, "orders", "items")
@@ -151,6 +164,16 @@ def test_an_account_needs_the_right_to_the_past_and_to_the_target(cluster):
         error = error_of(ann, statement)
         run(admin, "SET GLOBAL read_only = 0")
         assert (error, error_of(ann, statement)) == (1290, None)
+
+
+def test_a_tenant_cannot_exceed_its_quota_with_dropped_tables(cluster):
+    admin = connect(cluster.port)
+    run_all(admin, "CREATE DATABASE small MAX_STORED_BYTES = 300K\nCREATE USER bo\nGRANT ALL ON small.* TO bo")
+    bo = connect(cluster.port, user="bo", database="small")
+    run_all(bo, f"CREATE TABLE t (a INT PRIMARY KEY, b TEXT)\nINSERT INTO t {MANY}\nDROP TABLE t\nCREATE TABLE u (a INT PRIMARY KEY, b TEXT)\nINSERT INTO u {MANY}")
+    assert error_of(bo, "FLASHBACK TABLE t") == 1114 and run(bo, "SHOW TABLES") == (("u",),)
+    run_all(bo, "DROP TABLE u\nFLASHBACK TABLE t")
+    assert value(bo, "SELECT COUNT(*) FROM t") == 4900
 
 
 def test_a_clone_of_the_past_has_the_old_definitions_and_rows(cluster):
