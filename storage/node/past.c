@@ -9,9 +9,11 @@
 #include "row/json/json_build.h"
 #include "storage/log/space.h"
 #include "storage/lsm/estimate.h"
+#include "storage/lsm/hole.h"
 #include "storage/node/store_private.h"
 #include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_repair.h"
 #include "wire/past_level.h"
 
 #define WEIGH_US   500000
@@ -164,6 +166,20 @@ static bool lacks_table_slots(const struct store *store) {
     return false;
 }
 
+/* Only the removal of such a table ends the damage (R17). */
+static bool keeps_lost_rows(const struct store *store) {
+    if (!store->common.disks.own.is_damaged) return false;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard *shard = store->shards[i];
+        for (uint64_t space = 0; (space = lsm_space_next_lost(shard->tree, space + 1)) != 0;) {
+            const struct fragment *fragment = fragments_find(
+                shard->fragments, fragments_find_space(shard->fragments, space).table_id);
+            if (fragment != NULL && fragment_is_retired(fragment)) return true;
+        }
+    }
+    return false;
+}
+
 void store_past_on_space(struct store *store, struct effects *out) {
     struct store_common *common = &store->common;
     struct store_past *past = &common->past;
@@ -174,8 +190,9 @@ void store_past_on_space(struct store *store, struct effects *out) {
     past->bytes = history_bytes(store);
     if (past->bytes > common->options.disk_reserve_bytes / 2) past->large_us = common->now_us;
     const bool has_no_room = common->disks.spare_bytes == 0 || lacks_table_slots(store);
-    if (!has_no_room && (past->points.count == 0 || past->bytes <= common->disks.spare_bytes))
-        return;
+    const bool is_too_long = past->points.count > 0 &&
+                             (past->bytes > common->disks.spare_bytes || keeps_lost_rows(store));
+    if (!has_no_room && !is_too_long) return;
     if (PLANTED(KEEP_PAST_ON_FULL_DISK)) return;
     const uint64_t below =
         has_no_room ? UINT64_MAX : past->points.timestamps[past->points.count / TRIM_SHARE] + 1;

@@ -86,6 +86,7 @@ def test_a_killed_insert_leaves_nothing(cluster, connection):
 
 
 def test_delete_frees_the_memory(cluster, connection, long_row):
+    run(connection, "PURGE HISTORY")  # The tables that earlier tests have dropped are still cached.
     assert longs.row_bytes(cluster) > 0.9 * SIZE, f"{longs.row_bytes(cluster)} bytes before"
     run(connection, "DELETE FROM t")
     assert wait_until(lambda: longs.row_bytes(cluster) < 1_000_000), f"{longs.row_bytes(cluster)} bytes stay"
