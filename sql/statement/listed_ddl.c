@@ -8,6 +8,8 @@
 #include "sql/query/query.h"
 #include "sql/query/risk.h"
 
+#define PARENT_DEPTH_MAX 16 /* Foreign keys may form a cycle. */
+
 /* Returns the name of a statement's one object. It has no `object` if that is not a table or a
  * view, so that the privileges on the database decide who sees the change. */
 static struct ast_name name_of(const struct ast_statement *statement) {
@@ -47,6 +49,33 @@ static void table_add(struct session *session, const struct ast_name *name,
                                         arena_copy(session->frame->arena, database), name->object};
 }
 
+/* Returns the index of a later table in the list that is a parent of table `at`, or else `at`. */
+static uint32_t later_parent(const struct schema *schema, const struct past_detail *detail,
+                             uint32_t at) {
+    const struct table_definition *child =
+        schema_table_by_id(schema, detail->tables[at].id)->definition;
+    for (uint32_t i = 0; i < child->foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &child->foreign_keys[i];
+        const struct table *parent = schema_table(schema, key->database, key->table);
+        for (uint32_t j = at + 1; parent != NULL && j < detail->table_count; j++)
+            if (detail->tables[j].id == parent->definition->id) return j;
+    }
+    return at;
+}
+
+/* Sorts dropped tables into the order in which FLASHBACK TABLE can bring them back. */
+static void parents_put_first(const struct schema *schema, struct past_detail *detail) {
+    for (uint32_t i = 0; i < detail->table_count; i++) {
+        for (uint32_t depth = 0; depth < PARENT_DEPTH_MAX; depth++) {
+            const uint32_t parent = later_parent(schema, detail, i);
+            if (parent == i) break;
+            const struct past_changed_table child = detail->tables[i];
+            detail->tables[i] = detail->tables[parent];
+            detail->tables[parent] = child;
+        }
+    }
+}
+
 static struct past_detail detail_of(struct session *session,
                                     const struct ast_statement *statement) {
     const enum ast_kind kind = statement->kind;
@@ -59,6 +88,7 @@ static struct past_detail detail_of(struct session *session,
         .kind = drops_tables || kind == AST_DROP_DATABASE ? PAST_OF_DROP : PAST_OF_SCHEMA,
         .tables = arena_array(session->frame->arena, struct past_changed_table, names.count)};
     for (uint32_t i = 0; i < names.count; i++) table_add(session, &names.items[i], &detail);
+    if (kind == AST_DROP_TABLE) parents_put_first(session->schema, &detail);
     return detail;
 }
 

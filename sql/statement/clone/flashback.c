@@ -105,6 +105,23 @@ static enum status parts_list(const struct clone *clone, struct dictionary_list 
     return status;
 }
 
+/* A revival writes no row, so no quota would stop a tenant that brings back table after table. */
+static enum status room_check(const struct clone *clone) {
+    struct session *session = clone->session;
+    struct database_use use;
+    const enum status status = database_quota_measure(session_cluster(session), session->waiter,
+                                                      clone->target.schema, &use);
+    if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
+    if (status == STATUS_NOT_FOUND || use.quota.stored_bytes_max == 0 ||
+        use.stored_bytes <= use.quota.stored_bytes_max)
+        return STATUS_OK;
+    return diagnostics_error_text(
+        session->frame->diagnostics, ER_RECORD_FILE_FULL,
+        "The database '%s' is above its MAX_STORED_BYTES; delete rows, drop tables, or have the "
+        "quota raised",
+        session_text(session, clone->target.schema));
+}
+
 /* Returns OLD_SCHEMA, without an error, if the statement must start again. */
 static enum status revive(struct clone *clone) {
     struct session *session = clone->session;
@@ -117,6 +134,7 @@ static enum status revive(struct clone *clone) {
         tables[lock.table_count++] =
             (struct table_access){clone->target.schema, clone->target.object, TABLE_LOCK_WRITE};
     enum status status = parts_list(clone, &list);
+    if (status == STATUS_OK) status = room_check(clone);
     struct ddl_change change = dictionary_list_change(&list);
     if (status == STATUS_OK && lock.table_count > 0)
         status = table_lock_take_for_ddl(session, &lock);

@@ -60,6 +60,23 @@ def test_a_table_returns_without_a_copy(cluster, definition, change):
     assert value(other, "SELECT COUNT(*) FROM t FORCE INDEX (again) WHERE b >= ''") == 4901 and run(other, "CHECK TABLE t")[0][3] == "OK"
 
 
+def test_the_listed_undo_of_a_drop_brings_parents_back_first(cluster):
+    root = shop(cluster, "ordered")
+    run_all(root, "CREATE TABLE notes (item INT, FOREIGN KEY (item) REFERENCES items (id))\nDROP TABLE notes, items, audit, orders")
+    run_all(root, value(root, "SELECT `undo` FROM tessera.recent_changes ORDER BY id DESC LIMIT 1").replace("; ", "\n"))
+    assert value(root, "SELECT COUNT(*) FROM items LEFT JOIN notes ON item = id") == 100
+
+
+def test_a_database_above_its_quota_gets_no_table_back(cluster):
+    root = connect(cluster.port)
+    run_all(root, "CREATE DATABASE tenant\nUSE tenant")
+    for name in "abc":
+        run_all(root, f"CREATE TABLE {name} SELECT REPEAT('x', 700000) AS x\nDROP TABLE {name}")
+    run_all(root, "ALTER DATABASE tenant MAX_STORED_BYTES = 1M\nFLASHBACK TABLE a\nFLASHBACK TABLE b")
+    assert error_of(root, "FLASHBACK TABLE c") == 1114
+    run_all(root, "DROP TABLE a\nFLASHBACK TABLE c")
+
+
 def test_a_database_returns_after_a_restart_and_a_new_controller():
     with Cluster() as cluster:
         admin = shop(cluster, "d")
