@@ -308,9 +308,18 @@ static enum status bind_named_past(struct binder *binder, const struct ast_table
     if (status == STATUS_OK)
         status = present->catalog->find_past(present, ref->as_of, &past->catalog);
     if (status != STATUS_OK) return status;
+    const uint8_t had_table_routine = binder->statement->has_table_routine;
+    binder->statement->has_table_routine = 0;
     binder->input = past;
     status = bind_named(binder, ref, out);
     binder->input = present;
+    /* A stored function runs in the transaction, so it would not read the view's moment. */
+    if (status == STATUS_OK && binder->statement->has_table_routine)
+        return diagnostics_unsupported(
+            binder->diagnostics,
+            "AS OF TIMESTAMP for a view whose stored function reads tables; use START TRANSACTION "
+            "READ ONLY AS OF TIMESTAMP");
+    binder->statement->has_table_routine = had_table_routine;
     return status;
 }
 

@@ -603,7 +603,8 @@ enum status query_run(struct session *session, const struct query *query) {
     const uint32_t past_count = session->past_count;
     enum status status = query_attempts(session, query);
     if (status != STATUS_OK && cause_of(session, status) == STATUS_SNAPSHOT_ENDED &&
-        (session->past_count > past_count || session->transaction->past != NULL)) {
+        (session->past_count > past_count || session->transaction->past != NULL ||
+         query->undo != NULL)) {
         diagnostics_clear(frame->diagnostics);
         status = past_refuse(session, STATUS_SNAPSHOT_ENDED);
     }

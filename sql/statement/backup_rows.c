@@ -20,6 +20,7 @@
 #include "cluster/txn_options.h"
 #include "row/format/key.h"
 #include "row/table/table_settle.h"
+#include "sql/query/past.h"
 #include "sql/statement/backup.h"
 
 #define BLOCK_BYTES (256 * KIB)
@@ -110,6 +111,7 @@ static enum status reader_add(struct table_reader *reader, struct slice row) {
 
 static enum status reader_refuse(const struct table_reader *reader, enum status status) {
     if (reader->table->past == NULL) return backup_refuse(reader->session, status);
+    if (status == STATUS_SNAPSHOT_ENDED) return past_refuse(reader->session, status);
     return diagnostics_status(reader->session->frame->diagnostics, status);
 }
 

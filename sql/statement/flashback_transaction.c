@@ -120,7 +120,6 @@ static enum status id_eval(struct session *session, const struct ast_expr *expr,
 }
 
 enum status flashback_transaction(struct session *session, const struct ast_statement *statement) {
-    const uint32_t past_count = session->past_count;
     struct past_detail detail;
     struct past_list list;
     struct undo undo = {.detail = &detail,
@@ -154,6 +153,5 @@ enum status flashback_transaction(struct session *session, const struct ast_stat
         status = tables_run(session, statement, &undo);
         session_stage_end(session);
     }
-    past_close_later(session, past_count);
     return status;
 }

@@ -544,7 +544,9 @@ static enum status run_handler(struct session *session, statement_handler *handl
     frame->source = statement->source;
     frame->statement = statement;
     frame->log_change = logged_attach;
+    const uint32_t past_count = session->past_count;
     const enum status status = handler(session, statement);
+    past_close_later(session, past_count); /* A stored program may go on to other moments. */
     logged_warn(session, status);
     frame->source = SLICE_EMPTY;
     frame->statement = NULL;

@@ -143,6 +143,25 @@ def test_views_programs_and_prepared_statements(cluster):
     assert run(admin, f"SELECT COUNT(*) FROM u AS OF TIMESTAMP CONVERT_TZ({first.removeprefix('AS OF TIMESTAMP ')}, 'SYSTEM', '+05:00')") == ((3,),)
 
 
+def test_a_view_does_not_mix_the_past_with_a_function_of_the_present(cluster):
+    admin = session(cluster, "USE d", "CREATE TABLE counted SELECT 1 AS id",
+                    "CREATE FUNCTION how_many() RETURNS INT READS SQL DATA RETURN (SELECT COUNT(*) FROM counted)",
+                    "CREATE VIEW amount AS SELECT how_many()")
+    then = moment(admin)
+    run(admin, "DELETE FROM counted")
+    assert error_of(admin, f"SELECT * FROM amount {then}") == UNSUPPORTED
+    assert run(admin, f"SELECT how_many(), id FROM amount, counted {then}") == ((0, 1),)
+    run(admin, f"START TRANSACTION READ ONLY {then}")
+    assert run(admin, "SELECT * FROM amount") == ((1,),)
+    run(admin, "COMMIT")
+
+
+def test_a_procedure_visits_any_number_of_moments(cluster):
+    admin = session(cluster, "USE d", "CREATE PROCEDURE visit(x DATETIME(6), n INT) WHILE n > 0 DO "
+                    "START TRANSACTION READ ONLY AS OF TIMESTAMP x + INTERVAL n MICROSECOND; COMMIT; SET n = n - 1; END WHILE")
+    run(admin, f"CALL visit({moment(admin).removeprefix('AS OF TIMESTAMP ')}, 20)")
+
+
 def test_rows_expire_as_they_did_at_the_moment(cluster):
     admin = session(cluster, "USE d", "CREATE TABLE brief (id INT PRIMARY KEY, x INT, ends TIMESTAMP(6) NULL) COMMENT 'NDB_TABLE=TTL=0@ends'",
                     "INSERT INTO brief VALUES (1, 0, NOW(6) - INTERVAL 1 HOUR), (2, 0, NOW(6) + INTERVAL 1 HOUR)")
@@ -192,3 +211,12 @@ def test_a_moment_outside_the_history_is_refused(cluster):
     run(admin, "RESET PERSIST")
     assert run(other, "SELECT @@tessera_history_seconds") == ((86400,),)
     assert run(admin, f"SELECT COUNT(*) FROM n {moment(admin)}") == ((300,),)
+
+
+def test_an_undo_and_a_clone_say_that_a_move_has_ended_the_history():
+    with Cluster("--storage", "2", "--memory", "768M") as cluster:
+        admin = session(cluster, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)", "DELETE FROM t")
+        (undo, time), = run(admin, "SELECT `undo`, time FROM tessera.recent_changes WHERE row_count = 2")
+        cluster.tool("scale", "--storage", "4")
+        for statement in undo, f"CREATE TABLE u CLONE t AS OF TIMESTAMP '{time}'":
+            assert "have been moved" in message_of(admin, statement, ENDED)
