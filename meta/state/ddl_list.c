@@ -1,4 +1,4 @@
-/* ddl_list.c: decides the requests that drop or revive tables, and write or drop dictionary objects.
+/* ddl_list.c: decides the requests that drop or revive tables, and write or drop other objects.
  *
  * A DDL_LIST request carries several such changes, for a statement like DROP TABLE a, b or
  * GRANT .. TO u, v. A request with a single change is handled as a list of one.

@@ -5,9 +5,9 @@
  * their rows instead if the binlog is on, if a quota must count them, if that change is too large,
  * or if one of the tables has been revived already.
  *
- *   (FLASHBACK-DROPPED-1) A revival locks the parents outside it. So no open transaction has deleted
+ *   (FLASHBACK-1) A revival locks the parents outside it. So no open transaction has deleted
  *       a parent row without knowing the child (JOB-3).
- *   (FLASHBACK-DROPPED-2) Such a parent may have lost rows since the drop. The table returns all the
+ *   (FLASHBACK-2) Such a parent may have lost rows since the drop. The table returns all the
  *       same, and the statement then checks it and warns. Other sessions need not wait for that.
  */
 #include "sql/statement/clone/clone.h"
@@ -50,7 +50,7 @@ static uint32_t drop_version(const struct clone *clone) {
 
 /* ---- replacing the table that a TRUNCATE has created ---- */
 
-/* Returns the table with the target's name if the TRUNCATE has created it as it is, or else NULL. */
+/* Returns the table with the target's name if the TRUNCATE has created it as it is, or NULL. */
 static const struct table *successor_find(const struct clone *clone) {
     const struct ast_name *name = &clone->target;
     const struct table *table = schema_table(clone->session->schema, name->schema, name->object);
@@ -169,7 +169,7 @@ static enum status bring_back(struct clone *clone) {
     return clone_install(clone);
 }
 
-/* FLASHBACK-DROPPED-2 */
+/* FLASHBACK-2 */
 static void orphans_report(const struct clone *clone, struct slice name) {
     struct session *session = clone->session;
     const struct table *table = schema_table(session->schema, clone->target.schema, name);
