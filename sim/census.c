@@ -10,8 +10,9 @@
 #include "sim/core/sim_loop.h"
 
 #define TASK_US_MAX 20000000
-#define SETTLE_US   300000 /* The low watermarks of the load have been sent by then. */
-#define POLL_US     1000
+/* By then, the low watermarks of the load and its last two restore points have been sent (H1). */
+#define SETTLE_US 2700000
+#define POLL_US   1000
 
 enum {
     REPLICAS = 2,
