@@ -10,13 +10,13 @@ from live import EMBEDDED, REPLICATED, Cluster, wait_until
 from memory_watchdog import BUDGETS, PERCENT_MAX, SMALL_MEMORY, peak_percent
 from queries import run
 from replica import connect, value
-from small_disk import SmallDisk, on_disks, stores_of
+from small_disk import SmallDisk, on_disks
 
 ONE_STORE = ("--storage", "1", "--replicas", "1")
 
 
 def stores(cluster):
-    return [node["detail"]["store"] for node in stores_of(cluster).values() if "store" in node["detail"]]
+    return [node["detail"]["store"] for node in cluster.status() if "store" in node["detail"]]
 
 
 def moment_in_files(connection, table):
@@ -71,13 +71,11 @@ def test_a_disk_that_fills_gives_up_history_instead_of_refusing_a_write():
     with on_disks(Cluster(*EMBEDDED, "--memory", "192M"), {".": SmallDisk("tmpfs", 96)}) as cluster, connect(cluster.port) as connection:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, v BLOB)")
         oldest = None
-        for turn in range(7):
-            if turn % 3 == 2:
-                run(connection, "TRUNCATE d.t")
-            for first in range(0, 1024, 32):
+        for turn in range(13):
+            run(connection, "DO SLEEP(1)" if turn % 3 == 1 else "TRUNCATE d.t")
+            for first in range(0, 512, 32):
                 run(connection, "REPLACE INTO d.t VALUES " + ",".join(f"({first + i}, X'{os.urandom(16000).hex()}')" for i in range(32)))
             oldest = oldest or moment_in_files(connection, "d.t")
-            run(connection, "DO SLEEP(1)")
         with pytest.raises(connection.Error, match="history"):
             run(connection, f"SELECT COUNT(*) FROM d.t AS OF TIMESTAMP '{oldest}'")
         assert wait_until(lambda: stores(cluster)[0]["history_points"] > 0)
@@ -99,6 +97,7 @@ def test_dropped_tables_stay_within_the_memory_budget():
 
 
 def test_a_queue_does_not_scan_its_history():
+    """The deleted rows fill more than 300 blocks, and their index entries more than 100."""
     rows, popped = 6000, 5000
     with Cluster(*ONE_STORE, "--memory", "512M", eviction="always") as cluster, connect(cluster.port) as connection:
         def block_uses():
@@ -107,23 +106,22 @@ def test_a_queue_does_not_scan_its_history():
         def work_of_reads(first):
             def read():
                 assert value(connection, "SELECT id FROM d.q ORDER BY id LIMIT 1") == first
-                assert value(connection, "SELECT id FROM d.q WHERE v > '' ORDER BY v LIMIT 1") == first
+                assert int(value(connection, "SELECT MIN(v) FROM d.q")[:6]) == first
             read()
             before = block_uses()
             for _ in range(20):
                 read()
-            return block_uses() - before
+            return (block_uses() - before) / 20
 
         cluster.mysql(f"""CREATE DATABASE d; USE d; SET cte_max_recursion_depth = {rows};
             CREATE TABLE q (id INT PRIMARY KEY, v VARBINARY(200), pad VARBINARY(1000), KEY (v));
             INSERT INTO q WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {rows})
                 SELECT i, CONCAT(LPAD(i, 6, '0'), RANDOM_BYTES(150)), RANDOM_BYTES(500) FROM s""")
         full = moment_in_files(connection, "d.q")
-        fresh = work_of_reads(1)
         run(connection, f"DELETE FROM d.q WHERE id <= {popped}")
         moment_in_files(connection, "d.q")
         cluster.wait_until_quiescent()
-        assert wait_until(lambda: work_of_reads(popped + 1) < 3 * fresh), (work_of_reads(popped + 1), fresh)
+        assert wait_until(lambda: work_of_reads(popped + 1) < 50), work_of_reads(popped + 1)
         assert value(connection, f"SELECT COUNT(*) FROM d.q AS OF TIMESTAMP '{full}'") == rows
         run(connection, "INSERT INTO d.q VALUES (7, '000007', '')")
         moment_in_files(connection, "d.q")

@@ -78,6 +78,7 @@ static enum status start(struct test_cluster *test_cluster, struct request *requ
 
 static void create_tables(struct test_cluster_fiber *fiber) {
     static const char *const names[] = {"model", "t", "u", "p"};
+    test_cluster_end_history(fiber);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         CHECK(test_cluster_create_table(fiber, names[i], TEST_CLUSTER_PLAIN) == STATUS_OK);
 }
