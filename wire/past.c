@@ -1,7 +1,8 @@
 /* past.c: the encoding of restore points and of risky changes.
  *
  *     point    | u64 timestamp | u64 time | u32 dictionary version | u8 whether a drop follows |
- *     change   | u64 id | u64 before | u64 after | u64 time | u64 rows | varint size | detail |
+ *     change   | u64 id | u64 before | u64 after | u64 time | u64 rows | u32 series |
+ *              | varint size | detail |
  */
 #include "wire/past.h"
 
@@ -27,6 +28,7 @@ void past_change_pack(struct buffer *out, const struct past_change *change) {
     buffer_append_le64(out, change->after);
     buffer_append_le64(out, change->time_us);
     buffer_append_le64(out, change->row_count);
+    buffer_append_le32(out, change->series);
     buffer_append_sized(out, change->detail);
 }
 
@@ -37,6 +39,7 @@ bool past_change_unpack(struct reader *reader, struct past_change *change_out) {
     change_out->after = reader_u64(reader);
     change_out->time_us = reader_u64(reader);
     change_out->row_count = reader_u64(reader);
+    change_out->series = reader_u32(reader);
     change_out->detail = reader_slice(reader);
     return !reader->failed;
 }

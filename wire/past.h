@@ -28,7 +28,8 @@ struct past_change {
     uint64_t before, after; /* The timestamps of its two restore points. */
     uint64_t time_us;       /* The time of day just before it took effect. */
     uint64_t row_count;     /* The rows that it has updated or deleted. It is 0 for DDL. */
-    struct slice detail;    /* Only SQL daemons interpret it (cluster/past/change.c). */
+    uint32_t series; /* Repetitions of a statement have the same one, and are forgotten first. */
+    struct slice detail; /* Only SQL daemons interpret it (cluster/past/change.c). */
 };
 void past_change_pack(struct buffer *out, const struct past_change *change);
 bool past_change_unpack(struct reader *reader, struct past_change *change_out);

@@ -7,6 +7,7 @@
  */
 #include "cluster/past/change.h"
 
+#include "base/hash.h"
 #include "cluster/cluster_private.h"
 
 #define LISTS_BYTES_MAX (PAST_DETAIL_BYTES_MAX - 4 * KIB) /* The rest is for the label. */
@@ -109,6 +110,7 @@ void past_change_end(struct cluster *cluster, struct waiter *waiter, struct past
     struct buffer packed = buffer_of(&arena);
     if (detail != NULL) {
         change.detail = detail_encode(*detail, &arena);
+        if (change.series == 0) change.series = (uint32_t)hash_bytes(detail->label.statement);
         past_change_pack(&packed, &change);
     }
     const struct past_request request = {

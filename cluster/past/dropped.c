@@ -90,6 +90,20 @@ enum status past_open_dropped(struct cluster *cluster, struct waiter *waiter,
     return status == STATUS_SNAPSHOT_ENDED ? STATUS_NOT_FOUND : status;
 }
 
+enum status past_check_database(struct cluster *cluster, struct waiter *waiter,
+                                const struct past *past, struct slice database,
+                                struct arena *arena) {
+    const struct slice key =
+        slice_of_text(arena_printf(arena, "database/%s", arena_text(arena, database)));
+    struct slice value = SLICE_EMPTY;
+    struct txn *txn = dictionary_reader_open(cluster, waiter);
+    const enum status status = dictionary_pair_read(txn, key, arena, &value);
+    dictionary_reader_close(txn);
+    const bool is_same = value.size >= sizeof(uint32_t) &&
+                         load_le32(value.data) <= schema_version(past_schema(past));
+    return status == STATUS_OK && !is_same ? STATUS_NOT_FOUND : status;
+}
+
 enum status past_next_index_id(const struct past *past, const struct table *table,
                                struct arena *arena, uint32_t *id_out) {
     struct slice value = SLICE_EMPTY;

@@ -13,6 +13,10 @@ struct past_dropped {
  * table that has not been revived since. Returns NOT_FOUND if the history has none. */
 MUST_USE enum status past_open_dropped(struct cluster *cluster, struct waiter *waiter,
                                        const struct past_dropped *wanted, struct past **past_out);
+/* Returns NOT_FOUND if the database has been dropped or altered since the point. */
+MUST_USE enum status past_check_database(struct cluster *cluster, struct waiter *waiter,
+                                         const struct past *past, struct slice database,
+                                         struct arena *arena);
 /* Reads the value that a key of the dictionary had at the point (point.c). */
 MUST_USE enum status past_pair_read(const struct past *past, struct slice key, struct arena *arena,
                                     struct slice *value_out);

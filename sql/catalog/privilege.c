@@ -6,6 +6,7 @@
  */
 #include "sql/catalog/privilege.h"
 
+#include "cluster/dictionary.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
@@ -175,6 +176,26 @@ static uint64_t table_privileges(const struct holders *holders, struct slice dat
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table) {
     const struct holders holders = holders_of(session);
     return table_privileges(&holders, database, table);
+}
+
+uint64_t privilege_table_in(struct session *session, const struct schema *schema,
+                            struct slice database, struct slice table) {
+    struct arena *arena = session->frame->arena;
+    const struct holders now = holders_of(session);
+    uint64_t held = 0;
+    for (uint32_t i = 0; i < now.count; i++) {
+        const struct slice name =
+            account_object_name(now.items[i]->user, now.items[i]->host, arena);
+        struct account then = {0};
+        const struct account *items[] = {&then};
+        struct slice bytes;
+        if (schema_object(schema, SYSTEM_DATABASE, name, &bytes) &&
+            account_decode(bytes, arena, &then) == STATUS_OK &&
+            account_id(&then) == account_id(now.items[i]))
+            held |=
+                table_privileges(&(struct holders){.items = items, .count = 1}, database, table);
+    }
+    return held;
 }
 
 /* Returns the column grants on one column, or on all columns combined if `column` is empty. */

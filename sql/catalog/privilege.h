@@ -17,6 +17,7 @@ struct ast_name;
 struct bound_access;
 struct bound_statement;
 struct named_grant;
+struct schema;
 struct session;
 struct table_definition;
 
@@ -59,6 +60,9 @@ uint64_t privilege_of_level(enum privilege_level level);
 uint64_t privilege_global(struct session *session);
 uint64_t privilege_database(struct session *session, struct slice database);
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table);
+/* Returns those that its account and its active roles had in an older version of the dictionary. */
+uint64_t privilege_table_in(struct session *session, const struct schema *schema,
+                            struct slice database, struct slice table);
 /* Returns the principal's privileges on a column, including those on its table. An empty `column`
  * combines the privileges on all columns. */
 uint64_t privilege_column(struct session *session, struct slice database, struct slice table,

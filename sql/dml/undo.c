@@ -356,9 +356,34 @@ static enum status pass_run(struct undoer *undoer, const struct past *past, row_
     return status == STATUS_OK ? chunk_finish(undoer) : status;
 }
 
+/* Adds the first row that violates a foreign key to the error. */
+static void violation_name(struct undoer *undoer, const struct dml_batch *writes) {
+    struct diagnostics *diagnostics = undoer->execution->eval->diagnostics;
+    const enum mysql_error number = (enum mysql_error)diagnostics->error.number;
+    if (number != ER_NO_REFERENCED_ROW_2 && number != ER_ROW_IS_REFERENCED_2) return;
+    const char *message = arena_text(undoer->execution->arena, diagnostics->error.message);
+    struct dml_batch part = *writes;
+    for (uint32_t count = writes->count; count > 1;) {
+        part.count = count / 2;
+        const bool is_later = dml_foreign_keys_verify(&part) == STATUS_OK;
+        part.writes += is_later ? part.count : 0;
+        count = is_later ? count - part.count : part.count;
+    }
+    undoer->batch.table = writes->table;
+    undoer->conflict_count = undoer->conflict_names.size = 0;
+    conflict_add(undoer, part.writes->kind == ROW_DELETE ? part.writes->old_row : part.writes->row);
+    diagnostics_clear(diagnostics);
+    const enum status status = diagnostics_error_text(
+        diagnostics, number, "Cannot undo the row %s. %s",
+        arena_text(undoer->execution->arena, buffer_slice(&undoer->conflict_names)), message);
+    CHECK(status == STATUS_INVALID);
+}
+
 static enum status keys_verify(struct undoer *undoer, const struct dml_batch *writes) {
-    const enum status status = dml_foreign_keys_verify(writes);
-    return status == STATUS_OK ? status : exec_report_failure(undoer->execution, status);
+    enum status status = dml_foreign_keys_verify(writes);
+    if (status != STATUS_OK) status = exec_report_failure(undoer->execution, status);
+    if (status == STATUS_INVALID) violation_name(undoer, writes);
+    return status;
 }
 
 /* Passes all writes of a batch that may have spilled to `visit`, and empties it. */

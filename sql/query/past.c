@@ -4,11 +4,14 @@
  *       it is bound. In a transaction AS OF TIMESTAMP, no statement uses the plan cache.
  *   (QUERY-PAST-2) Neither a view nor a stored program lends its definer's rights to a moment that
  *       the client has chosen. A reader could otherwise see what was deleted to hide it.
+ *   (QUERY-PAST-3) A new tenant may get the name of a dropped database. A table of the old one is
+ *       therefore readable only with global privileges, or with those that were held at that time.
  */
 #include "sql/query/past.h"
 
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/past/dropped.h"
 #include "cluster/table.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/persisted.h"
@@ -138,15 +141,25 @@ enum status past_open_moment(struct session *session, const struct ast_expr *mom
 
 /* ---- names ---- */
 
-enum status past_authorize(struct session *session, const struct table_definition *table) {
-    const enum status status =
+static bool suffices(uint64_t held) { return (held & PAST_PRIVILEGES) == PAST_PRIVILEGES; }
+
+enum status past_authorize(struct session *session, const struct past *past,
+                           const struct table_definition *table) {
+    enum status status =
         privilege_check_table(session, PAST_PRIVILEGES, table->database, table->name);
     const struct table *now = schema_table_by_id(session->schema, table->id);
-    if (status != STATUS_OK || now == NULL ||
-        (privilege_table(session, now->definition->database, now->definition->name) &
-         PAST_PRIVILEGES) == PAST_PRIVILEGES)
-        return status;
-    return privilege_refuse_table(session, "SELECT, DROP", table->name);
+    if (status != STATUS_OK) return status;
+    if (now != NULL &&
+        !suffices(privilege_table(session, now->definition->database, now->definition->name)))
+        status = STATUS_NOT_FOUND;
+    if (now == NULL && past != NULL && !suffices(privilege_global(session)) &&
+        !suffices(privilege_table_in(session, past_schema(past), table->database,
+                                     table->name))) /* QUERY-PAST-3 */
+        status = past_check_database(session_cluster(session), session->waiter, past,
+                                     table->database, session->frame->arena);
+    if (status == STATUS_NOT_FOUND)
+        return privilege_refuse_table(session, "SELECT, DROP", table->name);
+    return status == STATUS_OK ? status : past_refuse(session, status);
 }
 
 struct past_catalog {
@@ -178,7 +191,7 @@ static enum status find_table(const struct bind_catalog *base, struct slice data
     struct principal *principal = session->frame->principal;
     if (self->is_of_transaction) session->frame->principal = &session->client; /* QUERY-PAST-2 */
     const enum status status =
-        table != NULL ? past_authorize(session, table->definition)
+        table != NULL ? past_authorize(session, self->past, table->definition)
                       : privilege_check_table(session, PAST_PRIVILEGES, database, name);
     session->frame->principal = principal;
     if (status != STATUS_OK) return status;
@@ -292,21 +305,25 @@ enum status past_check_reads_only(struct session *session, const struct bound_st
 
 /* ---- administration ---- */
 
-enum status past_purge_run(struct session *session, const struct ast_statement *statement) {
-    struct past_request request = {.op = PAST_ERASE, .time_us = UINT64_MAX};
+static enum status erase_before(struct session *session, uint64_t time_us) {
+    struct cluster *cluster = session_cluster(session);
     struct past_reply reply;
-    const struct ast_expr *before = statement->purge->before;
-    enum status status =
-        before == NULL ? STATUS_OK : moment_eval(session, before, &request.time_us);
-    if (status != STATUS_OK) return status;
-    status = past_call(session_cluster(session), session->waiter, request, session->frame->arena,
-                       &reply);
+    enum status status = past_call(cluster, session->waiter,
+                                   (struct past_request){.op = PAST_ERASE, .time_us = time_us},
+                                   session->frame->arena, &reply);
     /* A query is answered only after the removal has been committed. */
     if (status == STATUS_OK)
-        status = past_call(session_cluster(session), session->waiter,
-                           (struct past_request){.op = PAST_LIST}, session->frame->arena, &reply);
+        status = past_call(cluster, session->waiter, (struct past_request){.op = PAST_LIST},
+                           session->frame->arena, &reply);
     return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
                                                              : past_refuse(session, status);
+}
+
+enum status past_purge_run(struct session *session, const struct ast_statement *statement) {
+    uint64_t time_us = UINT64_MAX;
+    const struct ast_expr *before = statement->purge->before;
+    const enum status status = before == NULL ? STATUS_OK : moment_eval(session, before, &time_us);
+    return status == STATUS_OK ? erase_before(session, time_us) : status;
 }
 
 enum status past_set_window(struct session *session, const struct value *given) {
@@ -316,10 +333,15 @@ enum status past_set_window(struct session *session, const struct value *given) 
         return diagnostics_error(session->frame->diagnostics,
                                  ER_VARIABLE_NOT_SETTABLE_IN_SF_OR_TRIGGER,
                                  "tessera_history_seconds");
+    if (given->kind == VALUE_INT && given->i < 0) /* The usual rounding to 0 would erase all. */
+        return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR,
+                                 "tessera_history_seconds",
+                                 arena_printf(session->frame->arena, "%lld", (long long)given->i));
     enum status status =
         settings_check_global(session, VARIABLE_tessera_history_seconds, given, &value);
     if (status != STATUS_OK) return status;
     persisted_add(&list, VARIABLE_tessera_history_seconds, &value, PERSISTED_FROM_NOW);
     status = persisted_commit(&list);
-    return status == STATUS_OK ? status : diagnostics_status(session->frame->diagnostics, status);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    return value.u == 0 ? erase_before(session, UINT64_MAX) : STATUS_OK;
 }

@@ -17,8 +17,10 @@ MUST_USE enum status past_open_point(struct session *session, const struct past_
 void past_close_later(struct session *session, uint32_t kept_count);
 /* Reports a status of cluster/past.h. */
 MUST_USE enum status past_refuse(struct session *session, enum status status);
-/* Requires SELECT and DROP on a table of the past, under its name of that time and its present one. */
-MUST_USE enum status past_authorize(struct session *session, const struct table_definition *table);
+/* Requires SELECT and DROP on a table of the past, under its name of that time and its present one.
+ * `past` may be NULL if the caller refuses a dropped table anyway. */
+MUST_USE enum status past_authorize(struct session *session, const struct past *past,
+                                    const struct table_definition *table);
 /* Returns a time of day as a DATETIME(6) of the session's time zone, in the frame's arena. */
 const char *past_time_text(struct session *session, uint64_t time_us);
 

@@ -38,7 +38,7 @@ static const struct past_change *change_find(struct session *session, const stru
 static enum status table_authorize(struct session *session, const struct past_changed_table *then) {
     const struct table *table = schema_table_by_id(session->schema, then->id);
     enum status status = past_authorize(
-        session,
+        session, NULL,
         &(struct table_definition){.id = then->id, .database = then->database, .name = then->name});
     if (status != STATUS_OK) return status;
     if (table == NULL) return dml_undo_refuse_table(session->frame->diagnostics, then);

@@ -104,6 +104,8 @@ struct listed_ddl listed_ddl_begin(struct session *session, const struct ast_sta
     if (listed.detail.table_count == 0) return listed;
     listed.detail.label = risk_label_of(session, statement, statement->parse_mode);
     listed.change = past_change_begin(cluster, session->waiter, PAST_BEGIN_DDL);
+    /* Statements that destroy no rows form one series, so that the list forgets them first. */
+    listed.change.series = listed.detail.kind != PAST_OF_DROP && kind != AST_ALTER_TABLE;
     return listed;
 }
 

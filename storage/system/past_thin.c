@@ -20,24 +20,29 @@ uint64_t past_now_us(const struct shard *shard) {
 
 static uint64_t span_us(uint64_t from_us, uint64_t to_us) { return to_us - MIN(from_us, to_us); }
 
-/* A stream of small changes thus cannot push a large one out for long. */
-static double change_worth(const struct past_change *change, uint64_t now_us) {
+/* Neither a stream of small changes nor a batch job thus pushes a single mistake out. */
+static double change_worth(const struct system_past *past, const struct past_change *change,
+                           uint64_t now_us) {
     const uint64_t weight = change->row_count == 0 ? DDL_ROW_WEIGHT : change->row_count;
-    return (double)weight / (double)(span_us(change->time_us, now_us) + GAP_US_MIN);
+    double repeats = 0;
+    for (uint32_t i = 0; i < past->change_count; i++)
+        repeats += past->changes[i].series == change->series;
+    return (double)weight / (double)(span_us(change->time_us, now_us) + GAP_US_MIN) /
+           (repeats * repeats * repeats);
 }
 
 /* Forgets the excess changes, and marks the points of the others in `is_exact`. */
 static struct slice changes_thin(const struct system_past *past, uint64_t now_us, bool *is_exact,
                                  struct arena *arena) {
     bool goes[PAST_CHANGES_MAX] = {0};
+    double worths[PAST_CHANGES_MAX] = {0};
     struct buffer forgotten = buffer_of(arena);
+    for (uint32_t i = 0; i < past->change_count && past->change_count > PAST_CHANGES_KEPT; i++)
+        worths[i] = change_worth(past, &past->changes[i], now_us);
     for (uint32_t left = past->change_count; left > PAST_CHANGES_KEPT; left--) {
         uint32_t least = UINT32_MAX;
         for (uint32_t i = 0; i < past->change_count; i++)
-            if (!goes[i] &&
-                (least == UINT32_MAX || change_worth(&past->changes[i], now_us) <
-                                            change_worth(&past->changes[least], now_us)))
-                least = i;
+            if (!goes[i] && (least == UINT32_MAX || worths[i] < worths[least])) least = i;
         goes[least] = true;
         buffer_append_le64(&forgotten, past->changes[least].id);
     }

@@ -344,7 +344,8 @@ static const char usage[] =
     "Changes the numbers of this host's storage and SQL daemons while the cluster serves. New\n"
     "storage daemons get their share of the rows, and surplus ones give theirs up before they are\n"
     "removed. An embedded server restarts as a cluster. The command can be interrupted and run\n"
-    "again. Without a change, it prints the present numbers.";
+    "again. Without a change, it prints the present numbers. Rows that move to other shards lose\n"
+    "their history, so undo a known mistake first.";
 
 static void scale_settings(struct scale *scale) {
     const struct setting rows[] = {

@@ -66,6 +66,12 @@ static bool changes_list(struct undo *undo) {
     if (!query_fetch(&undo->link, &rows, CHANGES " ORDER BY id DESC LIMIT %lu",
                      (unsigned long)undo->limit))
         return false;
+    const char *window;
+    if (!query_value(&undo->link, &window, "SELECT @@tessera_history_seconds")) return false;
+    if (strcmp(window, "0") == 0) {
+        printf("The history is off, because tessera_history_seconds is 0.\n");
+        return true;
+    }
     if (rows.count == 0) {
         printf("The history has no risky change that this account may see.\n");
     } else {
@@ -96,8 +102,8 @@ static void progress_print(struct undo *undo, uint64_t began_us) {
             sql_link_run(&watcher->link, SLICE_LITERAL("TABLE tessera.operations")) == STATUS_OK;
     if (!sql_link_is_open(&watcher->link) ||
         !query_value(watcher, &state,
-                     "SELECT CONCAT_WS(', ', state, %s) FROM information_schema.processlist AS p "
-                     "WHERE id = %s",
+                     "SELECT IF(state LIKE '%% rows', state, CONCAT_WS(', ', state, %s)) "
+                     "FROM information_schema.processlist AS p WHERE id = %s",
                      undo->sees_operations ? ROWS_DONE : "NULL",
                      query_string(watcher->arena, undo->connection_id)))
         watcher->servers = NULL;

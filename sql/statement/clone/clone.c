@@ -43,12 +43,13 @@ static void name_put(struct buffer *out, struct slice database, struct slice tab
 
 static enum status item_install(struct clone *clone, struct clone_item *item) {
     struct session *session = clone->session;
-    const uint64_t flags =
-        RESTORE_DISABLES_EVENTS | (clone_is_of_database(clone) ? 0 : RESTORE_COPIES_TABLE);
+    const bool is_copy = clone->purpose == CLONE_COPIES && !clone_is_of_database(clone);
+    const uint64_t flags = (clone_disables_events(clone) ? RESTORE_DISABLES_EVENTS : 0) |
+                           (is_copy ? RESTORE_COPIES_TABLE : 0);
     const struct restore_request request = {.database = clone->target.schema,
                                             .table = item->table,
                                             .is_of_clone = true,
-                                            .flags = clone->purpose == CLONE_COPIES ? flags : 0};
+                                            .flags = flags};
     item->is_installed = true; /* A failure may leave it too. */
     const enum status status = restore_install(session, &request, &item->item);
     if (status != STATUS_OK || !item_is_table(&item->item)) return status;
@@ -251,8 +252,9 @@ enum status clone_check_target(const struct clone *clone, const struct ast_clone
     const enum mysql_error number = is_database ? ER_DB_CREATE_EXISTS : ER_TABLE_EXISTS_ERROR;
     const char *name = session_text(session, is_database ? target->schema : target->object);
     if (exists && ast == NULL)
-        return diagnostics_error_because(diagnostics, number, name,
-                                         "Add TO and a free name to the FLASHBACK statement");
+        return diagnostics_error_because(
+            diagnostics, number, name,
+            "Add TO and a free name. Do not drop it, because FLASHBACK takes the last drop");
     if (exists && !ast->if_not_exists) return diagnostics_error(diagnostics, number, name);
     if (exists && is_database && has_staged_table(session->schema, target->schema))
         return diagnostics_error_text(

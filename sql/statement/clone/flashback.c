@@ -93,7 +93,10 @@ static enum status parts_list(const struct clone *clone, struct dictionary_list 
     }
     for (uint32_t i = 0; i < clone->count && status == STATUS_OK; i++) {
         const struct backup_item *item = &clone->items[i].item;
-        const struct install_target target = {.database = database, .table = clone->items[i].table};
+        const struct install_target target = {
+            .database = database,
+            .table = clone->items[i].table,
+            .events = clone_disables_events(clone) ? INSTALL_EVENTS_DISABLED : INSTALL_EVENTS_KEPT};
         struct pack_change part = {DDL_ADD_OBJECT, 0, item->database, item->key, item->bytes};
         if (item_is_table(item))
             part = (struct pack_change){DDL_REVIVE_TABLE, drop_version(clone), database,

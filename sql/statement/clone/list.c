@@ -148,7 +148,7 @@ static enum status table_add(struct clone *clone, const struct table *table) {
     struct table_definition *definition;
     struct backup_item item;
     enum status status =
-        clone->past == NULL ? STATUS_OK : past_authorize(session, table->definition);
+        clone->past == NULL ? STATUS_OK : past_authorize(session, clone->past, table->definition);
     if (status == STATUS_OK)
         status = clone->purpose == CLONE_REVIVES ? revived_describe(clone, table, &bytes, &item)
                                                  : backup_describe_table(session, table, &item);

@@ -88,7 +88,7 @@ def test_a_database_returns_after_a_restart_and_a_new_controller():
         assert error_of(admin, "FLASHBACK DATABASE d") == 1007
         run_all(admin, "FLASHBACK DATABASE bare\nCALL bare.p()\nFLASHBACK DATABASE d TO e\nDROP DATABASE e\nDROP DATABASE d")
         cluster.crash("meta1")
-        run_all(admin, "FLASHBACK DATABASE e TO d\nUSE d")
+        run_all(admin, "FLASHBACK DATABASE e TO d\nUSE d\nALTER EVENT nightly ENABLE")
         after = Server(cluster.port).contents("d")
         expect_same({name: [row.replace("d.", "`d`.") for row in rows] for name, rows in before[0].items()}, after)
         assert run(admin, "SHOW CREATE DATABASE d") == before[1]
@@ -165,7 +165,8 @@ def test_the_last_drop_returns_first_and_nothing_else_counts_as_one(cluster):
 def test_an_account_needs_the_right_to_the_past_and_to_the_target(cluster):
     admin = shop(cluster, "owned")
     moment = value(admin, "SELECT time FROM tessera.recent_changes WHERE tables LIKE 'owned.%' ORDER BY id DESC")
-    run_all(admin, "DROP TABLE items\nCREATE USER ann\nCREATE DATABASE gone\nCREATE TABLE gone.t SELECT 1 n\nDROP DATABASE gone")
+    run_all(admin, "DROP TABLE items\nCREATE USER ann\nCREATE DATABASE gone\nCREATE TABLE gone.t SELECT 1 n\n"
+                   "GRANT SELECT, DROP ON gone.* TO ann\nDROP DATABASE gone")
     for statement, grants in {
             "FLASHBACK TABLE owned.items": ("SELECT ON owned.*", "DROP ON owned.*", "CREATE ON owned.*", "INSERT ON owned.*", "TRIGGER ON owned.*",
                                             "REFERENCES ON owned.*", "SET_ANY_DEFINER ON *.*"),

@@ -205,6 +205,7 @@ def test_a_moment_outside_the_history_is_refused(cluster):
     run(admin, f"PURGE HISTORY BEFORE {later.removeprefix('AS OF TIMESTAMP ')}")
     assert error_of(admin, f"SELECT * FROM n {then}") == OUTSIDE
     assert wait_until(lambda: error_of(other, "SELECT COUNT(*) FROM n") == ENDED)
+    assert error_of(admin, "SET GLOBAL tessera_history_seconds = -1") == 1231
     run(admin, "SET GLOBAL tessera_history_seconds = 0")
     assert run(other, "SELECT @@tessera_history_seconds") == ((0,),)
     assert "tessera_history_seconds is 0" in message_of(admin, "SELECT * FROM n AS OF TIMESTAMP NOW()", OUTSIDE)
@@ -220,3 +221,42 @@ def test_an_undo_and_a_clone_say_that_a_move_has_ended_the_history():
         cluster.tool("scale", "--storage", "4")
         for statement in undo, f"CREATE TABLE u CLONE t AS OF TIMESTAMP '{time}'":
             assert "have been moved" in message_of(admin, statement, ENDED)
+
+
+def test_a_new_tenant_does_not_inherit_the_past_of_a_name(cluster):
+    admin = session(cluster, "CREATE USER first, second", "GRANT ALL ON app.* TO first", "CREATE DATABASE app",
+                    "CREATE TABLE app.s SELECT 'secret' AS x")
+    then = moment(admin)
+    for statement in "DROP DATABASE app", "GRANT ALL ON app.* TO second":
+        run(admin, statement)
+    tenant = session(cluster, user="second")
+    assert error_of(tenant, "FLASHBACK DATABASE app") == DENIED
+    run(tenant, "CREATE DATABASE app")
+    for statement in f"SELECT * FROM app.s {then}", "FLASHBACK TABLE app.s", f"CREATE TABLE app.c CLONE app.s {then}":
+        assert error_of(tenant, statement) == DENIED
+    assert run(session(cluster, user="first"), f"SELECT * FROM app.s {then}") == (("secret",),)
+
+
+def test_a_batch_job_pushes_no_mistake_off_the_list(cluster):
+    admin = session(cluster, "USE d", "CREATE TABLE job SELECT i, 0 AS v FROM n", "CREATE TABLE hit SELECT i FROM n WHERE i < 9",
+                    "DELETE FROM hit")
+    for _ in range(300):
+        run(admin, "UPDATE job SET v = v + 1")
+    (undo,), = run(admin, "SELECT `undo` FROM tessera.recent_changes WHERE statement = 'DELETE FROM `hit`'")
+    run(admin, undo)
+    assert run(admin, "SELECT COUNT(*) FROM hit") == ((8,),)
+
+
+def test_an_undo_names_the_row_that_has_lost_its_parent(cluster):
+    admin = session(cluster, "USE d", "CREATE TABLE parent (i INT PRIMARY KEY) SELECT i FROM n",
+                    "CREATE TABLE child (i INT PRIMARY KEY, FOREIGN KEY (i) REFERENCES parent (i)) SELECT i FROM n",
+                    "DELETE FROM child", "DELETE FROM parent WHERE i = 77")
+    (undo,), = run(admin, "SELECT `undo` FROM tessera.recent_changes WHERE statement = 'DELETE FROM `child`'")
+    assert "d.child (77)" in message_of(admin, undo, 1452)
+    assert run(admin, "TABLE child") == ()
+
+
+def test_a_database_that_returns_under_another_name_runs_no_event(cluster):
+    admin = session(cluster, "CREATE DATABASE ev", "CREATE EVENT ev.e ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO SET @x = 1",
+                    "DROP DATABASE ev", "FLASHBACK DATABASE ev TO ev_old")
+    assert run(admin, "SELECT status FROM information_schema.events WHERE event_schema = 'ev_old'") == (("DISABLED",),)
