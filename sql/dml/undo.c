@@ -256,7 +256,7 @@ static enum status piece_insert(struct undoer *undoer, const struct row_write *w
 }
 
 /* After a duplicate, the pieces begin with one row and double, as in dml_batch_send. */
-static enum status rows_insert(struct undoer *undoer, const struct dml_batch *rows) {
+static enum status rows_put_back(struct undoer *undoer, const struct dml_batch *rows) {
     const uint32_t most = dml_batch_rows_max(rows);
     enum status status = STATUS_OK;
     for (uint32_t at = 0, piece = most; at < rows->count && status == STATUS_OK;) {
@@ -303,7 +303,7 @@ static enum status chunk_bring_back(struct undoer *undoer) {
     status = piece_insert(undoer, chunk->writes, chunk->count);
     if (status != STATUS_DUPLICATE) return status;
     status = chunk_drop_taken(undoer, chunk->table);
-    return status == STATUS_OK ? rows_insert(undoer, chunk) : status;
+    return status == STATUS_OK ? rows_put_back(undoer, chunk) : status;
 }
 
 /* ---- tables ---- */
@@ -386,12 +386,12 @@ static enum status keys_verify(struct undoer *undoer, const struct dml_batch *wr
     return status;
 }
 
-/* Passes all writes of a batch that may have spilled to `visit`, and empties it. */
+/* Passes all writes of a batch that may have spilled to `take`, and empties it. */
 static enum status kept_drain(struct undoer *undoer, struct dml_batch *kept,
-                              enum status (*visit)(struct undoer *, const struct dml_batch *)) {
+                              enum status (*take)(struct undoer *, const struct dml_batch *)) {
     enum status status;
     do {
-        status = kept->count == 0 ? STATUS_OK : visit(undoer, kept);
+        status = kept->count == 0 ? STATUS_OK : take(undoer, kept);
         batch_clear(kept);
     } while (status == STATUS_OK && (status = dml_batch_read_spilled(kept)) == STATUS_OK);
     return status == STATUS_END ? STATUS_OK : status;
@@ -418,7 +418,7 @@ static enum status table_undo(struct undoer *undoer, const struct past_changed_t
     undoer->has_updates = false;
     enum status status = STATUS_OK;
     if (changed->writes & PAST_LEAVES_ROWS) status = pass_run(undoer, undo->after, on_row_after);
-    if (status == STATUS_OK) status = kept_drain(undoer, &undoer->moved, rows_insert);
+    if (status == STATUS_OK) status = kept_drain(undoer, &undoer->moved, rows_put_back);
     if (status == STATUS_OK && (changed->writes & PAST_REMOVES_KEYS))
         status = pass_run(undoer, undo->before, on_row_before);
     return status;

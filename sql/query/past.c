@@ -18,7 +18,6 @@
 #include "sql/catalog/privilege.h"
 #include "sql/query/private.h"
 #include "sql/query/transaction.h"
-#include "sql/routine/routine.h"
 
 #define PAST_PRIVILEGES (PRIVILEGE(SELECT) | PRIVILEGE(DROP))
 /* A client may take a moment from another SQL daemon, whose clock is ahead. */
@@ -164,7 +163,6 @@ enum status past_authorize(struct session *session, const struct past *past,
 
 struct past_catalog {
     struct catalog catalog;
-    struct bind_catalog present;
     const struct past *past; /* NULL for the present. */
     bool is_of_transaction;
     struct past_catalog *first; /* The catalog with which the statement's binding began. */
@@ -212,8 +210,11 @@ static enum status find_view(const struct bind_catalog *base, struct slice datab
     struct buffer key = buffer_of(session->frame->arena);
     struct slice bytes;
     struct view view;
-    if (built_in_is_database(database))
-        return self->present.find_view(base, database, name, view_out);
+    if (built_in_is_database(database)) {
+        if (!built_in_or_stored_view(session, database, name, &view)) return STATUS_NOT_FOUND;
+        *view_out = view_as_found(session, &view);
+        return STATUS_OK;
+    }
     buffer_append(&key, VIEW_PREFIX);
     buffer_append(&key, name);
     if (session->frame->stored_code != STORED_CODE_ALL ||
@@ -277,7 +278,6 @@ struct catalog *past_catalog_open(struct session *session, struct arena *plan_ar
     struct past_catalog *self = arena_new(session->frame->arena, struct past_catalog);
     catalog_open(&self->catalog, session);
     if (principal_is_system(session_principal(session))) return &self->catalog;
-    self->present = self->catalog.base;
     self->first = self;
     self->plan_arena = plan_arena;
     self->catalog.base.find_past = find_past;
@@ -329,7 +329,7 @@ enum status past_purge_run(struct session *session, const struct ast_statement *
 enum status past_set_window(struct session *session, const struct value *given) {
     struct dictionary_list list = {.session = session};
     struct value value;
-    if (routine_is_inner(session))
+    if (session->transaction->is_running)
         return diagnostics_error(session->frame->diagnostics,
                                  ER_VARIABLE_NOT_SETTABLE_IN_SF_OR_TRIGGER,
                                  "tessera_history_seconds");

@@ -14,7 +14,7 @@
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
-#include "storage/txn/dictionary.h"
+#include "storage/system/stored_dictionary.h"
 
 #define TABLE_WORK_ROWS 32u /* the cost of opening a table */
 #define SMALL_ROWS_MAX  100000

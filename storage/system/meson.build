@@ -8,6 +8,7 @@ sources = files(
     'past_list.c',
     'past_thin.c',
     'sequence.c',
+    'stored_dictionary.c',
     'system_shard.c',
     'table_changes.c',
     'wait_edges.c',

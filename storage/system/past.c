@@ -11,7 +11,7 @@
 #include "base/planted.h"
 #include "row/table/dictionary_table.h"
 #include "storage/system/private.h"
-#include "storage/txn/dictionary.h"
+#include "storage/system/stored_dictionary.h"
 #include "wire/past_level.h"
 
 #define POINT_US        1000000
@@ -19,6 +19,7 @@
 #define USED_US         5000000 /* A SQL daemon reports the point that it reads within this time. */
 #define PAUSE_US        5000000
 #define HOLD_US_MAX     600000000
+#define DROP_US_MAX     60000000
 #define RELEASE_SOON_US 10000
 /* A dropped table keeps its slot and its definition in memory, so their number is limited. */
 #define DROPPED_TABLES_MAX       4096u
@@ -211,6 +212,8 @@ void past_before_drop(struct shard *shard, struct effects *out) {
     struct system_past *past = &shard->system->past;
     if (!is_supported(shard)) return;
     past->release_us = MIN(past->release_us, shard->store->now_us + RELEASE_SOON_US);
+    past->drop_until_us = shard->store->now_us + DROP_US_MAX;
+    past->drop_follows = dictionary_version_of(shard, out);
     struct past_hold *hold = is_on(shard, out) ? hold_take(shard, 0, out) : NULL;
     if (hold == NULL) return;
     hold->point.precedes_drop = true;
@@ -219,7 +222,9 @@ void past_before_drop(struct shard *shard, struct effects *out) {
 
 static void release_on_due(struct shard *shard, struct effects *out) {
     struct system_past *past = &shard->system->past;
-    const bool is_changing = shard_dictionary_is_changing(shard);
+    const bool is_changing =
+        shard->store->now_us < past->drop_until_us &&
+        (!is_ready(shard) || dictionary_version_of(shard, out) <= past->drop_follows);
     past->release_us = shard->store->now_us + (is_changing ? RELEASE_SOON_US : POINT_US);
     if (!is_supported(shard) || shard_dictionary_is_missing(shard)) past->release_us = UINT64_MAX;
     if (!is_ready(shard)) return;

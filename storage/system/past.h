@@ -42,6 +42,9 @@ struct system_past {
     uint64_t commit_us;  /* When a commit has last asked for its floor. */
     uint32_t owed_count; /* The periodic points that are still to follow that commit. */
     uint64_t due_us, release_us;
+    /* A drop is committing until the dictionary has passed this version, or until this time. */
+    uint32_t drop_follows;
+    uint64_t drop_until_us;
     uint64_t paused_until_us; /* A disk has no room for new points until then (H6). */
 };
 

@@ -28,6 +28,7 @@
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "storage/rows/fragment_cache.h"
+#include "storage/system/stored_dictionary.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/run.h"
 
@@ -197,21 +198,6 @@ enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn, st
 
 /* ---- writes ---- */
 
-static bool table_is_cold(const struct shard *shard, uint32_t table_id) {
-    const struct shard_table *table = schema_peek(&shard->schema, table_id);
-    return table != NULL && fragment_has_cold_rows(table->fragment);
-}
-
-bool shard_dictionary_is_cold(const struct shard *shard) {
-    return table_is_cold(shard, DICTIONARY_TABLE_ID) ||
-           table_is_cold(shard, DICTIONARY_HISTORY_TABLE_ID);
-}
-
-static bool tables_exist(const struct shard *shard) {
-    return schema_peek(&shard->schema, DICTIONARY_TABLE_ID) != NULL &&
-           schema_peek(&shard->schema, DICTIONARY_HISTORY_TABLE_ID) != NULL;
-}
-
 /* Logs the creation of the dictionary and DDL history tables. Returns BUSY, because they exist only
  * once the replicas have confirmed the records, or FULL. Applying such a record twice is
  * harmless. */
@@ -248,7 +234,7 @@ static enum status head_compare(const struct dictionary_head *head,
 static enum status write_begin(struct run *run) {
     struct shard *shard = run->shard;
     const struct dictionary_write *write = &run->message->dictionary_write;
-    if (!tables_exist(shard)) return tables_create(shard, run->out);
+    if (shard_dictionary_is_missing(shard)) return tables_create(shard, run->out);
     const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, run->out);
     struct dictionary_head head = head_read(&pairs);
     struct shard_txn *earlier = participant_find(shard, controller_id);
@@ -343,54 +329,6 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
 
 /* ---- reads ---- */
 
-bool shard_dictionary_is_missing(const struct shard *shard) { return !tables_exist(shard); }
-
-bool shard_dictionary_is_changing(const struct shard *shard) {
-    return participant_find(shard, controller_id) != NULL;
-}
-
-bool shard_dictionary_is_readable(const struct shard *shard) {
-    return tables_exist(shard) && !shard_dictionary_is_cold(shard);
-}
-
-struct slice shard_dictionary_value(struct shard *shard, struct slice name, struct effects *out) {
-    const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
-    struct value values[PAIR_COLUMN_COUNT] = {value_of_binary(name), value_of_uint(0)};
-    return row_get(&pairs, values) ? value_slice(&values[PAIR_VALUE]) : SLICE_EMPTY;
-}
-
-uint32_t shard_dictionary_drops(struct shard *shard, uint32_t count_max, struct buffer *ids,
-                                struct effects *out) {
-    const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
-    const struct value first = value_of_binary(DICTIONARY_DROP_PREFIX);
-    struct buffer lower = buffer_of(out->arena);
-    const enum status status = key_of_values(pairs.table->layout->primary, &first, 1, &lower);
-    CHECK(status == STATUS_OK);
-    struct fragment_scan scan = {.fragment = pairs.table->fragment,
-                                 .range_flags = RANGE_UPPER_NONE,
-                                 .lower = buffer_slice(&lower),
-                                 .view = version_view_snapshot(SNAPSHOT_DECIDED)};
-    struct fragment_row row;
-    struct fragment_batch batch = {
-        .rows = &row, .row_capacity = 1, .examine_max = STEP_ROWS_MAX, .arena = out->arena};
-    uint32_t count = 0;
-    for (enum scan_result result = SCAN_MORE; result == SCAN_MORE && count < count_max;
-         scan.resume = batch.resume) {
-        result = fragment_scan_next(&scan, &batch);
-        if (batch.row_count == 0) continue;
-        struct value values[PAIR_COLUMN_COUNT];
-        row_values(pairs.table->layout->row, row.row, out->arena, values);
-        const struct slice name = value_slice(&values[PAIR_NAME]),
-                           value = value_slice(&values[PAIR_VALUE]);
-        if (!slice_has_prefix(name, DICTIONARY_DROP_PREFIX)) break;
-        count++;
-        if (value.size % sizeof(uint32_t) != 0) continue; /* It stays, or was never visible. */
-        buffer_append_le32(ids, (uint32_t)dictionary_key_number(name));
-        buffer_append(ids, slice_part(value, sizeof(uint32_t), value.size));
-    }
-    return count;
-}
-
 /* Serves a read with the epoch 0, which asks only for the head row (R16). */
 static void head_answer(struct shard *shard, const struct message *message,
                         const struct access *pairs, struct effects *out) {
@@ -407,8 +345,9 @@ static void head_answer(struct shard *shard, const struct message *message,
  * that controller. */
 void shard_dictionary_on_read(struct shard *shard, const struct message *message,
                               struct effects *out) {
-    if (!tables_exist(shard) || shard_dictionary_is_cold(shard)) {
-        shard_refuse(shard, message, tables_exist(shard) ? STATUS_BUSY : STATUS_OLD_SCHEMA, out);
+    if (shard_dictionary_is_missing(shard) || shard_dictionary_is_cold(shard)) {
+        shard_refuse(shard, message,
+                     !shard_dictionary_is_missing(shard) ? STATUS_BUSY : STATUS_OLD_SCHEMA, out);
         return;
     }
     const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
