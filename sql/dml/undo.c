@@ -386,12 +386,12 @@ static enum status keys_verify(struct undoer *undoer, const struct dml_batch *wr
     return status;
 }
 
-/* Passes all writes of a batch that may have spilled to `take`, and empties it. */
+/* Passes all writes of a batch that may have spilled to `undo_step`, and empties it. */
 static enum status kept_drain(struct undoer *undoer, struct dml_batch *kept,
-                              enum status (*take)(struct undoer *, const struct dml_batch *)) {
+                              enum status (*undo_step)(struct undoer *, const struct dml_batch *)) {
     enum status status;
     do {
-        status = kept->count == 0 ? STATUS_OK : take(undoer, kept);
+        status = kept->count == 0 ? STATUS_OK : undo_step(undoer, kept);
         batch_clear(kept);
     } while (status == STATUS_OK && (status = dml_batch_read_spilled(kept)) == STATUS_OK);
     return status == STATUS_END ? STATUS_OK : status;
