@@ -1,4 +1,4 @@
-/* history_level.c: replaces wire/past_level.c, for the seeds without the feature `restore-points`. */
+/* history_level.c: replaces wire/past_level.c, so that a seed can run without restore points. */
 #include "sim/core/history_level.h"
 
 #include "base/format_level.h"
