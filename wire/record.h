@@ -172,7 +172,7 @@ enum record_binlog_step {
  *   - OPENED: the store has finished recovery, and the log continues here.
  * In CUT and RESET, the header's term is that of the last valid record. */
 
-/* PAST changes the history, and is always synced (H1). It adds `points` and `changes` (wire/past.h),
+/* PAST changes the history, and is synced (H1). It adds `points` and `changes` (wire/past.h),
  * and then removes the points and the changes that `removed` and `forgotten` name as u64. A change
  * also goes with either of its points. `serial` rises with each of these records. If `erases` is 1,
  * the stores then remove from their files all that the remaining points do not need. */

@@ -351,8 +351,8 @@ enum write_resend {
 #define ABORT_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
 
 /* DONE: the reply to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and other requests that return no
- * data. A shard may also refuse any other request with a DONE. After a commit, `position` is the log
- * position of its row versions, or 0 if that is unknown (H4). */
+ * data. A shard may also refuse any other request with a DONE. After a commit, `position` is the
+ * log position of its row versions, or 0 if that is unknown (H4). */
 #define DONE_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u64, txn_number)                                                                             \

@@ -452,9 +452,9 @@ static inline enum status key_next(struct lsm_cursor *cursor, struct lsm_history
     return STATUS_OK;
 }
 
-/* ---- dead keys (LSM-DEAD-1) ---- */
+/* ---- dead keys (DEAD-RANGES-1) ---- */
 
-/* Moves the cursor past the dead range that has the keys from `lower` to `upper`, if there is one. */
+/* Moves the cursor past the dead range that has the keys from `lower` to `upper`, if any. */
 static void dead_skip(struct lsm_cursor *cursor, struct slice lower, struct slice upper) {
     const struct dead_range *range =
         dead_ranges_add(lsm_tree_dead_ranges(cursor->tree), lower, upper,

@@ -71,7 +71,7 @@ struct lsm_range {
     struct lsm_heads heads;
     /* Unless this is 0, the versions of a key reach back to this restore point (H3). */
     uint64_t point;
-    /* The cursor may omit deleted keys that no live snapshot sees (LSM-DEAD-1). */
+    /* The cursor may omit deleted keys that no live snapshot sees (DEAD-RANGES-1). */
     bool skips_dead;
 };
 struct lsm_cursor;

@@ -3,7 +3,7 @@
  * Restore points keep a deleted row in the files, so no compaction can clear the head of a queue.
  * A scan therefore records where it has passed many such keys, and later scans seek past them.
  *
- *   (LSM-DEAD-1) In the files, the newest version of each key in a dead range is a tombstone that
+ *   (DEAD-RANGES-1) In the files, the newest version of each key in a range is a tombstone that
  *       every live snapshot sees. A compaction cannot change that. A flush gets a copy of the
  *       ranges and cuts it at its other keys, and that copy replaces the tree's ranges.
  */

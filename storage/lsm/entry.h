@@ -78,7 +78,7 @@ static inline uint32_t timestamps_below(const uint64_t *timestamps, uint32_t cou
     return low;
 }
 
-/* Returns whether a list of ascending timestamps has one that is at least `from` and below `until`. */
+/* Returns whether one of the ascending timestamps is at least `from` and below `until`. */
 static inline bool timestamps_have(const uint64_t *timestamps, uint32_t count, uint64_t from,
                                    uint64_t until) {
     const uint32_t at = timestamps_below(timestamps, count, from);

@@ -227,7 +227,7 @@ void flush_on_done(struct lsm *lsm, const struct disk_done *done, struct effects
     if (job_take_outputs(lsm, job, done, out, &outputs)) {
         flush_install(tree, outputs);
         tree->dead.count = 0;
-        if (job->merge.dead != NULL) tree->dead = *job->merge.dead; /* LSM-DEAD-1 */
+        if (job->merge.dead != NULL) tree->dead = *job->merge.dead; /* DEAD-RANGES-1 */
         tree->flushed_generation = job->generation;
         if (tree->newest_frozen == job) tree->newest_frozen = NULL;
         manifest_on_flushed(tree, outputs);

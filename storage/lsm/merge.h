@@ -28,7 +28,7 @@ struct merge_task {
     bool omits_holes;      /* The input is a damaged file whose holes are all filled (hole.h). */
     bool summarizes;       /* See file_writer_summarize. */
     struct lsm_horizon horizon;
-    struct dead_ranges *dead;         /* A flush cuts these, unless it is NULL (LSM-DEAD-1). */
+    struct dead_ranges *dead;         /* A flush cuts these, unless it is NULL (DEAD-RANGES-1). */
     const struct merge_space *spaces; /* They ascend. All other key spaces are omitted. */
     uint32_t space_count;
 

@@ -2,6 +2,7 @@
 #ifndef STORAGE_STATE_PAST_H
 #define STORAGE_STATE_PAST_H
 
+#include "base/arena.h"
 #include "storage/lsm/entry.h"
 
 /* The last list from the system shard. storage/node/past.c maintains it. */
@@ -15,8 +16,8 @@ struct store_past {
     uint64_t weighed_us;      /* The time of that estimate. */
     uint64_t large_us;        /* When it was last large enough to wait for, or 0. */
     struct arena list_arena;
-    /* The serial of the last PURGE HISTORY, when the store has learnt of it, and the serial that the
-     * store works on. */
+    /* The serial of the last PURGE HISTORY, when the store has learnt of it, and the serial that
+     * the store works on. */
     uint64_t erased, erased_us, erasing;
     enum { PAST_ERASES_NOTHING, PAST_ERASES_TREES, PAST_ERASES_LOG } erasure;
 };

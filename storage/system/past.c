@@ -2,7 +2,7 @@
  *
  *     a commit asks for its floor --1 s--> point --1 s--> point --> idle until the oldest expires
  *
- * The second point catches a commit that had its floor before the first, and its timestamp after it.
+ * The second point catches a commit with its floor before the first, and its timestamp after it.
  * A point has the time of the last floor before it. So it also serves all moments between the last
  * commit and itself, and a quiet cluster reads its past exactly.
  */

@@ -1,6 +1,6 @@
 /* past_thin.c: chooses the restore points and the risky changes that the history gives up (H1).
  *
- * A point goes when its neighbours are closer than a fixed fraction of its age. A day thus has about
+ * A point goes when its neighbours are closer than a fixed fraction of its age. A day has about
  * 400 points, and the error of a read is a small share of how far it goes back. The last point
  * before an idle time has a distant neighbour, so it stays for as long as it is the right answer.
  */

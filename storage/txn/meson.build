@@ -28,7 +28,6 @@ sources = files(
     'participant_limit.c',
     'participant_load.c',
     'participant_parts.c',
-    'participant_past.c',
     'participant_range.c',
     'participant_read.c',
     'participant_replica.c',

@@ -18,7 +18,6 @@
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_parts.h"
-#include "storage/txn/participant_past.h"
 #include "storage/txn/participant_scan.h"
 #include "storage/txn/participant_write.h"
 

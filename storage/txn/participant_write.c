@@ -39,7 +39,6 @@
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_fill.h"
 #include "storage/txn/participant_parts.h"
-#include "storage/txn/participant_past.h"
 #include "storage/txn/participant_scan.h"
 #include "wire/txn_limit.h"
 
@@ -50,6 +49,8 @@
 #define INVITE_US_MAX 100000
 /* The longest pause for lent pages (M1). Eviction never gives up while a flush is stalled. */
 #define LOAN_WAIT_US 5000000
+/* The time that compactions get to free the disk space of the history. */
+#define FREEING_US 10000000
 
 static void answer_written(struct run *run, const struct written *written) {
     struct message answer;
@@ -525,6 +526,14 @@ bool write_awaits_stamping(const struct run *run) {
     return participant_is_stamping(run->shard) &&
            writer_at(run->shard->writers, run->txn->slot)->spill != MEMORY_NONE &&
            participant_outruns_stamping(run->shard);
+}
+
+bool write_awaits_past(const struct run *run) {
+    const struct store_common *store = run->shard->store;
+    if (!store->disks.own.is_low && !store->disks.is_any_full) return false;
+    const uint64_t since_us = run->request == NULL ? 0 : run->request->throttled_us;
+    return store->past.large_us != 0 && store->now_us < store->past.large_us + FREEING_US &&
+           (since_us == 0 || store->now_us < since_us + FREEING_US);
 }
 
 /* Asks for the operations that the request has dropped, as soon as they could wait here (M3). */

@@ -17,6 +17,8 @@ MUST_USE enum status write_row(struct run *run, struct shard_table *table,
                                struct fragment_write write);
 /* Returns whether the request of a large transaction pauses for the cleanup of earlier ones. */
 bool write_awaits_stamping(const struct run *run);
+/* Returns whether a write should wait, because a nearly full disk is giving up its history (H6). */
+bool write_awaits_past(const struct run *run);
 /* Registers the transaction as a writer of the table. Returns OLD_SCHEMA if a pending schema change
  * has closed the table to new writers (V3). */
 MUST_USE enum status write_use_table(struct run *run, uint32_t table_id,

@@ -579,7 +579,7 @@ Test(tree, a_scan_of_a_restore_point_reaches_the_end_of_a_long_history) {
     tree_world_close(world);
 }
 
-/* LSM-DEAD-1 */
+/* DEAD-RANGES-1 */
 Test(tree, scans_pass_the_deleted_rows_of_the_history_only_once) {
     enum { ROWS = 1000, DELETED = 400 };
     struct tree_world *world = tree_world_open(1, MIB);
