@@ -29,11 +29,10 @@ struct past_list {
 /* Returns an empty list while no history is kept. */
 MUST_USE enum status past_list(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
                                struct past_list *list_out);
-/* Finds the newest point that is not after a moment. Returns NOT_FOUND while no history is kept, and
- * OUT_OF_RANGE if the moment is before *oldest_us_out. */
+/* Finds the newest point that is not after a moment. Returns NOT_FOUND while no history is kept.
+ * With OUT_OF_RANGE, point_out->time_us is the oldest moment that can be read. */
 MUST_USE enum status past_find(struct cluster *cluster, struct waiter *waiter, uint64_t time_us,
-                               struct arena *arena, struct past_point *point_out,
-                               uint64_t *oldest_us_out);
+                               struct arena *arena, struct past_point *point_out);
 
 /* ---- reading a point ---- */
 
@@ -58,10 +57,15 @@ struct past_position {
     uint16_t shard;
     uint64_t position;
 };
+/* Identifies the row versions of one commit. */
+struct past_commit {
+    uint64_t timestamp;
+    const struct past_position *positions;
+    uint32_t position_count;
+};
 /* Works like past_table, but range scans of the copy's primary key return only those rows of the
- * point that the commit with this timestamp and these positions has written or deleted (H4). */
+ * point that the commit has written or deleted (H4). */
 const struct table *past_table_changed_by(const struct past *past, const struct table *table,
-                                          uint64_t timestamp, const struct past_position *positions,
-                                          uint32_t position_count, struct arena *arena);
+                                          struct past_commit commit, struct arena *arena);
 
 #endif

@@ -27,8 +27,10 @@ void dictionary_reader_close(struct txn *txn) {
     txn_rollback(txn, &floor);
 }
 
-static enum status pairs_scan_open(struct txn *txn, const struct table *table, struct slice first,
-                                   struct slice last, struct arena *arena, struct scan **scan_out) {
+static enum status pairs_scan_open(struct txn *txn, struct slice first, struct slice last,
+                                   const struct pair_search *search, struct scan **scan_out) {
+    const struct table *table = search->table;
+    struct arena *arena = search->arena;
     const struct value names[2] = {value_of_binary(first), value_of_binary(last)};
     struct buffer keys[2] = {buffer_of(arena), buffer_of(arena)}, range = buffer_of(arena);
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
@@ -46,13 +48,14 @@ static enum status pairs_scan_open(struct txn *txn, const struct table *table, s
 }
 
 /* Joins the pieces of each value whose key lies between `first` and `last`. */
-static enum status pairs_visit(struct txn *txn, const struct table *table, struct slice first,
-                               struct slice last, struct arena *arena, pair_visitor *visit,
-                               void *context) {
+static enum status pairs_visit(struct txn *txn, struct slice first, struct slice last,
+                               const struct pair_search *search) {
+    const struct table *table = search->table;
+    struct arena *arena = search->arena;
     struct buffer key = buffer_of(arena), value = buffer_of(arena);
     struct scan *scan;
     struct scan_batch batch;
-    enum status status = pairs_scan_open(txn, table, first, last, arena, &scan);
+    enum status status = pairs_scan_open(txn, first, last, search, &scan);
     if (status != STATUS_OK) return status;
     while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
         for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
@@ -61,7 +64,9 @@ static enum status pairs_visit(struct txn *txn, const struct table *table, struc
             const struct value piece =
                 row_value(table->layout, batch.rows[i].bytes, PAIR_VALUE, arena);
             if (!slice_equal(value_slice(&name), buffer_slice(&key))) {
-                if (key.size > 0) status = visit(context, buffer_slice(&key), buffer_slice(&value));
+                if (key.size > 0)
+                    status =
+                        search->on_pair(search->context, buffer_slice(&key), buffer_slice(&value));
                 buffer_replace(&key, value_slice(&name));
                 value.size = 0;
             }
@@ -70,15 +75,16 @@ static enum status pairs_visit(struct txn *txn, const struct table *table, struc
     }
     scan_close(scan);
     if (status != STATUS_END) return status;
-    return key.size > 0 ? visit(context, buffer_slice(&key), buffer_slice(&value)) : STATUS_OK;
+    return key.size > 0 ? search->on_pair(search->context, buffer_slice(&key), buffer_slice(&value))
+                        : STATUS_OK;
 }
 
-enum status dictionary_pairs_visit(struct txn *txn, const struct table *table, struct slice prefix,
-                                   struct arena *arena, pair_visitor *visit, void *context) {
-    struct buffer last = buffer_of(arena);
+enum status dictionary_pairs_visit(struct txn *txn, struct slice prefix,
+                                   const struct pair_search *search) {
+    struct buffer last = buffer_of(search->arena);
     buffer_append(&last, prefix);
     buffer_append_byte(&last, UINT8_MAX); /* No name has this byte, because names are UTF-8. */
-    return pairs_visit(txn, table, prefix, buffer_slice(&last), arena, visit, context);
+    return pairs_visit(txn, prefix, buffer_slice(&last), search);
 }
 
 static enum status value_keep(void *value_out, struct slice key, struct slice value) {
@@ -93,7 +99,7 @@ enum status dictionary_pair_read(struct txn *txn, struct slice name, struct aren
         txn->cluster->schemas.newest, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
     CHECK(table != NULL);
     *value_out = SLICE_EMPTY;
-    return pairs_visit(txn, table, name, name, arena, value_keep, value_out);
+    return pairs_visit(txn, name, name, &(struct pair_search){table, arena, value_keep, value_out});
 }
 
 enum status dictionary_state_read(struct txn *txn, struct dictionary_state *state_out) {

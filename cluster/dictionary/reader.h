@@ -17,11 +17,15 @@ void dictionary_reader_close(struct txn *txn);
 /* Reads the value of a key of the dictionary, which is empty if the key does not exist. */
 MUST_USE enum status dictionary_pair_read(struct txn *txn, struct slice name, struct arena *arena,
                                           struct slice *value_out);
-typedef enum status pair_visitor(void *context, struct slice key, struct slice value);
-/* Visits the pairs whose keys begin with `prefix`. `table` is the dictionary's own table. */
-MUST_USE enum status dictionary_pairs_visit(struct txn *txn, const struct table *table,
-                                            struct slice prefix, struct arena *arena,
-                                            pair_visitor *visit, void *context);
+struct pair_search {
+    const struct table *table; /* The dictionary's own table. */
+    struct arena *arena;
+    enum status (*on_pair)(void *context, struct slice key, struct slice value);
+    void *context;
+};
+/* Visits the pairs whose keys begin with `prefix`. */
+MUST_USE enum status dictionary_pairs_visit(struct txn *txn, struct slice prefix,
+                                            const struct pair_search *search);
 
 struct dictionary_state {
     uint64_t cluster_id;

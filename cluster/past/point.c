@@ -37,8 +37,7 @@ static const struct table_definition *without_lost_indexes(const struct table_de
 }
 
 const struct table *past_table_changed_by(const struct past *past, const struct table *table,
-                                          uint64_t timestamp, const struct past_position *positions,
-                                          uint32_t position_count, struct arena *arena) {
+                                          struct past_commit commit, struct arena *arena) {
     const struct table_definition *then = table->definition;
     const struct table *now = schema_table_by_id(past->txn->cluster->schemas.newest, then->id);
     struct table_past *view = arena_new(arena, struct table_past);
@@ -47,9 +46,7 @@ const struct table *past_table_changed_by(const struct past *past, const struct 
                                 .time_us = past->point.time_us,
                                 .is_altered = now == NULL || now->definition->schema_version !=
                                                                  then->schema_version,
-                                .changed_at = timestamp,
-                                .positions = positions,
-                                .position_count = position_count};
+                                .changed_by = commit};
     struct schema_table *copy = arena_new(arena, struct schema_table);
     *copy = (struct schema_table){.table = *table,
                                   .index_tables = schema_table_of(table)->index_tables};
@@ -60,7 +57,7 @@ const struct table *past_table_changed_by(const struct past *past, const struct 
 
 const struct table *past_table(const struct past *past, const struct table *table,
                                struct arena *arena) {
-    return past_table_changed_by(past, table, 0, NULL, 0, arena);
+    return past_table_changed_by(past, table, (struct past_commit){0}, arena);
 }
 
 void table_past_fill_read(const struct table_past *past, struct message *message) {
@@ -70,10 +67,10 @@ void table_past_fill_read(const struct table_past *past, struct message *message
     read->is_past = true;
     read->is_dirty = false;
     if (past->is_altered) read->expiry_kind = EXPIRY_ALL_ROWS;
-    read->changed_at = past->changed_at;
-    for (uint32_t i = 0; i < past->position_count; i++)
-        if (past->positions[i].shard == message->header.shard)
-            read->changed_position = past->positions[i].position;
+    read->changed_at = past->changed_by.timestamp;
+    for (uint32_t i = 0; i < past->changed_by.position_count; i++)
+        if (past->changed_by.positions[i].shard == message->header.shard)
+            read->changed_position = past->changed_by.positions[i].position;
 }
 
 /* ---- the dictionary ---- */
@@ -96,15 +93,17 @@ static enum status past_load_schema(struct past *past, struct arena *arena) {
         past_table(past, schema_table_by_id(schemas->newest, DICTIONARY_TABLE_ID), arena);
     struct schema *held = schema_share(schemas->newest); /* `table` points into it. */
     uint32_t version = 0;
-    enum status status = dictionary_pairs_visit(past->txn, table, DICTIONARY_KEY_COUNTERS, arena,
-                                                version_take_pair, &version);
+    enum status status =
+        dictionary_pairs_visit(past->txn, DICTIONARY_KEY_COUNTERS,
+                               &(struct pair_search){table, arena, version_take_pair, &version});
     if (status == STATUS_OK && version == 0) status = STATUS_SNAPSHOT_ENDED;
     if (status == STATUS_OK) past->schema = schemas_share_version(schemas, version);
     if (status == STATUS_OK && past->schema == NULL) {
         past->schema = schemas_begin_old(schemas);
         for (size_t i = 0; i < ARRAY_COUNT(prefixes) && status == STATUS_OK; i++)
-            status = dictionary_pairs_visit(past->txn, table, prefixes[i], arena, schema_take_pair,
-                                            past->schema);
+            status = dictionary_pairs_visit(
+                past->txn, prefixes[i],
+                &(struct pair_search){table, arena, schema_take_pair, past->schema});
         if (status == STATUS_OK) schemas_end_old(past->schema, version);
     }
     schema_release(past->txn->cluster, held);
@@ -127,8 +126,9 @@ enum status past_pair_read(const struct past *past, struct slice key, struct are
     const struct table *table = schema_table_decode(
         past->schema, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
     struct wanted_pair wanted = {key, buffer_of(arena)};
-    const enum status status = dictionary_pairs_visit(past->txn, past_table(past, table, arena),
-                                                      key, arena, wanted_take_pair, &wanted);
+    const enum status status = dictionary_pairs_visit(
+        past->txn, key,
+        &(struct pair_search){past_table(past, table, arena), arena, wanted_take_pair, &wanted});
     *value_out = buffer_slice(&wanted.value);
     return status;
 }

@@ -56,11 +56,11 @@ enum status past_list(struct cluster *cluster, struct waiter *waiter, struct are
 }
 
 enum status past_find(struct cluster *cluster, struct waiter *waiter, uint64_t time_us,
-                      struct arena *arena, struct past_point *point_out, uint64_t *oldest_us_out) {
+                      struct arena *arena, struct past_point *point_out) {
     struct past_reply reply;
     const enum status status = past_call(
         cluster, waiter, (struct past_request){.op = PAST_FIND, .time_us = time_us}, arena, &reply);
-    *oldest_us_out = reply.oldest_us;
+    point_out->time_us = reply.oldest_us;
     if (status != STATUS_OK) return status;
     struct reader reader = reader_of(reply.points);
     return past_point_unpack(&reader, point_out) ? STATUS_OK : STATUS_CORRUPT;

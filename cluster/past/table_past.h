@@ -12,9 +12,7 @@ struct table_past {
     /* The shards have another definition now. They return rows as stored, and this daemon runs the
      * scan's program and its filter of expired rows. */
     bool is_altered;
-    uint64_t changed_at; /* These are the arguments of past_table_changed_by, or zeros. */
-    const struct past_position *positions;
-    uint32_t position_count;
+    struct past_commit changed_by; /* That of past_table_changed_by, or zeros. */
 };
 
 static inline bool table_is_of_altered_past(const struct table *table) {

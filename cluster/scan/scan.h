@@ -393,8 +393,8 @@ static inline uint16_t scan_index_id(const struct table *table, uint32_t index) 
 static inline bool scan_has_old_definition(const struct scan *scan) {
     return scan->txn->is_kept || table_is_of_altered_past(scan->spec.table);
 }
-/* Returns the schema version that the scan's requests name. An old definition names none, so that the
- * shards return the rows as they are stored, however often the table has been altered since. */
+/* Returns the schema version that the scan's requests name. An old definition names none, so that
+ * the shards return the rows as they are stored, however often the table has been altered since. */
 static inline uint32_t scan_schema_version(const struct scan *scan) {
     return scan_has_old_definition(scan) ? 0
                                          : (uint32_t)scan->spec.table->definition->schema_version;

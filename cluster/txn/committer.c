@@ -749,8 +749,8 @@ void committer_commit_with_writes(struct txn *txn, const struct message *writes,
         committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
     committer->awaits_sync =
         has_written && txn->options.awaits_sync && cluster_defers_syncs(committer->cluster);
-    committer->is_lazy =
-        !is_one && !committer->awaits_sync && committer->watch == NULL && cluster_next_is_lazy(committer->cluster);
+    committer->is_lazy = !is_one && !committer->awaits_sync && committer->watch == NULL &&
+                         cluster_next_is_lazy(committer->cluster);
     committer->carries_writes = writes != NULL;
     committer->writes = writes;
     committer_send_all(committer);

@@ -2,6 +2,7 @@
 #ifndef CLUSTER_TXN_RISK_PRIVATE_H
 #define CLUSTER_TXN_RISK_PRIVATE_H
 
+#include "base/bytes.h"
 #include "base/status.h"
 
 struct table;

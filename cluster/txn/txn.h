@@ -17,13 +17,13 @@
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/claim.h"
 #include "cluster/txn/low_watermark.h"
+#include "cluster/txn/risk_private.h"
 #include "cluster/txn/row_cache.h"
 #include "cluster/txn/snapshot.h"
 #include "cluster/txn/work.h"
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
 #include "wire/annotation.h"
-#include "cluster/txn/risk_private.h"
 
 struct temp_tables;
 struct txn_charge;
@@ -183,7 +183,8 @@ static inline bool txn_is_only_in(const struct txn *txn, uint16_t shard) {
 }
 /* Returns whether the transaction's last write may also carry its commit. */
 static inline bool txn_may_commit_with_write(const struct txn *txn) {
-    return txn->options.kind == TXN_AUTOCOMMIT && txn->options.claim_source == NULL && !risk_is_reached(&txn->risk, 0);
+    return txn->options.kind == TXN_AUTOCOMMIT && txn->options.claim_source == NULL &&
+           !risk_is_reached(&txn->risk, 0);
 }
 /* Records the bucket map by which the transaction's first write is routed. Call it before routing
  * any write. */

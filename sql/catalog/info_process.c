@@ -260,7 +260,8 @@ static enum status emit_instrument(struct info_row *row, const char *name, const
 enum status info_setup_instruments(struct info_row *row) {
     enum status status = emit_instrument(row, "wait/lock/metadata/sql/mdl", "");
     for (enum stage_kind kind = STAGE_NONE; kind < STAGE_COUNT && status == STATUS_OK; kind++) {
-        bool reads_rows = kind == STAGE_BUILD_INDEX || kind == STAGE_VALIDATE || kind == STAGE_COPY || kind == STAGE_UNDO;
+        bool reads_rows = kind == STAGE_BUILD_INDEX || kind == STAGE_VALIDATE ||
+                          kind == STAGE_COPY || kind == STAGE_UNDO;
         status = emit_instrument(row, stage_instrument(kind), reads_rows ? "progress" : "");
     }
     for (uint32_t i = 0; i < STATEMENT_INSTRUMENT_COUNT && status == STATUS_OK; i++)

@@ -27,7 +27,8 @@ MUST_USE enum status dml_send(const struct dml_sending *sending, const struct wr
  * them together (FOREIGN-KEY-3). Errors go to the diagnostics. */
 MUST_USE enum status dml_foreign_keys_catch_up(struct dml_batch *batch);
 /* Checks the foreign keys of the batch's table after its writes, and any others, have been made. It
- * runs no action, and fails if a child is left without a parent. It reports errors like dml_send. */
+ * runs no action, and fails if a child is left without a parent. It reports errors like
+ * dml_send. */
 MUST_USE enum status dml_foreign_keys_verify(const struct dml_batch *batch);
 /* Implements IGNORE: removes the writes that would violate a foreign key, with a warning for each.
  * *count_io is the number of writes before and after. */

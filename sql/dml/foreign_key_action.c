@@ -230,11 +230,14 @@ static enum status children_verify(struct dml_foreign_keys *foreign_keys,
         struct write_spec children = {.table = constraint->child, .writes = writes};
         for (uint32_t i = 0; i < batch.count; i++) {
             const struct scan_row *row = &batch.rows[i];
-            const struct lookup_match match = lookup_keys_match(keys, row->ordinal, row->bytes, arena);
+            const struct lookup_match match =
+                lookup_keys_match(keys, row->ordinal, row->bytes, arena);
             if (match.first < match.end)
-                writes[children.count++] = (struct row_write){.kind = ROW_INSERT, .row = row->bytes};
+                writes[children.count++] =
+                    (struct row_write){.kind = ROW_INSERT, .row = row->bytes};
         }
-        status = dml_parents_read(execution->context->txn, constraint, &children, LOCK_SHARED, arena);
+        status =
+            dml_parents_read(execution->context->txn, constraint, &children, LOCK_SHARED, arena);
         if (status == STATUS_NOT_FOUND)
             status = dml_report_violation(execution, ER_ROW_IS_REFERENCED_2, constraint);
         exec_free_temporaries(execution);
@@ -245,7 +248,8 @@ static enum status children_verify(struct dml_foreign_keys *foreign_keys,
 
 bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
                                 const struct write_spec *spec) {
-    if (spec->count < 2 || spec->writes[0].kind != ROW_UPDATE || foreign_keys->only_verifies) return false;
+    if (spec->count < 2 || spec->writes[0].kind != ROW_UPDATE || foreign_keys->only_verifies)
+        return false;
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         if (!constraint->is_parent_unique &&

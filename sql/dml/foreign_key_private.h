@@ -92,7 +92,8 @@ void lookup_keys_mark(const struct foreign_lookups *keys, struct lookup_match ma
 MUST_USE enum status dml_report_violation(struct execution *execution, enum mysql_error error,
                                           const struct resolved_foreign_key *constraint);
 /* Works like dml_parents_find, with locks of the given mode. */
-MUST_USE enum status dml_parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
+MUST_USE enum status dml_parents_read(struct txn *txn,
+                                      const struct resolved_foreign_key *constraint,
                                       const struct write_spec *spec, enum lock_mode lock_mode,
                                       struct arena *arena);
 /* Removes the refused writes from `spec`, with a warning for each. A key that is not validated yet

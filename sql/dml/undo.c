@@ -124,9 +124,9 @@ static const struct expiry_filter all_rows = {.kind = EXPIRY_ALL_ROWS};
 
 typedef enum status row_visitor(struct undoer *undoer, uint32_t at, struct slice row);
 
-/* Passes the rows of a scan to `visit`, with the number of the key or range that has found each. */
+/* Passes the rows of a scan to `on_row`, with the number of the key or range that found each. */
 static enum status rows_visit(struct undoer *undoer, const struct scan_spec *spec,
-                              row_visitor *visit, struct arena *arena) {
+                              row_visitor *on_row, struct arena *arena) {
     struct execution *execution = undoer->execution;
     struct scan *scan;
     struct scan_batch batch;
@@ -134,7 +134,7 @@ static enum status rows_visit(struct undoer *undoer, const struct scan_spec *spe
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
         for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
-            status = visit(undoer, batch.rows[i].ordinal, batch.rows[i].bytes);
+            status = on_row(undoer, batch.rows[i].ordinal, batch.rows[i].bytes);
             if (status == STATUS_OK) status = exec_yield(execution);
         }
         exec_free_temporaries(execution);
@@ -145,7 +145,7 @@ static enum status rows_visit(struct undoer *undoer, const struct scan_spec *spe
 
 /* Looks the keys of the chunk up in a table. The rows of the present one are locked. */
 static enum status chunk_look_up(struct undoer *undoer, const struct table *table, uint8_t flags,
-                                 row_visitor *visit) {
+                                 row_visitor *on_row) {
     const struct dml_batch *chunk = &undoer->chunk;
     const struct arena_mark mark = arena_mark(chunk->arena);
     struct buffer positions = buffer_of(chunk->arena), key = buffer_of(chunk->arena);
@@ -160,7 +160,7 @@ static enum status chunk_look_up(struct undoer *undoer, const struct table *tabl
                                    .lock_mode = table == chunk->table ? LOCK_EXCLUSIVE : LOCK_NONE,
                                    .flags = flags,
                                    .expiry = &all_rows};
-    const enum status status = rows_visit(undoer, &spec, visit, chunk->arena);
+    const enum status status = rows_visit(undoer, &spec, on_row, chunk->arena);
     arena_release(chunk->arena, &mark);
     return status;
 }
@@ -335,23 +335,23 @@ static enum status on_row_before(struct undoer *undoer, uint32_t at, struct slic
 }
 
 /* Scans the transaction's rows at a point, in the key order that the locking lookups need. */
-static enum status pass_run(struct undoer *undoer, const struct past *past, row_visitor *visit) {
+static enum status pass_run(struct undoer *undoer, const struct past *past, row_visitor *on_row) {
     const struct undo *undo = undoer->undo;
     struct arena *arena = exec_arena_open(undoer->execution);
     const struct table *then =
         schema_table_by_id(past_schema(past), undoer->batch.table->definition->id);
     struct buffer positions = buffer_of(arena);
     scan_add_range(&positions, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    const struct scan_spec spec = {
-        .table = past_table_changed_by(past, then, undo->timestamp, undo->detail->positions,
-                                       undo->detail->position_count, arena),
-        .position_kind = POSITION_RANGES,
-        .positions = buffer_slice(&positions),
-        .position_count = 1,
-        .order = SCAN_INDEX_ORDER,
-        .reads_ahead = 1,
-        .expiry = &all_rows};
-    const enum status status = rows_visit(undoer, &spec, visit, arena);
+    const struct past_commit commit = {undo->timestamp, undo->detail->positions,
+                                       undo->detail->position_count};
+    const struct scan_spec spec = {.table = past_table_changed_by(past, then, commit, arena),
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&positions),
+                                   .position_count = 1,
+                                   .order = SCAN_INDEX_ORDER,
+                                   .reads_ahead = 1,
+                                   .expiry = &all_rows};
+    const enum status status = rows_visit(undoer, &spec, on_row, arena);
     arena_reset(arena);
     return status == STATUS_OK ? chunk_finish(undoer) : status;
 }

@@ -405,7 +405,7 @@ struct ast_clone *build_clone(struct parser *p, const struct ast_name *target,
                               struct ast_expr *as_of);
 void build_flashback(struct parser *p, const struct ast_name *source,
                      const struct ast_name *target);
-void build_undo(struct parser *p, struct ast_expr *id, bool skips_conflicts);
+void build_undo(struct parser *p, struct ast_expr *id, int skips_conflicts);
 void build_purge_history(struct parser *p, struct ast_expr *before);
 struct ast_create_table *build_create_select(struct parser *p, struct ast_query *query);
 struct ast_table_elements *build_element(struct parser *p, struct ast_column *column,

@@ -81,9 +81,9 @@ void build_flashback(struct parser *p, const struct ast_name *source,
     build_statement(p, AST_FLASHBACK, flashback);
 }
 
-void build_undo(struct parser *p, struct ast_expr *id, bool skips_conflicts) {
+void build_undo(struct parser *p, struct ast_expr *id, int skips_conflicts) {
     struct ast_undo *undo = build_new(p, struct ast_undo);
-    *undo = (struct ast_undo){id, skips_conflicts};
+    *undo = (struct ast_undo){id, skips_conflicts != 0};
     build_statement(p, AST_UNDO, undo);
 }
 

@@ -341,7 +341,7 @@ struct ast_clone {
     struct ast_expr *as_of; /* The moment of AS OF TIMESTAMP, or NULL. */
 };
 
-/* FLASHBACK TABLE, or FLASHBACK DATABASE, whose names have no `object`. Without TO, they are equal. */
+/* FLASHBACK TABLE, or DATABASE, whose names have no `object`. Without TO, they are equal. */
 struct ast_flashback {
     struct ast_name target, source;
 };

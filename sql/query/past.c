@@ -114,15 +114,14 @@ static enum status open_time(struct session *session, uint64_t time_us,
                              const struct past **past_out) {
     for (uint32_t i = 0; i < session->past_count; i++)
         if (past_point_of(*past_out = session->pasts[i])->time_us == time_us) return STATUS_OK;
-    struct past_point point;
-    uint64_t oldest_us;
+    struct past_point point = {0};
     const enum status status = past_find(session_cluster(session), session->waiter, time_us,
-                                         session->frame->arena, &point, &oldest_us);
+                                         session->frame->arena, &point);
     if (status == STATUS_OUT_OF_RANGE)
         return diagnostics_error_text(
             session->frame->diagnostics, ER_WRONG_ARGUMENTS,
             "The history does not reach back to '%s'. Its oldest moment is '%s'",
-            past_time_text(session, time_us), past_time_text(session, oldest_us));
+            past_time_text(session, time_us), past_time_text(session, point.time_us));
     if (status != STATUS_OK) return past_refuse(session, status);
     diagnostics_note_text(session->frame->diagnostics, ER_UNKNOWN_ERROR,
                           arena_printf(session->frame->arena, "Reading the restore point of '%s'",

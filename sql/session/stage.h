@@ -39,8 +39,9 @@ struct session_stage {
     uint64_t since_wall_us;
     /* The table that the statement changes, or 0, and its schema version when the stage began. */
     uint64_t table_id, table_version;
-    uint32_t pass_count; /* How often the stage reads each row of the table. For STAGE_UNDO, the expected rows. */
-    uint64_t rows_done;  /* This count omits the rows that the shards backfill on their own. */
+    /* How often the stage reads each row of the table. For STAGE_UNDO, the expected rows. */
+    uint32_t pass_count;
+    uint64_t rows_done; /* This count omits the rows that the shards backfill on their own. */
     struct progress_report *report; /* NULL unless the client has sent one. */
 };
 

@@ -1,4 +1,4 @@
-/* listed_ddl.h: lists a schema change in the history, with a restore point before and after (H4). */
+/* listed_ddl.h: lists a schema change in the history, between two restore points (H4). */
 #ifndef SQL_STATEMENT_LISTED_DDL_H
 #define SQL_STATEMENT_LISTED_DDL_H
 

@@ -44,6 +44,7 @@ OTHERS = {
     "the pointer has the name of an operator's function, but only closes a file": "base/spill_pages.c:spill_pages_clear",
     "it runs a SELECT, which is no UPDATE of a setup table": "sql/query/setup_update.c:setup_update_run",
     "it has the type of a backfill's function, but only a clone passes it on": "sql/statement/clone/fill.c:row_take",
+    "the lookups of a chunk pass on no function that fills a chunk": "sql/dml/undo.c:chunk_add",
     "the DDL that a clone builds is no clone": "sql/statement/statement.c:statement_run_own_ddl",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "only a Redis client sends EXEC, and EXEC cannot itself be queued": "sql/redis/multi.c:redis_exec",

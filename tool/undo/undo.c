@@ -3,9 +3,9 @@
  * The server decides what an account may see and undo. Other accounts have chosen the names and
  * statements in its answers, so each is printed by report_line, which escapes control characters.
  *
- *   (UNDO-1) The dry run of a transaction's undo is the undo itself, rolled back. It releases its
- *       locks before the question, so a user who walks away blocks no client.
- *   (UNDO-2) The real undo has an explicit COMMIT too, so an interrupted command changes nothing.
+ *   (TOOL-UNDO-1) The dry run of a transaction's undo is the undo itself, rolled back. It releases
+ *       its locks before the question, so a user who walks away blocks no client.
+ *   (TOOL-UNDO-2) The real undo has an explicit COMMIT, so an interrupted command changes nothing.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -153,7 +153,7 @@ static bool user_agrees(void) {
 
 /* ---- the two kinds of undo ---- */
 
-/* Runs the undo in a transaction, which `end` then commits or rolls back (UNDO-1, UNDO-2). */
+/* Runs the undo in a transaction, which `end` commits or rolls back (TOOL-UNDO-1, TOOL-UNDO-2). */
 static bool transaction_try(struct undo *undo, const char *statement, const char *end,
                             uint64_t *row_count_out) {
     if (!query_execute(&undo->link, "BEGIN")) return false;

@@ -23,9 +23,9 @@ bool recent_change_is_visible(struct session *session, const struct past_detail 
     for (uint32_t i = 0; i < detail->table_count && is_entitled; i++) {
         const struct past_changed_table *then = &detail->tables[i];
         const struct table *now = schema_table_by_id(session->schema, then->id);
-        is_entitled =
-            may_read_past(session, then->database, then->name) &&
-            (now == NULL || may_read_past(session, now->definition->database, now->definition->name));
+        is_entitled = may_read_past(session, then->database, then->name) &&
+                      (now == NULL ||
+                       may_read_past(session, now->definition->database, now->definition->name));
     }
     session->frame->principal = outer;
     return is_entitled || principal_is_account(&session->client, &author);

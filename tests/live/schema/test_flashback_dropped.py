@@ -12,7 +12,8 @@ from replica import catch_up, connect, expect_equal, run_all, value
 
 SHOP = """
 CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY, state VARCHAR(9), code INT, UNIQUE (code), CONSTRAINT positive CHECK (code > 0))
-CREATE TABLE items (id INT PRIMARY KEY, order_id INT, boss INT, CONSTRAINT of_order FOREIGN KEY (order_id) REFERENCES orders (id) ON DELETE CASCADE, FOREIGN KEY (boss) REFERENCES items (id))
+CREATE TABLE items (id INT PRIMARY KEY, order_id INT, boss INT, \
+CONSTRAINT of_order FOREIGN KEY (order_id) REFERENCES orders (id) ON DELETE CASCADE, FOREIGN KEY (boss) REFERENCES items (id))
 CREATE TABLE audit (n INT)
 INSERT INTO orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) SELECT i, 'open', i FROM n
 INSERT INTO items SELECT id, id, NULL FROM orders
@@ -52,7 +53,8 @@ def warnings_of(connection, statement):
     ("(a INT AUTO_INCREMENT PRIMARY KEY, b LONGTEXT, UNIQUE (b(32)))", "UPDATE t SET b = REPEAT(b, 50000) WHERE a < 3\nALTER TABLE t FORCE")])
 def test_a_table_returns_without_a_copy(cluster, definition, change):
     one, other = (connect(port) for port in cluster.sql_ports())
-    run_all(one, f"DROP DATABASE IF EXISTS kinds\nCREATE DATABASE kinds\nUSE kinds\nCREATE TABLE t {definition}\nINSERT INTO t (a, b) {MANY}\n{change}")
+    run_all(one, f"DROP DATABASE IF EXISTS kinds\nCREATE DATABASE kinds\nUSE kinds\nCREATE TABLE t {definition}\nINSERT INTO t (a, b) {MANY}\n"
+            f"{change}")
     before = state_of(one, "t")
     run_all(one, "DROP TABLE t\nFLASHBACK TABLE t")
     assert one.affected_rows() == 0 and state_of(one, "t") == before
@@ -80,7 +82,8 @@ def test_a_database_above_its_quota_gets_no_table_back(cluster):
 def test_a_database_returns_after_a_restart_and_a_new_controller():
     with Cluster() as cluster:
         admin = shop(cluster, "d")
-        run_all(admin, "DELETE FROM orders WHERE id > 90\nALTER DATABASE d MAX_STORED_BYTES = 1G\nCREATE DATABASE bare\nCREATE PROCEDURE bare.p() DO 1")
+        run_all(admin, "DELETE FROM orders WHERE id > 90\nALTER DATABASE d MAX_STORED_BYTES = 1G\nCREATE DATABASE bare\n"
+                "CREATE PROCEDURE bare.p() DO 1")
         before = Server(cluster.port).contents("d"), run(admin, "SHOW CREATE DATABASE d")
         run_all(admin, "DROP DATABASE d\nDROP DATABASE bare\nCREATE DATABASE d\nCREATE TABLE d.later (a INT)\nDROP TABLE d.later")
         cluster.restart()
@@ -119,7 +122,8 @@ def test_foreign_keys_return_in_both_directions_and_are_checked(cluster):
     assert error_of(admin, "FLASHBACK TABLE items") == 3780
     run_all(admin, "RENAME TABLE orders TO unfit\nFLASHBACK TABLE orders")
     assert warnings_of(admin, "FLASHBACK TABLE items") == "" and state_of(admin, "orders", "items") == before
-    run_all(admin, "SET foreign_key_checks = 0\nDROP TABLE orders\nSET foreign_key_checks = 1\nFLASHBACK TABLE orders\nDELETE FROM orders WHERE id = 1")
+    run_all(admin, "SET foreign_key_checks = 0\nDROP TABLE orders\nSET foreign_key_checks = 1\nFLASHBACK TABLE orders\n"
+            "DELETE FROM orders WHERE id = 1")
     assert value(admin, "SELECT COUNT(*) FROM items") == 99
     deleter = connect(cluster.sql_ports()[1], database="fk")
     run(admin, "DROP TABLE items")
@@ -188,7 +192,8 @@ def test_a_tenant_cannot_exceed_its_quota_with_dropped_tables(cluster):
     admin = connect(cluster.port)
     run_all(admin, "CREATE DATABASE small MAX_STORED_BYTES = 300K\nCREATE USER bo\nGRANT ALL ON small.* TO bo")
     bo = connect(cluster.port, user="bo", database="small")
-    run_all(bo, f"CREATE TABLE t (a INT PRIMARY KEY, b TEXT)\nINSERT INTO t {MANY}\nDROP TABLE t\nCREATE TABLE u (a INT PRIMARY KEY, b TEXT)\nINSERT INTO u {MANY}")
+    run_all(bo, f"CREATE TABLE t (a INT PRIMARY KEY, b TEXT)\nINSERT INTO t {MANY}\nDROP TABLE t\nCREATE TABLE u (a INT PRIMARY KEY, b TEXT)\n"
+            f"INSERT INTO u {MANY}")
     assert error_of(bo, "FLASHBACK TABLE t") == 1114 and run(bo, "SHOW TABLES") == (("u",),)
     run_all(bo, "DROP TABLE u\nFLASHBACK TABLE t")
     assert value(bo, "SELECT COUNT(*) FROM t") == 4900
@@ -200,7 +205,8 @@ def test_a_clone_of_the_past_has_the_old_definitions_and_rows(cluster):
     before = state_of(admin, "orders", "items", "wide")
     run_all(admin, "ALTER TABLE wide DROP b\nDELETE FROM orders\nDROP TABLE items\nALTER TABLE orders FORCE\nDROP FUNCTION total")
     moment = value(admin, "SELECT time FROM tessera.recent_changes WHERE tables = 'past.wide' AND statement LIKE 'ALTER%'")
-    run_all(admin, f"CREATE TABLE old CLONE wide AS OF TIMESTAMP '{moment}'\nCREATE DATABASE earlier CLONE past AS OF TIMESTAMP '{moment}'\nUSE earlier")
+    run_all(admin, f"CREATE TABLE old CLONE wide AS OF TIMESTAMP '{moment}'\nCREATE DATABASE earlier CLONE past AS OF TIMESTAMP '{moment}'\n"
+            "USE earlier")
     assert state_of(admin, "orders", "items", "wide") == before and sorted(run(admin, "TABLE past.old")) == before[2][1]
     assert value(admin, "TABLE summary") == 100
     assert error_of(admin, "CREATE DATABASE x CLONE past AS OF TIMESTAMP '2001-01-01'") and not run(admin, "SHOW DATABASES LIKE 'x'")
@@ -209,7 +215,8 @@ def test_a_clone_of_the_past_has_the_old_definitions_and_rows(cluster):
 def test_a_standby_and_a_point_in_time_restore_follow():
     with Cluster("--embedded", "--binlog") as cluster, Cluster("--embedded") as standby:
         admin, follower, store = shop(cluster, "d"), connect(standby.port), f"{cluster.directory}/store"
-        run_all(follower, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {cluster.port}, SOURCE_USER = 'root'\nSTART REPLICA")
+        run_all(follower, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {cluster.port}, SOURCE_USER = 'root'\n"
+                "START REPLICA")
         run_all(admin, f"CREATE TABLE wide (a INT PRIMARY KEY, b TEXT)\nINSERT INTO wide {MANY}\nALTER DATABASE d MAX_STORED_BYTES = 1G")
         cluster.tool("backup", "schedule", store, "--upload-every", "1s")
         assert wait_until(lambda: "latest" in cluster.tool("status", "--json"), 60)

@@ -216,7 +216,8 @@ def test_a_moment_outside_the_history_is_refused(cluster):
 
 def test_an_undo_and_a_clone_say_that_a_move_has_ended_the_history():
     with Cluster("--storage", "2", "--memory", "768M") as cluster:
-        admin = session(cluster, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)", "DELETE FROM t")
+        admin = session(cluster, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)",
+                        "DELETE FROM t")
         (undo, time), = run(admin, "SELECT `undo`, time FROM tessera.recent_changes WHERE row_count = 2")
         cluster.tool("scale", "--storage", "4")
         for statement in undo, f"CREATE TABLE u CLONE t AS OF TIMESTAMP '{time}'":

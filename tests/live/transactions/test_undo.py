@@ -80,7 +80,8 @@ def test_only_risky_changes_are_listed(root):
 TABLES = ("(id INT PRIMARY KEY, v INT, u INT, b TEXT, KEY (v))", "(id INT, v INT, u INT, b TEXT)",
           "(id INT, v INT, u INT UNIQUE, b TEXT, g INT AS (v + id) STORED, h INT AS (-u), PRIMARY KEY (id DESC), KEY (h), FULLTEXT (b))",
           "(id INT PRIMARY KEY, v INT, u INT, b TEXT) PARTITION BY HASH (id) PARTITIONS 3",
-          "(id INT, v INT, u INT, b TEXT, KEY (u) GLOBAL) PARTITION BY RANGE (v) (PARTITION p VALUES LESS THAN (3), PARTITION q VALUES LESS THAN MAXVALUE)")
+          "(id INT, v INT, u INT, b TEXT, KEY (u) GLOBAL) PARTITION BY RANGE (v) (PARTITION p VALUES LESS THAN (3), PARTITION q VALUES LESS "
+          "THAN MAXVALUE)")
 MISTAKES = ("DELETE FROM t", "UPDATE t SET v = v + 2 WHERE id BETWEEN 3 AND 200", "UPDATE t SET id = id + 7 ORDER BY id DESC",
             "REPLACE INTO t (id, v, u) SELECT id, 9, u FROM t WHERE id < 150 UNION SELECT 5000, 1, 5000",
             "BEGIN\nUPDATE t SET u = -u\nUPDATE t SET u = 1201 + u, b = 'other words'\nDELETE FROM t WHERE id % 7 = 0\n"
@@ -204,9 +205,11 @@ def test_concurrent_writers_keep_their_work(cluster, root):
 # ---- generated histories ----
 
 TENANTS = range(4)
-SHOP = f"""CREATE TABLE a (k INT, id INT, u INT, v INT, PRIMARY KEY (k, id), UNIQUE (k, u))
-CREATE TABLE b (k INT, id INT, a INT, up INT, v INT, PRIMARY KEY (k, id), FOREIGN KEY (k, a) REFERENCES a (k, id) ON DELETE CASCADE ON UPDATE CASCADE, FOREIGN KEY (k, up) REFERENCES b (k, id) ON DELETE CASCADE)
-CREATE TABLE c (k INT, id INT, parent_k INT, u INT, v INT, FOREIGN KEY (parent_k, u) REFERENCES a (k, u) ON DELETE SET NULL ON UPDATE CASCADE, KEY (k))
+SHOP = """CREATE TABLE a (k INT, id INT, u INT, v INT, PRIMARY KEY (k, id), UNIQUE (k, u))
+CREATE TABLE b (k INT, id INT, a INT, up INT, v INT, PRIMARY KEY (k, id), FOREIGN KEY (k, a) REFERENCES a (k, \
+id) ON DELETE CASCADE ON UPDATE CASCADE, FOREIGN KEY (k, up) REFERENCES b (k, id) ON DELETE CASCADE)
+CREATE TABLE c (k INT, id INT, parent_k INT, u INT, v INT, FOREIGN KEY (parent_k, u) REFERENCES a (k, u) ON DELETE SET NULL ON UPDATE CASCADE, \
+KEY (k))
 CREATE TABLE log (k INT, id INT, v INT)
 CREATE TRIGGER deleted AFTER DELETE ON a FOR EACH ROW INSERT INTO log VALUES (OLD.k, OLD.id, OLD.v)
 CREATE TRIGGER inserted AFTER INSERT ON b FOR EACH ROW UPDATE c SET v = v + 1 WHERE k = NEW.k AND id = NEW.id
@@ -220,7 +223,8 @@ def random_statement(rng, k):
     return rng.choice((
         f"INSERT IGNORE INTO a {series} i + {y}, 0 FROM n", f"INSERT IGNORE INTO b {series} i + {y}, IF(i % 3, NULL, i + {x} - 1), 0 FROM n",
         f"INSERT IGNORE INTO c {series} {k}, i + {y}, 0 FROM n", f"REPLACE INTO a VALUES ({k}, {x}, {y}, 5)",
-        f"INSERT INTO a VALUES ({k}, {x}, NULL, 0) ON DUPLICATE KEY UPDATE v = v + 1", f"DELETE FROM {rng.choice(('a', 'b', 'c', 'log'))} WHERE {rows}",
+        f"INSERT INTO a VALUES ({k}, {x}, NULL, 0) ON DUPLICATE KEY UPDATE v = v + 1",
+        f"DELETE FROM {rng.choice(('a', 'b', 'c', 'log'))} WHERE {rows}",
         f"UPDATE {rng.choice('abc')} SET v = v + 1 WHERE {rows}", f"UPDATE a SET id = id + 1 WHERE {rows} ORDER BY id DESC",
         f"UPDATE a SET u = u + 1 WHERE k = {k} ORDER BY u DESC", f"UPDATE a SET u = u - 1 WHERE k = {k} ORDER BY u"))
 
@@ -253,7 +257,8 @@ def play(cluster, shop, rng, seconds):
         run_all(shop, SHOP)
         for k in TENANTS:
             for side in (shop, twin):
-                run_all(side, f"INSERT INTO a {numbers(30)} SELECT {k}, i, i, 0 FROM n\nINSERT INTO b SELECT k, id, id, NULL, 0 FROM a WHERE k = {k}\n"
+                run_all(side, f"INSERT INTO a {numbers(30)} SELECT {k}, i, i, 0 FROM n\n"
+                        f"INSERT INTO b SELECT k, id, id, NULL, 0 FROM a WHERE k = {k}\n"
                               f"INSERT INTO c SELECT k, id, k, u, 0 FROM a WHERE k = {k}")
         end = time.monotonic() + seconds
         play_round(rng, shop, twin)

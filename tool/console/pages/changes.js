@@ -13,18 +13,23 @@ import { emptyState, muted, stacked } from './widgets.js';
 const EVERY_MS = 10000;
 const FIRST_ROWS = 10;
 
+/** @typedef {{id: string, time_ms: number, account: ?string, names: ?string, row_count: number,
+ *     text: ?string, can_undo: number}} Change */
+
+/** @param {Change} change */
 function changeCell({ text, names, account }) {
     const notes = [names && `in ${names}`, account && `by ${account}`];
     return stacked(statementLine(readableDigest(text ?? '')), notes.filter(Boolean).join(' · '));
 }
 
+/** @param {Change} change */
 const undoCell = ({ id, can_undo: canUndo }) =>
     (canUndo ? command(`tessera undo ${id}`) : muted('no statement undoes it'));
 
 const COLUMNS = [
-    { title: 'Time', cell: (change) => format.moment(change.time_ms) },
+    { title: 'Time', cell: (/** @type {Change} */ change) => format.moment(change.time_ms) },
     { title: 'Change', kind: 'wide', cell: changeCell },
-    numberColumn('Rows', (change) => format.count(change.row_count || null)),
+    numberColumn('Rows', (/** @type {Change} */ change) => format.count(change.row_count || null)),
     { title: 'Undo', cell: undoCell },
 ];
 
@@ -36,5 +41,6 @@ export function changesCard() {
         ORDER BY c.id DESC LIMIT ${chosenRowCount('changes', FIRST_ROWS)}`, EVERY_MS);
     const none = emptyState('neutral', 'No risky change is on record for your account',
         'Schema changes appear here, and transactions that update or delete many rows.');
-    return feedCard({ title: 'Recent changes' }, feed, firstRowsOr(none, COLUMNS, 'changes'));
+    const head = { title: 'Recent changes', note: undefined, controls: undefined };
+    return feedCard(head, feed, firstRowsOr(none, COLUMNS, 'changes'));
 }
