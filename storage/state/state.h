@@ -30,6 +30,7 @@
 #include "storage/state/ownership.h"
 #include "storage/state/times.h"
 #include "wire/configuration.h"
+#include "wire/past_level.h"
 
 struct replication;
 struct following;
@@ -151,7 +152,9 @@ static inline bool shard_has_binlog(const struct shard *shard) {
 }
 /* Returns the value for a DONE's `position`, which a daemon below FORMAT_LEVEL_0_12 cannot read. */
 static inline uint64_t shard_position_for_reply(const struct shard *shard, uint64_t position) {
-    return shard->store->past.serial != 0 ? position : 0;
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    return configuration != NULL && past_level_has_history(configuration->format_level) ? position
+                                                                                        : 0;
 }
 /* Notes that the files no longer show the states before now, because rows were repaired. */
 static inline void shard_past_note_repair(struct shard *shard) {
