@@ -378,6 +378,10 @@ const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster)
     return &sim_cluster->checker;
 }
 
+void sim_cluster_forget_points(struct sim_cluster *sim_cluster) {
+    sim_cluster->checker.past_serial = sim_cluster->checker.point_count = 0;
+}
+
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->dictionary_checker;
 }

@@ -164,6 +164,7 @@ static bool unrecognized_put_back(struct mix_up *mix_up) {
     for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
         if (sim_state(mix_up->sim, process) != SIM_DOWN) sim_kill(mix_up->sim, process);
     sim_disk_copy(mix_up->disk, mix_up->wrong, SIM_ALL_FILES);
+    sim_cluster_forget_points(sim_cluster);
     return true;
 }
 

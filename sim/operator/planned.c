@@ -5,13 +5,14 @@
 #include "sim/fault/outage.h"
 #include "wire/leader.h"
 
-#define DELAY_US_MAX  100000
-#define POLL_US       20000
-#define CHANGE_US_MAX 20000000
-#define DRAIN_US      8000000
-#define AWAY_US_MAX   200000
-#define ELECTION_US   600000 /* The longest election of the shared store's own leader. */
-#define HOLD_US_MAX   1500000
+#define DELAY_US_MAX        100000
+#define HISTORY_BLOCK_SCALE 8
+#define POLL_US             20000
+#define CHANGE_US_MAX       20000000
+#define DRAIN_US            8000000
+#define AWAY_US_MAX         200000
+#define ELECTION_US         600000 /* The longest election of the shared store's own leader. */
+#define HOLD_US_MAX         1500000
 /* A process sends its last messages before it exits. */
 #define LINGER_US 2000
 
@@ -46,6 +47,9 @@ void planned_draw(struct sim_cluster_options *options) {
     options->dictionary_part_bytes = 0;
     /* The scaled-down limit of a learner's lag would make commits wait for it on purpose. */
     options->log_held_bytes = 0;
+    /* A scaled-down block holds less than one row's history, so a scan of evicted rows would take a
+     * disk read for each row, with or without a change. */
+    if (options->has[FEATURE_RESTORE_POINTS]) options->sorted_block_bytes *= HISTORY_BLOCK_SCALE;
     options->faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = 300,
