@@ -157,7 +157,8 @@ static enum status import_check_row(struct shard *shard, const struct record_row
         !bucket_set_has(&shard->move->ledger.importing, fragment_bucket_of(layout, row->key)))
         return STATUS_INVALID;
     if (row->row.size == 0 || row_is_part(row->row)) return STATUS_OK;
-    if (stub_verify(layout->row, row->row) != STATUS_OK) return STATUS_OLD_SCHEMA;
+    /* The source keeps the long values of a dropped column for as long as the history (H5). */
+    if (stub_verify_stored(layout->row, row->row) != STATUS_OK) return STATUS_OLD_SCHEMA;
     if (layout->is_index_table) return STATUS_OK; /* ENTRY-ROW-1 */
     /* Secondary index entries are built from the row, so it must have the same key. */
     key->size = 0;

@@ -261,3 +261,11 @@ def test_a_database_that_returns_under_another_name_runs_no_event(cluster):
     admin = session(cluster, "CREATE DATABASE ev", "CREATE EVENT ev.e ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO SET @x = 1",
                     "DROP DATABASE ev", "FLASHBACK DATABASE ev TO ev_old")
     assert run(admin, "SELECT status FROM information_schema.events WHERE event_schema = 'ev_old'") == (("DISABLED",),)
+
+
+def test_buckets_move_while_the_history_keeps_a_long_dropped_column():
+    with Cluster("--storage", "4", "--shards", "4") as cluster:
+        admin = session(cluster, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, b LONGTEXT)",
+                        *(f"INSERT INTO t VALUES ({i * 1000}, REPEAT('x', 700000))" for i in range(16)), "ALTER TABLE t DROP COLUMN b")
+        cluster.tool("scale", "--storage", "2", timeout=60)
+        assert run(admin, "SELECT COUNT(*) FROM t") == ((16,),)
