@@ -279,7 +279,7 @@ static void check_entry_owners(struct xa_client *client) {
      * new entry, so the bug then shows as a charge that is too small. */
     if (!sql_run(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY)")) return;
     if (sql_run(&answer, "SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE "
-                         "WHERE RESOURCE = 'dictionary_bytes'") &&
+                         "WHERE RESOURCE = 'dictionary_bytes' AND USER = 'root'") &&
         answer.row_count > 0 && answer.numbers[0] < OWNED_BYTES_MIN)
         history_violation(history_of(client), FOUND_OWNER,
                           "xa: root is charged only %ld bytes of the dictionary",

@@ -90,6 +90,13 @@ def leader_of(host):
     return None, {"nodes": [], "shards": []}
 
 
+def settled_leader_of(host):
+    """Works like leader_of, but waits out an election, or a controller that is too busy to answer."""
+    answers = []
+    assert wait_until(lambda: answers.append(leader_of(host)) or answers[-1][0] is not None, 60)
+    return answers[-1]
+
+
 def in_sync_stores(host):
     """Returns {shard: the names of its in-sync replicas, with the primary first}."""
     _, report = leader_of(host)
@@ -169,7 +176,7 @@ def test_no_read_is_stale():
             for fault in (cut_from_the_controllers, pause, cut_from_all, kill, cut_from_the_controllers):
                 assert wait_until(lambda: {len(names) for names in in_sync_stores(hosts[1]).values()} == {len(DATA_HOSTS)}, 120)
                 counters.await_progress(DATA_HOSTS)
-                leader, _ = leader_of(hosts[1])
+                leader, _ = settled_leader_of(hosts[1])
                 primaries = [int(names[0].removeprefix("store")) for _, names in sorted(in_sync_stores(hosts[1]).items())]
                 number = next(number for number in (*primaries, *DATA_HOSTS) if number != leader)
                 assert set(primaries) == {number} or wait_until(lambda: backup_read_count(hosts[number]) > 0)
