@@ -124,7 +124,7 @@ sim_cluster_migration_history(const struct sim_cluster *sim_cluster);
 /* Returns the checker that observes every step of the storage nodes. Its counters tell what the
  * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
-/* Tells the checker that the stopped cluster may start from a copy with older restore points. */
+/* Tells the checker that the list of restore points is lost, or may return to an older copy. */
 void sim_cluster_forget_points(struct sim_cluster *sim_cluster);
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster);
 const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster);

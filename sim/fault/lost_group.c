@@ -129,6 +129,7 @@ void lost_group_run(struct sim_cluster *sim_cluster) {
         !copy_outdate(sim_cluster))
         return;
     group_lose(sim_cluster, group, &random);
+    if (group == 0) sim_cluster_forget_points(sim_cluster); /* The system shard had the list. */
     if (!group_give_up(sim_cluster, stores, TIMEOUT_US)) {
         history_violation(history, FOUND_PROGRESS, "the lost node group was not given up");
         return;
