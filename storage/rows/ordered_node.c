@@ -143,6 +143,8 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
     return slot->key_size < size_end && ordered_slot_key_size(memory, slot) < size_end;
 }
 
+enum { SLOTS_PER_LINE = 64 / ORDERED_SLOT_BYTES }; /* of the processor's cache */
+
 /* Returns how many slots have a smaller abbreviated key. The binary search is branch-free, because
  * a branch would be mispredicted half of the time (Khuong and Morin, "Array Layouts for
  * Comparison-Based Searching", ACM JEA 2017). */
@@ -152,6 +154,9 @@ static inline uint32_t count_abbreviated_below(const struct ordered_node *node,
     bool is_behind_all =
         node->slot_count == 0 || node->slots[node->slot_count - 1].abbreviated < abbreviated;
     if (is_behind_all) return node->slot_count; /* ascending inserts make this branch predictable */
+    /* The probes depend on each other, so their cache misses would not overlap otherwise. */
+    for (uint32_t at = 0; at < node->slot_count; at += SLOTS_PER_LINE)
+        __builtin_prefetch(&node->slots[at]);
     for (uint32_t count = node->slot_count; count > 1; count -= count / 2)
         low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].abbreviated < abbreviated);
     return low + (node->slots[low].abbreviated < abbreviated);
