@@ -11,6 +11,9 @@ struct table;
 struct txn;
 struct waiter;
 
+/* The value of a table's key begins with its version and its next index id. */
+#define TABLE_VALUE_HEAD_BYTES 8
+
 /* Opens a read-only transaction that does not depend on this daemon's dictionary version. */
 struct txn *dictionary_reader_open(struct cluster *cluster, struct waiter *waiter);
 void dictionary_reader_close(struct txn *txn);

@@ -22,9 +22,6 @@
 #include "cluster/dictionary/reader.h"
 #include "cluster/txn/txn.h"
 
-/* The value of a table's key begins with its version and its next index id. */
-#define TABLE_VALUE_HEAD_BYTES 8
-
 /* ---- leases ---- */
 
 static struct kept_lease *lease_find(struct cluster *cluster, const struct kept_name *name) {

@@ -5,7 +5,6 @@
 #include "cluster/past.h"
 
 struct past_dropped {
-    const struct schema *present;
     struct slice database, table; /* `table` is empty for a database. */
     struct arena *arena;
 };
@@ -17,6 +16,9 @@ MUST_USE enum status past_open_dropped(struct cluster *cluster, struct waiter *w
 MUST_USE enum status past_check_database(struct cluster *cluster, struct waiter *waiter,
                                          const struct past *past, struct slice database,
                                          struct arena *arena);
+/* Works like past_open, but the result has no schema, and serves only past_pair_read (point.c). */
+MUST_USE enum status past_open_pairs(struct cluster *cluster, struct waiter *waiter,
+                                     const struct past_point *point, struct past **past_out);
 /* Reads the value that a key of the dictionary had at the point (point.c). */
 MUST_USE enum status past_pair_read(const struct past *past, struct slice key, struct arena *arena,
                                     struct slice *value_out);

@@ -123,8 +123,9 @@ static enum status wanted_take_pair(void *context, struct slice key, struct slic
 
 enum status past_pair_read(const struct past *past, struct slice key, struct arena *arena,
                            struct slice *value_out) {
-    const struct table *table = schema_table_decode(
-        past->schema, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
+    const struct table *table =
+        schema_table_decode(past->txn->cluster->schemas.newest,
+                            dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
     struct wanted_pair wanted = {key, buffer_of(arena)};
     const enum status status = dictionary_pairs_visit(
         past->txn, key,
@@ -135,25 +136,34 @@ enum status past_pair_read(const struct past *past, struct slice key, struct are
 
 /* ---- opening and closing ---- */
 
-enum status past_open(struct cluster *cluster, struct waiter *waiter,
-                      const struct past_point *point, struct past **past_out) {
+enum status past_open_pairs(struct cluster *cluster, struct waiter *waiter,
+                            const struct past_point *point, struct past **past_out) {
     struct txn *txn = dictionary_reader_open(cluster, waiter);
-    struct past *past = arena_new(&txn->txn_arena, struct past);
-    *past = (struct past){.txn = txn, .point = *point};
     *past_out = NULL;
     /* The reads need the fence of a fresh snapshot, as those of a backup do (LEASE-2). */
     enum status status = txn_need_snapshot(txn);
     if (status == STATUS_OK && point->timestamp > txn->snapshot) status = STATUS_SNAPSHOT_ENDED;
-    if (status == STATUS_OK) {
-        snapshot_go_back(txn, point->timestamp);
-        struct call_arena *call = call_arena_take(cluster);
-        status = past_load_schema(past, &call->arena);
-        call_arena_give(cluster, call);
+    if (status != STATUS_OK) {
+        dictionary_reader_close(txn);
+        return status;
     }
-    if (status == STATUS_OK)
-        *past_out = past;
-    else
-        past_close(past);
+    snapshot_go_back(txn, point->timestamp);
+    *past_out = arena_new(&txn->txn_arena, struct past);
+    **past_out = (struct past){.txn = txn, .point = *point};
+    return STATUS_OK;
+}
+
+enum status past_open(struct cluster *cluster, struct waiter *waiter,
+                      const struct past_point *point, struct past **past_out) {
+    enum status status = past_open_pairs(cluster, waiter, point, past_out);
+    if (status != STATUS_OK) return status;
+    struct call_arena *call = call_arena_take(cluster);
+    status = past_load_schema(*past_out, &call->arena);
+    call_arena_give(cluster, call);
+    if (status != STATUS_OK) {
+        past_close(*past_out);
+        *past_out = NULL;
+    }
     return status;
 }
 

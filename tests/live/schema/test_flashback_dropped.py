@@ -234,3 +234,17 @@ def test_a_standby_and_a_point_in_time_restore_follow():
         catch_up(admin, follower)
         expect_equal(admin, follower, "d")
         assert run(follower, "SELECT * FROM d.summary, d.audit") == ((92, 200),)
+
+
+def test_the_search_passes_later_drops_of_every_kind(cluster):
+    admin = connect(cluster.port)
+    many = [f"m{i}" for i in range(40)]
+    run_all(admin, "CREATE DATABASE far\nUSE far\nCREATE TABLE t SELECT 1 AS a\nCREATE TABLE p PARTITION BY KEY (a) PARTITIONS 2 SELECT 2 AS a")
+    for name in many:
+        run(admin, f"CREATE TABLE {name} SELECT '{name}' AS a")
+    run_all(admin, "CREATE DATABASE far1\nCREATE TABLE far1.t SELECT 3 AS a\nCREATE DATABASE far2\nCREATE TABLE u (a INT, b INT UNIQUE, c INT)")
+    run_all(admin, f"DROP TABLE t\nDROP DATABASE far1\nTRUNCATE p\nDROP TABLE {', '.join(many)}\nDROP DATABASE far2")
+    run_all(admin, "ALTER TABLE p TRUNCATE PARTITION ALL\nALTER TABLE u DROP c\nALTER TABLE u DROP KEY b\nALTER TABLE u MODIFY a TEXT\nDROP TABLE u")
+    run_all(admin, "FLASHBACK TABLE t\nFLASHBACK TABLE p TO q\nFLASHBACK TABLE m0\nFLASHBACK TABLE m39\nFLASHBACK DATABASE far1")
+    assert run(admin, "SELECT * FROM t, q, far1.t, m0, m39") == ((1, 2, 3, "m0", "m39"),)
+    assert error_of(admin, "FLASHBACK TABLE never") == 1051 and error_of(admin, "FLASHBACK DATABASE never") == 1049
