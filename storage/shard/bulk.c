@@ -33,6 +33,7 @@
 #include "storage/txn/participant_parts.h"
 
 #define REQUESTS_MAX 512
+#define SILENCE_US   250000 /* The SQL daemon repeats its last request more often. */
 /* The records of unanswered requests may take a share of the daemon's memory, within bounds. */
 #define LOGGED_MEMORY_SHARE 64
 #define LOGGED_BYTES_MIN    (2 * MIB)
@@ -263,6 +264,7 @@ static enum status request_run(struct shard *shard, const struct message *messag
 }
 
 void bulk_on_request(struct shard *shard, const struct message *message, struct effects *out) {
+    shard->store->bulk_until_us = shard->store->now_us + SILENCE_US;
     const enum status status = request_run(shard, message, out);
     if (status != STATUS_END) answer(shard, &message->header, status, out);
 }
@@ -273,6 +275,7 @@ void bulk_on_request(struct shard *shard, const struct message *message, struct 
 static struct fragment *fragment_expecting(struct shard *shard, uint32_t table_id,
                                            uint64_t number) {
     store_want_turn_end(shard->store);
+    shard->store->bulk_until_us = shard->store->now_us + SILENCE_US;
     const struct shard_table *table = schema_find(&shard->schema, table_id);
     return table != NULL && fragment_bulk_expects(table->fragment, number) ? table->fragment : NULL;
 }

@@ -8,6 +8,8 @@
  *       would begin, because a row that a client has used is the better guess.
  *   (WARM-UP-3) A restored replica declines a planned hand-over during its first warm-up, but
  *       for at most COLD_US_MAX.
+ *   (WARM-UP-4) No further warm-up begins during a bulk load. It would take most of the processor
+ *       from the count of keys for which the load's client waits.
  */
 #include "storage/lsm/cursor.h"
 #include "storage/replica/backup_replica.h"
@@ -180,7 +182,7 @@ void shard_warm_up_on_beat(struct shard *shard) {
     if (loader->ticket != 0) shard_warm_up_work(shard);
     if (loader->stage != LOAD_DICTIONARY && shard_dictionary_is_cold(shard))
         stage_enter(loader, LOAD_DICTIONARY);
-    if (loader->stage != LOAD_DONE) return;
+    if (loader->stage != LOAD_DONE || shard->store->now_us < shard->store->bulk_until_us) return;
     const uint64_t eviction_count = fragments_cache_totals(shard->fragments).eviction_count;
     const uint64_t cold_pin_count = fragments_cold_pin_count(shard->fragments);
     const enum memory_pin_level pins =

@@ -67,6 +67,7 @@ struct store_common {
     /* When rows were last read or written by a request or by a replicated commit. */
     uint64_t client_rows_us;
     uint64_t memory_wanted_until_us; /* A request has waited for memory shortly before this. */
+    uint64_t bulk_until_us;          /* A bulk load counts as running until then (WARM-UP-4). */
     uint64_t chain_bytes;            /* the PART records that all shards keep in memory (L10) */
     uint64_t long_read_bytes;        /* the state that long reads keep between their steps (T13) */
     bool is_recovered;
