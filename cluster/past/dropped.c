@@ -54,7 +54,7 @@ static enum status pair_read(const struct search *search, const struct past_poin
 
 /* ---- databases ---- */
 
-/* Follows the past values of DICTIONARY_KEY_LAST_DROP from each dropped database to the one before. */
+/* Goes back through the dropped databases, by the past values of DICTIONARY_KEY_LAST_DROP. */
 static enum status database_search(const struct search *search, struct past **past_out) {
     struct slice last;
     enum status status = pair_read(search, NULL, DICTIONARY_KEY_LAST_DROP, &last);
