@@ -54,8 +54,16 @@ static enum status pair_read(const struct search *search, const struct past_poin
 
 /* ---- databases ---- */
 
+static bool has_finished_table(const struct past_dropped *wanted, const struct schema *schema) {
+    struct slice name;
+    for (struct schema_cursor at = {0}; schema_next_table(schema, wanted->database, &at, &name);)
+        if (!slice_has_prefix(name, wanted->staging_prefix)) return true;
+    return false;
+}
+
 /* Goes back through the dropped databases, by the past values of DICTIONARY_KEY_LAST_DROP. */
 static enum status database_search(const struct search *search, struct past **past_out) {
+    const struct past_point *tableless = NULL;
     struct slice last;
     enum status status = pair_read(search, NULL, DICTIONARY_KEY_LAST_DROP, &last);
     for (uint32_t i = search->list.point_count; i-- > 0 && status == STATUS_OK && last.size > 0;) {
@@ -64,10 +72,17 @@ static enum status database_search(const struct search *search, struct past **pa
         const uint32_t version = reader_u32(&reader);
         if (!point->precedes_drop || point->version >= version) continue;
         if (point->version + 1 == version &&
-            slice_equal(reader_take(&reader, reader_left(&reader)), search->wanted->database))
-            return past_open(search->cluster, search->waiter, point, past_out);
+            slice_equal(reader_take(&reader, reader_left(&reader)), search->wanted->database)) {
+            status = past_open(search->cluster, search->waiter, point, past_out);
+            if (status != STATUS_OK) break;
+            if (has_finished_table(search->wanted, past_schema(*past_out))) return STATUS_OK;
+            past_close(*past_out);
+            if (tableless == NULL) tableless = point;
+        }
         status = pair_read(search, point, DICTIONARY_KEY_LAST_DROP, &last);
     }
+    if (tableless != NULL && (status == STATUS_OK || status == STATUS_SNAPSHOT_ENDED))
+        return past_open(search->cluster, search->waiter, tableless, past_out);
     return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
@@ -172,17 +187,15 @@ enum status past_open_dropped(struct cluster *cluster, struct waiter *waiter,
 
 /* ---- single pairs ---- */
 
-enum status past_check_database(struct cluster *cluster, struct waiter *waiter,
-                                const struct past *past, struct slice database,
-                                struct arena *arena) {
+enum status past_check_database(struct cluster *cluster, struct waiter *waiter, uint32_t version,
+                                struct slice database, struct arena *arena) {
     const struct search search = {
         .cluster = cluster, .waiter = waiter, .wanted = &(struct past_dropped){.arena = arena}};
     const struct slice key =
         slice_of_text(arena_printf(arena, "database/%s", arena_text(arena, database)));
     struct slice value;
     const enum status status = pair_read(&search, NULL, key, &value);
-    const bool is_same = value.size >= sizeof(uint32_t) &&
-                         load_le32(value.data) <= schema_version(past_schema(past));
+    const bool is_same = value.size >= sizeof(uint32_t) && load_le32(value.data) <= version;
     return status == STATUS_OK && !is_same ? STATUS_NOT_FOUND : status;
 }
 

@@ -6,15 +6,18 @@
 
 struct past_dropped {
     struct slice database, table; /* `table` is empty for a database. */
+    struct slice staging_prefix;  /* Tables whose names begin with this are unfinished copies. */
     struct arena *arena;
 };
 /* Opens the point just before the last drop of a database, or the last drop or truncation of a
- * table that has not been revived since. Returns NOT_FOUND if the history has none. */
+ * table that has not been revived since. Returns NOT_FOUND if the history has none.
+ * A database without a finished table counts only if no earlier one had any. The remains of a
+ * failed FLASHBACK would otherwise hide the drop that it should undo. */
 MUST_USE enum status past_open_dropped(struct cluster *cluster, struct waiter *waiter,
                                        const struct past_dropped *wanted, struct past **past_out);
-/* Returns NOT_FOUND if the database has been dropped or altered since the point. */
+/* Returns NOT_FOUND if the database has been dropped or altered since a dictionary version. */
 MUST_USE enum status past_check_database(struct cluster *cluster, struct waiter *waiter,
-                                         const struct past *past, struct slice database,
+                                         uint32_t version, struct slice database,
                                          struct arena *arena);
 /* Works like past_open, but the result has no schema, and serves only past_pair_read (point.c). */
 MUST_USE enum status past_open_pairs(struct cluster *cluster, struct waiter *waiter,

@@ -178,24 +178,31 @@ uint64_t privilege_table(struct session *session, struct slice database, struct 
     return table_privileges(&holders, database, table);
 }
 
+static bool has_role(const struct holders *holders, const struct account *role) {
+    for (uint32_t i = 0; i < holders->count; i++)
+        if (account_role_find(holders->items[i], role->user, role->host) != NULL) return true;
+    return false;
+}
+
 uint64_t privilege_table_in(struct session *session, const struct schema *schema,
                             struct slice database, struct slice table) {
     struct arena *arena = session->frame->arena;
     const struct holders now = holders_of(session);
-    uint64_t held = 0;
+    struct holders then = {.items = arena_array(arena, const struct account *, now.count)};
     for (uint32_t i = 0; i < now.count; i++) {
-        const struct slice name =
-            account_object_name(now.items[i]->user, now.items[i]->host, arena);
-        struct account then = {0};
-        const struct account *items[] = {&then};
+        const struct account *holder = now.items[i];
+        const struct slice name = account_object_name(holder->user, holder->host, arena);
+        struct account *old = arena_new(arena, struct account);
         struct slice bytes;
+        /* The first holder is the account, and the others are its roles. */
+        if (i > 0 &&
+            (then.count == 0 || !(has_role(&then, holder) || role_is_mandatory(session, holder))))
+            continue;
         if (schema_object(schema, SYSTEM_DATABASE, name, &bytes) &&
-            account_decode(bytes, arena, &then) == STATUS_OK &&
-            account_id(&then) == account_id(now.items[i]))
-            held |=
-                table_privileges(&(struct holders){.items = items, .count = 1}, database, table);
+            account_decode(bytes, arena, old) == STATUS_OK && account_id(old) == account_id(holder))
+            then.items[then.count++] = old;
     }
-    return held;
+    return table_privileges(&then, database, table);
 }
 
 /* Returns the column grants on one column, or on all columns combined if `column` is empty. */

@@ -60,7 +60,10 @@ uint64_t privilege_of_level(enum privilege_level level);
 uint64_t privilege_global(struct session *session);
 uint64_t privilege_database(struct session *session, struct slice database);
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table);
-/* Returns those that its account and its active roles had in an older version of the dictionary. */
+/* What an account needs on a table to read its past. */
+#define PAST_PRIVILEGES (PRIVILEGE(SELECT) | PRIVILEGE(DROP))
+/* Returns those that its account had in an older version of the dictionary, also through the active
+ * roles that it had been granted by then. */
 uint64_t privilege_table_in(struct session *session, const struct schema *schema,
                             struct slice database, struct slice table);
 /* Returns the principal's privileges on a column, including those on its table. An empty `column`

@@ -356,16 +356,24 @@ static enum status pass_run(struct undoer *undoer, const struct past *past, row_
     return status == STATUS_OK ? chunk_finish(undoer) : status;
 }
 
-/* Adds the first row that violates a foreign key to the error. */
-static void violation_name(struct undoer *undoer, const struct dml_batch *writes) {
+static bool is_violation(const struct diagnostics *diagnostics) {
+    return diagnostics->error.number == ER_NO_REFERENCED_ROW_2 ||
+           diagnostics->error.number == ER_ROW_IS_REFERENCED_2;
+}
+
+/* Adds the first row that violates a foreign key to the error. Another failure replaces that. */
+static enum status violation_name(struct undoer *undoer, const struct dml_batch *writes) {
     struct diagnostics *diagnostics = undoer->execution->eval->diagnostics;
     const enum mysql_error number = (enum mysql_error)diagnostics->error.number;
-    if (number != ER_NO_REFERENCED_ROW_2 && number != ER_ROW_IS_REFERENCED_2) return;
     const char *message = arena_text(undoer->execution->arena, diagnostics->error.message);
     struct dml_batch part = *writes;
     for (uint32_t count = writes->count; count > 1;) {
         part.count = count / 2;
-        const bool is_later = dml_foreign_keys_verify(&part) == STATUS_OK;
+        diagnostics_clear(diagnostics);
+        const enum status status = dml_foreign_keys_verify(&part);
+        if (status != STATUS_OK && !is_violation(diagnostics))
+            return exec_report_failure(undoer->execution, status);
+        const bool is_later = status == STATUS_OK;
         part.writes += is_later ? part.count : 0;
         count = is_later ? count - part.count : part.count;
     }
@@ -373,17 +381,17 @@ static void violation_name(struct undoer *undoer, const struct dml_batch *writes
     undoer->conflict_count = undoer->conflict_names.size = 0;
     conflict_add(undoer, part.writes->kind == ROW_DELETE ? part.writes->old_row : part.writes->row);
     diagnostics_clear(diagnostics);
-    const enum status status = diagnostics_error_text(
+    return diagnostics_error_text(
         diagnostics, number, "Cannot undo the row %s. %s",
         arena_text(undoer->execution->arena, buffer_slice(&undoer->conflict_names)), message);
-    CHECK(status == STATUS_INVALID);
 }
 
 static enum status keys_verify(struct undoer *undoer, const struct dml_batch *writes) {
     enum status status = dml_foreign_keys_verify(writes);
     if (status != STATUS_OK) status = exec_report_failure(undoer->execution, status);
-    if (status == STATUS_INVALID) violation_name(undoer, writes);
-    return status;
+    return status == STATUS_INVALID && is_violation(undoer->execution->eval->diagnostics)
+               ? violation_name(undoer, writes)
+               : status;
 }
 
 /* Passes all writes of a batch that may have spilled to `undo_step`, and empties it. */
@@ -429,14 +437,28 @@ static struct slice row_rules_of(const struct table *table, struct arena *arena)
     struct table_definition rules = *table->definition;
     struct check_definition *checks =
         arena_array(arena, struct check_definition, rules.check_count);
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, rules.column_count);
     struct buffer out = buffer_of(arena);
+    for (uint32_t i = 0; i < rules.column_count; i++) {
+        const struct column_definition *column = &rules.columns[i];
+        columns[i] = (struct column_definition){
+            .name = column->name,
+            .type = column->type,
+            .options = column->options & ~(COLUMN_ON_UPDATE_NOW | COLUMN_INVISIBLE),
+            .id = table_column_id(&rules, i),
+            .absent_value = column->absent_value,
+            .default_text =
+                column->options & COLUMN_GENERATED ? column->default_text : SLICE_EMPTY};
+    }
     for (uint32_t i = 0; i < rules.check_count; i++) {
         checks[i] = rules.checks[i];
         checks[i].name = SLICE_EMPTY;
     }
     rules.checks = checks;
+    rules.columns = columns;
     rules.database = rules.name = rules.comment = SLICE_EMPTY;
-    rules.schema_version = 0;
+    rules.schema_version = rules.auto_increment = 0;
     rules.index_count = 1;
     rules.foreign_key_count = rules.spatial_key_count = 0;
     table_encode(&rules, &out);

@@ -4,8 +4,9 @@
  *       it is bound. In a transaction AS OF TIMESTAMP, no statement uses the plan cache.
  *   (QUERY-PAST-2) Neither a view nor a stored program lends its definer's rights to a moment that
  *       the client has chosen. A reader could otherwise see what was deleted to hide it.
- *   (QUERY-PAST-3) A new tenant may get the name of a dropped database. A table of the old one is
- *       therefore readable only with global privileges, or with those that were held at that time.
+ *       A view of the past runs as its invoker, so that DROP VIEW ends the access that it gave.
+ *   (QUERY-PAST-3) A new tenant may get the name of a dropped database. A table or a view of the
+ *       old one is therefore readable only with global privileges, or those held at that time.
  */
 #include "sql/query/past.h"
 
@@ -19,7 +20,6 @@
 #include "sql/query/private.h"
 #include "sql/query/transaction.h"
 
-#define PAST_PRIVILEGES (PRIVILEGE(SELECT) | PRIVILEGE(DROP))
 /* A client may take a moment from another SQL daemon, whose clock is ahead. */
 #define FUTURE_US_MAX 1000000
 
@@ -141,6 +141,16 @@ enum status past_open_moment(struct session *session, const struct ast_expr *mom
 
 static bool suffices(uint64_t held) { return (held & PAST_PRIVILEGES) == PAST_PRIVILEGES; }
 
+/* QUERY-PAST-3. Returns NOT_FOUND if the name was another tenant's at that time. */
+static enum status tenant_check(struct session *session, const struct past *past,
+                                struct slice database, struct slice name) {
+    if (suffices(privilege_global(session)) ||
+        suffices(privilege_table_in(session, past_schema(past), database, name)))
+        return STATUS_OK;
+    return past_check_database(session_cluster(session), session->waiter,
+                               schema_version(past_schema(past)), database, session->frame->arena);
+}
+
 enum status past_authorize(struct session *session, const struct past *past,
                            const struct table_definition *table) {
     enum status status =
@@ -150,11 +160,8 @@ enum status past_authorize(struct session *session, const struct past *past,
     if (now != NULL &&
         !suffices(privilege_table(session, now->definition->database, now->definition->name)))
         status = STATUS_NOT_FOUND;
-    if (now == NULL && past != NULL && !suffices(privilege_global(session)) &&
-        !suffices(privilege_table_in(session, past_schema(past), table->database,
-                                     table->name))) /* QUERY-PAST-3 */
-        status = past_check_database(session_cluster(session), session->waiter, past,
-                                     table->database, session->frame->arena);
+    if (now == NULL && past != NULL)
+        status = tenant_check(session, past, table->database, table->name);
     if (status == STATUS_NOT_FOUND)
         return privilege_refuse_table(session, "SELECT, DROP", table->name);
     return status == STATUS_OK ? status : past_refuse(session, status);
@@ -207,7 +214,7 @@ static enum status find_view(const struct bind_catalog *base, struct slice datab
     const struct past_catalog *self = past_catalog_of(base);
     struct session *session = self->catalog.session;
     struct buffer key = buffer_of(session->frame->arena);
-    struct slice bytes;
+    struct slice bytes, present;
     struct view view;
     if (built_in_is_database(database)) {
         if (!built_in_or_stored_view(session, database, name, &view)) return STATUS_NOT_FOUND;
@@ -217,10 +224,15 @@ static enum status find_view(const struct bind_catalog *base, struct slice datab
     buffer_append(&key, VIEW_PREFIX);
     buffer_append(&key, name);
     if (session->frame->stored_code != STORED_CODE_ALL ||
-        (privilege_table(session, database, name) & PAST_PRIVILEGES) != PAST_PRIVILEGES ||
+        !suffices(privilege_table(session, database, name)) ||
         !schema_object(past_schema(self->past), database, buffer_slice(&key), &bytes) ||
         !view_decode(bytes, session->frame->arena, &view))
         return STATUS_NOT_FOUND;
+    if (!(schema_object(session->schema, database, buffer_slice(&key), &present) &&
+          slice_equal(present, bytes)) &&
+        tenant_check(session, self->past, database, name) != STATUS_OK)
+        return STATUS_NOT_FOUND;
+    view.is_invoker = 1; /* QUERY-PAST-2 */
     *view_out = view_as_found(session, &view);
     return STATUS_OK;
 }

@@ -30,7 +30,7 @@ static const struct past_change *change_find(struct session *session, const stru
     for (uint32_t i = 0; i < list->change_count; i++)
         if (list->changes[i].id == id &&
             past_detail_decode(list->changes[i].detail, session->frame->arena, detail_out) &&
-            recent_change_is_visible(session, detail_out))
+            recent_change_is_visible(session, list, &list->changes[i], detail_out))
             return &list->changes[i];
     return NULL;
 }

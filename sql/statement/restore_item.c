@@ -128,7 +128,8 @@ static enum status database_install(struct installation *installation) {
         change.kind = entry->kind = DDL_PUT_OBJECT;
     }
     installation->query = restore_logged_database(session, entry);
-    enum status status = install_authorize(session, entry);
+    enum status status =
+        installation->request->is_of_clone ? STATUS_OK : install_authorize(session, entry);
     if (status == STATUS_OK) status = dictionary_change(session, &change);
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }

@@ -2,6 +2,7 @@
 #include "sql/catalog/monitor/recent_changes.h"
 
 #include "cluster/dictionary.h"
+#include "cluster/past/dropped.h"
 #include "cluster/table.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -9,14 +10,33 @@
 #include "sql/session/session.h"
 
 static bool may_read_past(struct session *session, struct slice database, struct slice name) {
-    const uint64_t needed = PRIVILEGE(SELECT) | PRIVILEGE(DROP);
     const uint64_t held = name.size == 0 ? privilege_database(session, database)
                                          : privilege_table(session, database, name);
-    return (held & needed) == needed;
+    return (held & PAST_PRIVILEGES) == PAST_PRIVILEGES;
 }
 
-bool recent_change_is_visible(struct session *session, const struct past_detail *detail) {
+static uint32_t version_before(const struct past_list *list, const struct past_change *change) {
+    for (uint32_t i = list->point_count; i-- > 0;)
+        if (list->points[i].timestamp <= change->before) return list->points[i].version;
+    return 0;
+}
+
+/* A new tenant may have got the name of the database since (QUERY-PAST-3). The drop of a database
+ * names no more than its account, and its owner needs it for the undo. */
+static bool is_of_same_tenant(struct session *session, const struct past_detail *detail,
+                              const struct past_changed_table *then, uint32_t version) {
+    if ((privilege_global(session) & PAST_PRIVILEGES) == PAST_PRIVILEGES) return true;
+    if (!schema_has_database(session->schema, then->database))
+        return detail->kind == PAST_OF_DROP && then->name.size == 0;
+    return past_check_database(session_cluster(session), session->waiter, version, then->database,
+                               session->frame->arena) == STATUS_OK;
+}
+
+bool recent_change_is_visible(struct session *session, const struct past_list *list,
+                              const struct past_change *change, const struct past_detail *detail) {
     const struct account_name author = {detail->label.user, detail->label.host};
+    if (principal_is_account(&session->client, &author)) return true;
+    const uint32_t version = version_before(list, change);
     struct principal *outer = session->frame->principal;
     session->frame->principal = &session->client; /* A definer does not lend its rights. */
     bool is_entitled = detail->table_count > 0 || (privilege_global(session) & PRIVILEGE(SUPER));
@@ -24,11 +44,12 @@ bool recent_change_is_visible(struct session *session, const struct past_detail 
         const struct past_changed_table *then = &detail->tables[i];
         const struct table *now = schema_table_by_id(session->schema, then->id);
         is_entitled = may_read_past(session, then->database, then->name) &&
-                      (now == NULL ||
-                       may_read_past(session, now->definition->database, now->definition->name));
+                      (now == NULL ? is_of_same_tenant(session, detail, then, version)
+                                   : may_read_past(session, now->definition->database,
+                                                   now->definition->name));
     }
     session->frame->principal = outer;
-    return is_entitled || principal_is_account(&session->client, &author);
+    return is_entitled;
 }
 
 static struct slice tables_text(const struct past_detail *detail, struct arena *arena) {
@@ -87,7 +108,8 @@ enum status info_tessera_recent_changes(struct info_row *row) {
     for (uint32_t i = 0; i < list.change_count && status == STATUS_OK; i++) {
         const struct past_change *change = &list.changes[i];
         const struct past_detail *detail = &details[i];
-        if (detail->kind == 0 || !recent_change_is_visible(session, detail)) continue;
+        if (detail->kind == 0 || !recent_change_is_visible(session, &list, change, detail))
+            continue;
         info_uint(row, change->id);
         info_precise_time(row, change->time_us);
         info_definer(row, &(struct account_name){detail->label.user, detail->label.host});

@@ -7,6 +7,7 @@
 struct session;
 
 /* Returns whether the session's account has made the change, or may read the past of its tables. */
-bool recent_change_is_visible(struct session *session, const struct past_detail *detail);
+bool recent_change_is_visible(struct session *session, const struct past_list *list,
+                              const struct past_change *change, const struct past_detail *detail);
 
 #endif

@@ -123,7 +123,8 @@ static enum status database_create(const struct clone *clone) {
     return text_run(clone->session, &text);
 }
 
-/* A database that returns also gets its quota and the level of its rules. */
+/* A database that returns also gets its quota and the level of its rules. That needs no privilege,
+ * because a tenant could create the database without any quota. */
 static enum status options_restore(const struct clone *clone) {
     const struct restore_request request = {.is_of_clone = true, .flags = RESTORE_SEEDS_STANDBY};
     const struct backup_item item = {
@@ -251,14 +252,14 @@ enum status clone_check_target(const struct clone *clone, const struct ast_clone
                           view_find(session, target->schema, target->object, &view);
     const enum mysql_error number = is_database ? ER_DB_CREATE_EXISTS : ER_TABLE_EXISTS_ERROR;
     const char *name = session_text(session, is_database ? target->schema : target->object);
+    if (exists && is_database && has_staged_table(session->schema, target->schema))
+        return diagnostics_error_text(
+            diagnostics, number, "Can't create database '%s'; it has an unfinished clone", name);
     if (exists && ast == NULL)
         return diagnostics_error_because(
             diagnostics, number, name,
             "Add TO and a free name. Do not drop it, because FLASHBACK takes the last drop");
     if (exists && !ast->if_not_exists) return diagnostics_error(diagnostics, number, name);
-    if (exists && is_database && has_staged_table(session->schema, target->schema))
-        return diagnostics_error_text(
-            diagnostics, number, "Can't create database '%s'; it has an unfinished clone", name);
     if (exists) diagnostics_warn(diagnostics, CONDITION_NOTE, number, name);
     if (exists || is_database) return exists ? STATUS_END : STATUS_OK;
     if (ast != NULL && temporary_find(session, clone->source.schema, clone->source.object) != NULL)

@@ -30,7 +30,8 @@
 static enum status point_open(const struct clone *clone, struct past **past_out) {
     struct session *session = clone->session;
     const struct ast_name *name = &clone->source;
-    const struct past_dropped wanted = {name->schema, name->object, clone->arena};
+    const struct past_dropped wanted = {name->schema, name->object, SLICE_LITERAL(STAGING_PREFIX),
+                                        clone->arena};
     const enum status status =
         past_open_dropped(session_cluster(session), session->waiter, &wanted, past_out);
     if (status != STATUS_NOT_FOUND)

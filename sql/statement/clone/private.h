@@ -49,9 +49,10 @@ static inline bool clone_is_of_database(const struct clone *clone) {
     return clone->source.object.size == 0;
 }
 
-/* Events under another name would do the work of the original's a second time. */
+/* Events of a copy or under another name would do the work of the original's a second time. */
 static inline bool clone_disables_events(const struct clone *clone) {
-    return !slice_equal(clone->source.schema, clone->target.schema);
+    return clone->purpose == CLONE_COPIES ||
+           !slice_equal(clone->source.schema, clone->target.schema);
 }
 
 static inline struct slice clone_final_name(const struct clone *clone, struct slice name) {

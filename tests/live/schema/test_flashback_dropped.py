@@ -248,3 +248,19 @@ def test_the_search_passes_later_drops_of_every_kind(cluster):
     run_all(admin, "FLASHBACK TABLE t\nFLASHBACK TABLE p TO q\nFLASHBACK TABLE m0\nFLASHBACK TABLE m39\nFLASHBACK DATABASE far1")
     assert run(admin, "SELECT * FROM t, q, far1.t, m0, m39") == ((1, 2, 3, "m0", "m39"),)
     assert error_of(admin, "FLASHBACK TABLE never") == 1051 and error_of(admin, "FLASHBACK DATABASE never") == 1049
+
+
+def test_the_remains_of_a_failed_flashback_do_not_hide_the_drop():
+    with Cluster("--embedded", "--binlog") as cluster:
+        admin = connect(cluster.port)
+        run_all(admin, "CREATE DATABASE k MAX_STORED_BYTES = 1G\nCREATE TABLE k.t SELECT 7 AS a\nCREATE USER al\nGRANT ALL ON k.* TO al")
+        definition = run(admin, "SHOW CREATE DATABASE k")
+        run_all(admin, "DROP DATABASE k\nCREATE DATABASE k\nDROP DATABASE k\nCREATE DATABASE k\nCREATE TABLE k.`#clone-1-2-3` (a INT)")
+        with pytest.raises(pymysql.MySQLError, match="unfinished clone"):
+            run(admin, "FLASHBACK DATABASE k")
+        run_all(connect(cluster.port, user="al"), "DROP DATABASE k\nFLASHBACK DATABASE k")
+        assert run(admin, "SHOW TABLES FROM k") == (("t",),) and value(admin, "TABLE k.t") == 7
+        assert run(admin, "SHOW CREATE DATABASE k") == definition
+        run_all(admin, "CREATE DATABASE v\nCREATE VIEW v.old AS SELECT 1\nDROP DATABASE v\n"
+                "CREATE DATABASE v\nCREATE VIEW v.new AS SELECT 2\nDROP DATABASE v\nFLASHBACK DATABASE v")
+        assert run(admin, "SHOW TABLES FROM v") == (("new",),)

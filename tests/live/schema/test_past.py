@@ -6,6 +6,7 @@ from live import Cluster, wait_until
 from queries import error_of, run
 
 OUTSIDE, NO_TABLE, DENIED, UNSUPPORTED, READ_ONLY, NOT_UPDATABLE, ENDED = 1210, 1146, 1142, 1235, 1792, 1288, 1412
+VIEW_INVALID = 1356
 SHAPES = {
     "plain": "(id INT PRIMARY KEY, a INT, b TEXT, c INT, KEY (a), UNIQUE (c))",
     "keyless": "(id INT, a INT, b TEXT, c INT, KEY (a))",
@@ -238,6 +239,41 @@ def test_a_new_tenant_does_not_inherit_the_past_of_a_name(cluster):
     assert run(session(cluster, user="first"), f"SELECT * FROM app.s {then}") == (("secret",),)
 
 
+def test_a_new_tenant_sees_no_view_change_or_role_of_the_old_one(cluster):
+    admin = session(cluster, "CREATE USER former, heir, member", "CREATE ROLE owners", "GRANT ALL ON lot.* TO owners, former",
+                    "CREATE DATABASE lot", "CREATE TABLE lot.s SELECT i FROM d.n", "CREATE VIEW lot.v AS SELECT 'secret'",
+                    "GRANT owners TO member", "SET DEFAULT ROLE ALL TO member")
+    then = moment(admin)
+    run(admin, "DELETE FROM lot.s")
+    changes = "SELECT statement FROM tessera.recent_changes WHERE tables LIKE 'lot.%'"
+    assert ("DELETE FROM `lot` . `s`",) in run(session(cluster, user="former"), changes)
+    for statement in "DROP DATABASE lot", "GRANT owners TO heir", "SET DEFAULT ROLE ALL TO heir":
+        run(admin, statement)
+    heir = session(cluster, user="heir")
+    assert run(heir, changes) == (("DROP SCHEMA `lot`",),)
+    run(admin, "CREATE DATABASE lot")
+    assert error_of(heir, f"SELECT * FROM lot.s {then}") == DENIED and error_of(heir, f"SELECT * FROM lot.v {then}") == NO_TABLE
+    assert run(heir, changes) == ()
+    run(admin, "CREATE TABLE lot.brief SELECT 1")
+    run(admin, "DROP TABLE lot.brief")
+    assert ("DROP TABLE `lot` . `brief`",) in run(heir, changes)
+    for user in "former", "member":
+        assert run(session(cluster, user=user), f"SELECT * FROM lot.v {then}, lot.s {then} WHERE i = 7") == (("secret", 7),)
+
+
+def test_a_dropped_view_lends_no_rights(cluster):
+    admin = session(cluster, "CREATE DATABASE desk", "CREATE USER clerk", "GRANT ALL ON desk.* TO clerk",
+                    "CREATE FUNCTION d.pin() RETURNS INT DETERMINISTIC NO SQL RETURN 1234",
+                    "CREATE VIEW desk.accounts AS SELECT user FROM mysql.user", "CREATE VIEW desk.pin AS SELECT d.pin()")
+    then = moment(admin)
+    run(admin, "DROP VIEW desk.accounts, desk.pin")
+    clerk = session(cluster, user="clerk")
+    assert error_of(clerk, f"SELECT * FROM desk.pin {then}") == VIEW_INVALID
+    run(clerk, f"START TRANSACTION READ ONLY {then}")
+    assert error_of(clerk, "SELECT * FROM desk.accounts") == error_of(clerk, "SELECT * FROM desk.pin") == VIEW_INVALID
+    assert run(admin, f"SELECT * FROM desk.pin {then}") == ((1234,),)
+
+
 def test_a_batch_job_pushes_no_mistake_off_the_list(cluster):
     admin = session(cluster, "USE d", "CREATE TABLE job SELECT i, 0 AS v FROM n", "CREATE TABLE hit SELECT i FROM n WHERE i < 9",
                     "DELETE FROM hit")
@@ -257,10 +293,13 @@ def test_an_undo_names_the_row_that_has_lost_its_parent(cluster):
     assert run(admin, "TABLE child") == ()
 
 
-def test_a_database_that_returns_under_another_name_runs_no_event(cluster):
+def test_a_database_that_returns_under_another_name_or_as_a_clone_runs_no_event(cluster):
     admin = session(cluster, "CREATE DATABASE ev", "CREATE EVENT ev.e ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO SET @x = 1",
                     "DROP DATABASE ev", "FLASHBACK DATABASE ev TO ev_old")
     assert run(admin, "SELECT status FROM information_schema.events WHERE event_schema = 'ev_old'") == (("DISABLED",),)
+    run(admin, "SET @then = (SELECT MAX(time) FROM tessera.recent_changes WHERE tables = 'ev.*' AND statement LIKE 'DROP%')")
+    run(admin, "CREATE DATABASE ev CLONE ev AS OF TIMESTAMP @then")
+    assert run(admin, "SELECT status FROM information_schema.events WHERE event_schema = 'ev'") == (("DISABLED",),)
 
 
 def test_buckets_move_while_the_history_keeps_a_long_dropped_column():

@@ -147,6 +147,7 @@ def test_constraints_are_checked_and_no_cascade_runs(root):
 def test_a_table_may_be_renamed_or_indexed_but_not_altered(root):
     plain(root)
     undo = mistake(root, "DELETE FROM t")
+    run_all(root, "ALTER TABLE t AUTO_INCREMENT = 50\nALTER TABLE t MODIFY v INT DEFAULT 3 COMMENT 'new'")
     run_all(root, f"RENAME TABLE t TO r\nCREATE INDEX k ON r (v)\nBEGIN\n{undo}")
     assert value(root, "SELECT COUNT(*) FROM r FORCE INDEX (k) WHERE v = 0") == 300
     assert listed(root, "ROLLBACK") == () and value(root, "SELECT COUNT(*) FROM r") == 0
