@@ -92,6 +92,7 @@ static void last_replica_lose(struct sim_cluster *sim_cluster) {
     for (uint32_t i = last + 1; i < sim_cluster_options(sim_cluster)->store_count; i++)
         if ((stores & BIT(i)) != 0) sim_kill(sim, sim_cluster_process_of_store(sim_cluster, i));
     if (!client_run(sim_cluster, SURVIVOR_REVOKES, 3)) return;
+    sim_cluster_forget_points(sim_cluster); /* The old replicas have an old list. */
     if (!disaster_recover_without(sim_cluster, last)) {
         history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
                           "the system shard does not continue from its old replicas");
