@@ -23,6 +23,7 @@ bool txn_is_autocommit(const struct txn *txn);
 void txn_set_unlogged(struct txn *txn);
 void txn_set_session_state(struct txn *txn, struct slice state);
 void txn_set_journal(struct txn *txn, struct slice journal);
+void txn_set_inseparable(struct txn *txn);
 struct slice txn_session_state(const struct txn *txn);
 /* Takes the snapshot now (START TRANSACTION WITH CONSISTENT SNAPSHOT). */
 MUST_USE enum status txn_take_snapshot(struct txn *txn);

@@ -273,6 +273,10 @@ void txn_set_journal(struct txn *txn, struct slice journal) {
     txn->annotation.journal = arena_copy(&txn->txn_arena, journal);
 }
 
+void txn_set_inseparable(struct txn *txn) {
+    txn->annotation.is_inseparable = cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_12;
+}
+
 struct slice txn_session_state(const struct txn *txn) {
     return txn->annotation.session_state;
 }

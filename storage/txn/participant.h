@@ -148,6 +148,7 @@ struct shard_txn {
     struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
     bool is_before_logged; /* whether the before-image of its next write is logged too (S3) */
+    bool is_inseparable;   /* whether its annotation has ANNOTATION_INSEPARABLE (S9) */
     uint16_t before_parts_logged; /* the number of that image's parts that are logged */
     struct slice annotation;      /* the part of its annotation that is not logged yet (S9) */
     uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */

@@ -52,6 +52,7 @@
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
+#include "wire/annotation.h"
 #include "wire/binlog_budget.h"
 
 /* the most locks that are examined while one log record is built */
@@ -122,11 +123,14 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
 }
 
 static void txn_keep_annotation(struct shard_txn *txn, struct slice annotation) {
-    if (annotation.size > 0) txn->annotation = arena_copy(&txn->transaction_arena, annotation);
+    if (annotation.size == 0) return;
+    txn->annotation = arena_copy(&txn->transaction_arena, annotation);
+    txn->is_inseparable = (annotation.data[0] & ANNOTATION_INSEPARABLE) != 0;
 }
 
 /* Adds the rest of the annotation, in pieces that fit into a record (S9). */
 static enum status txn_add_annotation(struct shard_txn *txn, struct part_ops *part) {
+    if (txn->is_inseparable) return STATUS_ABORTED; /* The binlog has begun during the batch. */
     while (txn->annotation.size > 0) {
         const struct record_op op = {.kind = RECORD_OP_ANNOTATION,
                                      .row =

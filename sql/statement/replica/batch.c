@@ -6,6 +6,7 @@
  *       needs no repair (A1).
  *   (BATCH-2) While the cluster has a binlog, a channel commits several transactions together only
  *       if the journal has all their writes. Otherwise it repeats them one by one (REPLICA-RUN-3).
+ *       The first shard enforces that too, because it may learn of a new binlog before the channel.
  *   (BATCH-3) A position cannot tell which of the events at hand another applier has applied. So a
  *       batch also locks the stored position, and fails unless that is where this applier has left
  *       it.
@@ -104,6 +105,9 @@ static enum status attach_journal(struct applier *applier) {
     if (batch->journal.step_count > 1 && batch_is_inseparable(applier)) /* BATCH-2 */
         return diagnostics_error(applier->session->frame->diagnostics, ER_TRANS_CACHE_FULL);
     txn_set_journal(batch->txn, journal_encode(&batch->journal));
+    if (batch->journal.step_count > 1 && !batch->journal.has_all_writes &&
+        applier->session->is_applier)
+        txn_set_inseparable(batch->txn);
     return STATUS_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "storage/log/redo.h"
 #include "storage/move/retirement.h"
 #include "tests/unit/storage/txn/two_shards.h"
+#include "wire/annotation.h"
 
 #define FIRST      NODE_STREAM_FIRST
 #define SECOND     (NODE_STREAM_FIRST + 1)
@@ -242,13 +243,29 @@ Test(feed, a_before_image_may_end_a_part_and_so_may_the_annotation) {
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     }
     struct message *commit = world_request(world, MESSAGE_COMMIT, 2);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, 3, SLICE_LITERAL("note")};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, 3, SLICE_LITERAL("hint")};
     cr_assert_eq(world_ask(world, commit)->done.status, STATUS_OK);
     world_depose(world, 2);
     world_run_for(world, 100000);
     const struct followed log = follow(world, 2);
-    cr_assert_str_eq(changes_of(world, log), "+1 +2note 1>11 2>12 +13");
+    cr_assert_str_eq(changes_of(world, log), "+1 +2hint 1>11 2>12 +13");
     cr_assert_eq(world_read(world, 2, 2, 0), 12);
+    world_close(world);
+}
+
+Test(feed, a_batch_that_cannot_be_taken_apart_commits_only_before_the_binlog) {
+    struct shard_world *world = world_of_two(2);
+    const uint8_t annotation[] = {ANNOTATION_INSEPARABLE, 0};
+    for (uint32_t number = 5; number <= 6; number++) {
+        cr_assert_eq(world_put(world, 2, number, 1, (int32_t)number), STATUS_OK);
+        if (number == 6) binlog_begin(world);
+        struct message *commit = world_request(world, MESSAGE_COMMIT, 2);
+        commit->commit =
+            (struct commit){WORLD_INCARNATION, number, 1, slice_of(annotation, sizeof annotation)};
+        cr_assert_eq(world_ask(world, commit)->done.status,
+                     number == 5 ? STATUS_OK : STATUS_ABORTED);
+    }
+    cr_assert_eq(world_read(world, 2, 1, 0), 5);
     world_close(world);
 }
 
