@@ -60,7 +60,7 @@ uint64_t privilege_of_level(enum privilege_level level);
 uint64_t privilege_global(struct session *session);
 uint64_t privilege_database(struct session *session, struct slice database);
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table);
-/* What an account needs on a table to read its past. */
+/* An account needs these privileges on a table to read its past. */
 #define PAST_PRIVILEGES (PRIVILEGE(SELECT) | PRIVILEGE(DROP))
 /* Returns those that its account had in an older version of the dictionary, also through the active
  * roles that it had been granted by then. */
