@@ -157,3 +157,11 @@ ssize_t data_file_write(struct data_file file, uint64_t offset, struct slice byt
     free(window.bytes);
     return is_good ? (ssize_t)(end - offset) : -1;
 }
+
+void data_file_encrypt(struct data_file file, uint64_t offset, struct slice pages,
+                       uint8_t *stored_out) {
+    CHECK(xts != NULL && offset % SECTOR_BYTES == 0 && pages.size % SECTOR_BYTES == 0);
+    struct window window = {.file = file, .start = offset, .bytes = stored_out};
+    memcpy(stored_out, pages.data, pages.size);
+    window_convert(&window, offset + pages.size, DIRECTION_ENCRYPT);
+}

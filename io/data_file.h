@@ -28,5 +28,8 @@ uint64_t data_file_size(uint64_t stored_size);
 /* These may transfer fewer bytes than requested. They return -1 and set errno on failure. */
 ssize_t data_file_read(struct data_file file, uint64_t offset, uint8_t *bytes_out, size_t size);
 ssize_t data_file_write(struct data_file file, uint64_t offset, struct slice bytes);
+/* Gives the bytes that a write of whole pages inside an encrypted file would store. */
+void data_file_encrypt(struct data_file file, uint64_t offset, struct slice pages,
+                       uint8_t *stored_out);
 
 #endif

@@ -27,7 +27,7 @@ enum disk_job_kind {
     DISK_JOB_READ, /* Reads up to `size` bytes at `offset`. */
     /* Writes `bytes` at `offset`. A missing file is created, and its directory is synced. */
     DISK_JOB_WRITE,
-    DISK_JOB_WRITE_SYNC, /* Writes, and then calls fdatasync. */
+    DISK_JOB_WRITE_SYNC, /* Writes, and makes the file durable. */
     DISK_JOB_SYNC,
     DISK_JOB_PUBLISH, /* Syncs name.new, renames it to `name`, and syncs the directory. */
     DISK_JOB_REMOVE,  /* Removes `name` and name.new. */
@@ -40,7 +40,7 @@ struct disk_entry {
 };
 
 /* One disk operation. The caller fills in the fields before `status`, keeps the job until done() is
- * called, and then frees read_bytes and entries. */
+ * called, and then frees read_bytes and entries. A write may change `offset` and `bytes`. */
 struct disk_job {
     struct mail mail;
     void (*done)(struct disk_job *job); /* Called on the loop's thread. */
@@ -59,6 +59,7 @@ struct disk_job {
     struct disk_entry *entries; /* The files that were listed, from malloc. */
     uint32_t entry_count;
     struct reserve_state reserve; /* The result of DISK_JOB_RESERVE. */
+    bool drops_cache;             /* It is private to disk.c. */
 };
 
 /* Starts a disk thread for an existing directory. The thread joins `liveness_page` unless that is

@@ -2,9 +2,11 @@
  * random seed from the operating system. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysinfo.h>
 
 #include "io/entropy.h"
 #include "io/file.h"
+#include "io/host_load.h"
 #include "io/log.h"
 #include "server/driver/peers.h"
 #include "server/machines.h"
@@ -33,7 +35,14 @@ static enum eviction_mode eviction_mode_of_tests(void) {
     return strcmp(mode, "random") == 0 ? EVICT_AT_RANDOM : EVICT_WHEN_SHORT;
 }
 
+static uint32_t host_idle_percent(void) {
+    static struct host_load load; /* A process has one store. */
+    return host_load_idle_percent(&load, "/proc/uptime", (uint32_t)get_nprocs());
+}
+
 static void step_store(void *machine, const struct event *event, struct effects *out) {
+    if (store_wants_host_load(machine, event->now_us))
+        store_set_host_load(machine, event->now_us, host_idle_percent());
     if (store_wants_wall_offset(machine, event->now_us))
         store_set_wall_offset(machine, event->now_us, clock_wall_us() - clock_monotonic_us());
     const uint64_t since_ns = store_wants_step_time(machine, event) ? clock_monotonic_ns() : 0;
@@ -94,6 +103,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .step_rows = (uint32_t)daemon->options.batch_rows,
         .eviction_mode = eviction_mode_of_tests(),
         .spills_only_large = !tests_force_spills(),
+        .pairs_writes = true,
         .seed = entropy_u64(),
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));

@@ -103,6 +103,8 @@ struct store_options {
     /* Tests set this pause between the steps of a long read, whose work takes no simulated time. */
     uint32_t long_read_pause_us;
     bool compacts_always; /* Tests set this to move rows in memory all the time. */
+    bool pairs_writes;    /* It enables storage/state/pairing.h. */
+    bool gathers_always;  /* Tests set this to let commits wait for others under any load. */
 };
 
 /* Returns the address space that the caller should map after `memory_bytes`. Only changes that are
@@ -119,6 +121,10 @@ void store_step(struct store *store, const struct event *event, struct effects *
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
+/* Tells the store which share of the time the host's processors have lately been idle (D2). The
+ * driver calls it before each step for which store_wants_host_load returns true. */
+bool store_wants_host_load(const struct store *store, uint64_t now_us);
+void store_set_host_load(struct store *store, uint64_t now_us, uint32_t idle_percent);
 /* Reports the resident memory of the process and its budget, between steps (M1). Returns whether
  * the row cache is smaller than usual until the next call. It needs discard_pages. */
 bool store_set_resident(struct store *store, uint64_t bytes, uint64_t budget_bytes);

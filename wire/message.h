@@ -83,6 +83,8 @@ enum request_scheduling {
     SCHEDULING_LONG = 1,
     SCHEDULING_SHORT = 85,             /* Short work of any other fiber. */
     SCHEDULING_INTERACTIVE_SCAN = 169, /* Interactive work that may become long in the shard. */
+    /* This has no flow. It marks the COMPLETE of a lazy commit, and the reply to it (X22). */
+    SCHEDULING_LAZY = 254,
 };
 enum shard_contention {
     CONTENTION_NONE = 0,
@@ -128,6 +130,12 @@ MUST_USE enum status message_decode(struct slice frame, struct message *message_
  * next one to the same node (X19). */
 static inline bool message_can_wait(const struct message *message) {
     return message->header.kind == MESSAGE_WRITE && message->write.is_deferred;
+}
+/* Returns whether a driver may keep the message likewise, but only for a millisecond (X22). */
+static inline bool message_is_lazy(const struct message *message) {
+    const struct message_header *header = &message->header;
+    return header->scheduling == SCHEDULING_LAZY &&
+           (header->kind == MESSAGE_COMPLETE || header->kind == MESSAGE_DONE);
 }
 /* Returns the field `waits` of a reply, or NULL if its kind has none. */
 static inline struct slice *message_waits(struct message *message) {

@@ -318,8 +318,10 @@ enum write_resend {
  * For an XA branch, `branch` holds the XID, and the transaction then waits for its transaction
  * manager (X13). branch_owner is the account that prepared the branch, which the shard only stores
  * and reports. The reply is PREPARED, with the shard's proposed commit timestamp, once the prepare
- * record is confirmed. is_lazy lets the shard delay the second phase (X22).
+ * record is confirmed. is_lazy lets the shard delay the second phase (X22). Its value
+ * PREPARE_LAZY_PAIRED also says that a backup of the shard leads another participant (D2).
  */
+enum { PREPARE_LAZY_PAIRED = 2 };
 #define PREPARE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \

@@ -31,7 +31,8 @@
 #define ABORT_WAIT_US 1000000
 /* This many commits are prompt after a request has waited for a lazy one. If all commits conflict,
  * only one in this many thus delays a request by the time that it takes to expedite it. */
-#define PROMPT_COMMIT_COUNT 32
+#define PROMPT_COMMIT_COUNT    32
+#define PAIRED_SHARD_COUNT_MAX 16 /* The search for partners is quadratic. */
 
 enum committer_state {
     COMMITTER_COMMITTING,
@@ -238,6 +239,21 @@ static struct claim *shard_claim(const struct committer_shard *shard) {
     return claim_find(committer->cluster, committer->watermark_entry.number, shard->shard);
 }
 
+/* Returns whether another daemon of the shard's node group leads a participant (D2). */
+static bool shard_has_partner(const struct committer_shard *shard) {
+    const struct committer *committer = shard->committer;
+    const struct route *route = &committer->cluster->route;
+    const struct route_shard *own = route_shard_find(route, shard->shard);
+    if (own == NULL || committer->shard_count > PAIRED_SHARD_COUNT_MAX) return false;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        const struct route_shard *other = route_shard_find(route, committer->shards[i].shard);
+        if (other != NULL && other->is_reachable && other->node != own->node &&
+            other->configured->group == own->configured->group)
+            return true;
+    }
+    return false;
+}
+
 static void shard_send_prepare(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     struct claim *claim = shard_claim(shard);
@@ -250,7 +266,8 @@ static void shard_send_prepare(struct committer_shard *shard) {
         .txn_number = committer->watermark_entry.number,
         .request_count = shard->request_count,
         .first_shard = committer->first_shard,
-        .is_lazy = committer->is_lazy,
+        .is_lazy = committer->is_lazy && shard_has_partner(shard) ? PREPARE_LAZY_PAIRED
+                                                                  : committer->is_lazy,
         .participants = needs_list ? committer_participants(committer) : SLICE_EMPTY,
         .branch = arena_copy(committer->cluster->out->arena, committer->branch),
         .annotation = shard_annotation(shard),
@@ -275,6 +292,7 @@ static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
             rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMPLETE, shard->shard);
         message->complete =
             (struct complete){committer->incarnation, committer->watermark_entry.number, timestamp};
+        if (committer->is_lazy && timestamp != 0) message->header.scheduling = SCHEDULING_LAZY;
     } else {
         struct message *message =
             rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_ABORT, shard->shard);

@@ -11,6 +11,8 @@
 #define CONNECT_US        1000000
 #define GREETING_US       5000000
 #define SLICE_US          1000
+#define LAZY_US           1000
+#define LAZY_BUSY_PERCENT 50
 #define RECEIVE_BYTES     CHANNEL_RING_BYTES
 #define UNSENT_BYTES_MAX  (512 * MIB)
 #define WAITING_BYTES_MAX (16 * KIB)
@@ -30,8 +32,16 @@ static const struct machine_state link_states[] = {
     [CLOSED] = {"closed", 0},
 };
 
-static void link_mark_dirty(struct link *link) {
+void link_mark_dirty(struct link *link) {
+    if (list_holds(&link->lazy)) list_remove(&link->lazy);
     if (!list_holds(&link->dirty)) list_push_last(&link->peers->dirty, &link->dirty);
+}
+
+static void link_mark_lazy(struct link *link) {
+    struct peers *peers = link->peers;
+    if (list_holds(&link->dirty) || list_holds(&link->lazy)) return;
+    if (list_is_empty(&peers->lazy)) peers->lazy_until_us = clock_monotonic_us() + LAZY_US;
+    list_push_last(&peers->lazy, &link->lazy);
 }
 
 void message_append(struct peers *peers, struct stream_bytes *bytes,
@@ -49,10 +59,13 @@ void message_append(struct peers *peers, struct stream_bytes *bytes,
 
 void link_encode(struct link *link, const struct message *message) {
     message_append(link->peers, &link->stream.out, message);
-    /* A deferred write shares the system call and the wake-up of the next message. */
-    if (message_can_wait(message) && stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX)
-        return;
-    link_mark_dirty(link);
+    /* Some messages share the system call and the wake-up of the next one. */
+    const bool has_room = stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX;
+    if (has_room && message_is_lazy(message) &&
+        loop_busy_percent(link->peers->options.loop) >= LAZY_BUSY_PERCENT)
+        link_mark_lazy(link);
+    else if (!has_room || !message_can_wait(message))
+        link_mark_dirty(link);
 }
 
 void link_take_queued(struct link *link) {
@@ -139,6 +152,7 @@ void link_close(struct link *link) {
     list_remove(&link->all);
     link_leave_strangers(link);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
+    if (list_holds(&link->lazy)) list_remove(&link->lazy);
     if (list_holds(&link->backlog)) list_remove(&link->backlog);
     link_free(link);
     if (peer == NULL) return;
@@ -191,6 +205,7 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
     }
     if (message.header.from_incarnation != 0) link->incarnation = message.header.from_incarnation;
     link->health.unused_ticks = 0;
+    if (message.header.kind == MESSAGE_EXPEDITE) peers_hurry(link->peers);
     link->peers->options.deliver(link->peers->options.context, &message, now_us);
     return true;
 }

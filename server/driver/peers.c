@@ -43,7 +43,10 @@
  *   (PEERS-13) A link that is on demand (wire/link_plan.h) is opened by the end that has a message.
  *       The messages wait meanwhile. If no attempt has succeeded after DEMAND_US, they are dropped
  *       and the state machines get PEER_CLOSED. The link stays until it fails or the peer restarts.
- *   (PEERS-14) If both ends open such a link at once, the one of the higher rank keeps its own. */
+ *   (PEERS-14) If both ends open such a link at once, the one of the higher rank keeps its own.
+ *   (PEERS-15) While the loop is busy, a lazy message waits for the next other one on its link, for
+ *       LAZY_US, or for an EXPEDITE (X22). An idle loop sends it at once, because the receiver
+ *       then handles it while no client waits. */
 #include "server/driver/peers.h"
 
 #include <stdio.h>
@@ -138,6 +141,7 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->listeners);
     list_open(&peers->links);
     list_open(&peers->dirty);
+    list_open(&peers->lazy);
     list_open(&peers->backlogs);
     list_open(&peers->strangers);
     uint64_t share = MAX(descriptors_raise(0) / STRANGERS_DIVISOR, (uint64_t)STRANGERS_MIN);
@@ -319,6 +323,10 @@ size_t peers_unsent_bytes(const struct peers *peers, uint16_t node) {
     return peer == NULL || peer->link == NULL ? 0 : stream_bytes_held(&peer->link->stream.out).size;
 }
 
+void peers_hurry(struct peers *peers) {
+    LIST_EACH(place, &peers->lazy) link_mark_dirty(CONTAINER_OF(place, struct link, lazy));
+}
+
 void peers_flush(struct peers *peers) {
     struct list dirty;
     list_open(&dirty);
@@ -339,7 +347,10 @@ bool peers_has_work(const struct peers *peers) {
     return !list_is_empty(&peers->dirty) || !list_is_empty(&peers->backlogs);
 }
 
-uint64_t peers_deadline_us(const struct peers *peers) { return peers->deadline_us; }
+uint64_t peers_deadline_us(const struct peers *peers) {
+    return list_is_empty(&peers->lazy) ? peers->deadline_us
+                                       : MIN(peers->deadline_us, peers->lazy_until_us);
+}
 
 static uint64_t peers_next_due_us(const struct peers *peers) {
     uint64_t deadline_us = MIN(peers->tick_us, peers->review_us);
@@ -397,6 +408,8 @@ static void peers_review(struct peers *peers) {
 }
 
 void peers_on_deadline(struct peers *peers, uint64_t now_us) {
+    if (peers->lazy_until_us <= now_us) peers_hurry(peers);
+    if (peers->deadline_us > now_us) return;
     if (peers->review_us <= now_us) peers_review(peers);
     if (peers->tick_us <= now_us) peers_tick(peers, now_us);
     LIST_EACH(place, &peers->links) {

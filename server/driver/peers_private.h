@@ -34,7 +34,7 @@ struct link {
     struct peers *peers;
     struct neighbour *peer; /* NULL for a tool, and for an accepted link before its HELLO. */
     struct channel channel;
-    struct list_link all, dirty, backlog, stranger;
+    struct list_link all, dirty, lazy, backlog, stranger;
     struct peer_auth handshake;
     struct link_stream stream;
     struct tls_peer certificate; /* The peer's, once a TCP link has left SECURING. */
@@ -76,6 +76,9 @@ struct peers {
      * (PEERS-5). */
     uint32_t incarnation;
     struct list listeners, links, dirty, backlogs;
+    /* The links that have only lazy messages to send, and when those must go (PEERS-15). */
+    struct list lazy;
+    uint64_t lazy_until_us;
     struct list strangers; /* The accepted links that belong to no node, oldest first (PEERS-1). */
     uint32_t stranger_count, stranger_count_max;
     struct link_log stranger_log;
@@ -107,6 +110,9 @@ bool peer_is_wanted(const struct neighbour *peer);
 /* Returns whether this process keeps its own new link when the peer connects too (PEERS-14). */
 bool peer_keeps_own_link(const struct peers *peers, const struct neighbour *peer);
 
+/* Lets the next flush send the lazy messages of all links (PEERS-15). */
+void peers_hurry(struct peers *peers);
+
 /* ---- listener.c ---- */
 
 /* Accepts connections again after a lack of descriptors. */
@@ -116,6 +122,8 @@ void listeners_close(struct peers *peers);
 /* ---- link.c ---- */
 
 void message_append(struct peers *peers, struct stream_bytes *bytes, const struct message *message);
+/* Makes the next flush send what the link holds. */
+void link_mark_dirty(struct link *link);
 void link_encode(struct link *link, const struct message *message);
 /* Moves the messages that have waited for this link into it. */
 void link_take_queued(struct link *link);

@@ -108,6 +108,9 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .eviction_mode = eviction_mode_of(sim_cluster->has),
         .spills_only_large =
             sim_cluster->has[FEATURE_LOCK_ORDER] && !sim_cluster->has[FEATURE_ORDER_SPILLS],
+        .pairs_writes = sim_cluster->has[FEATURE_GATHERING],
+        .gathers_always = sim_cluster->has[FEATURE_GATHERING] &&
+                          seed_chance(sim_cluster->seed, "gathers always", 0.7),
         .compacts_always = !is_measured && seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .waiting_ops_bytes = is_throttled ? 32 : 0,
         .unsent_bytes = is_throttled ? unsent_bytes_at_times : NULL,

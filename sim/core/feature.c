@@ -34,6 +34,7 @@ const struct sim_world sim_worlds[] = {
     {"loans", "leases near-backups two-daemons quick-restarts minorities pauses"},
     {"wrong-clocks", "wrong-clocks replicas two-daemons link-cuts minorities pauses"},
     {"guests", "guests replicas two-daemons link-cuts minorities pauses ddl"},
+    {"gathering", "gathering replicas several-shards"},
     {"takeovers", "failovers controllers several-hosts"},
     {"mixed", "mixed"},
     {"mixed-moves", "mixed buckets"},

@@ -63,7 +63,7 @@ static void fill_clear(struct redo_fill *fill) {
     CHECK(fill->capacity >= BATCH_HEADER_BYTES);
     fill->size = BATCH_HEADER_BYTES;
     fill->record_count = 0;
-    fill->must_sync = fill->is_awaited = false;
+    fill->must_sync = fill->is_due = fill->is_awaited = false;
 }
 
 static void fill_take(struct redo *redo, struct redo_fill *fill, size_t capacity) {
@@ -525,10 +525,12 @@ static void redo_write(struct redo *redo, struct effects *out) {
 }
 
 static void redo_flush_now(struct redo *redo, struct effects *out) {
+    struct redo_fill *fill = &redo->fills[redo->filling];
+    fill->is_due |= fill->record_count > 0 && (!redo->holds_records || redo->is_sync_wanted);
     if (redo_is_writing(redo)) return; /* the completion of that write flushes again (D2) */
     if (redo->syncing_lsn != 0 && redo->now_us >= redo->unsynced_us + REDO_SYNC_US)
         return; /* the background sync is overdue, so wait for it (REDO-6) */
-    if (redo->fills[redo->filling].record_count > 0 || redo->is_batch_wanted) {
+    if ((fill->is_due && fill->record_count > 0) || redo->is_batch_wanted) {
         redo_write(redo, out);
     } else if (redo->is_sync_wanted) {
         CHECK(redo->written_lsn >= redo->synced_lsn);
@@ -547,6 +549,9 @@ void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out) {
         redo_flush_now(redo, out);
     effects_deadline(out, redo_deadline_us(redo));
 }
+
+void redo_hold(struct redo *redo) { redo->holds_records = true; }
+void redo_release(struct redo *redo) { redo->holds_records = false; }
 
 void redo_want_sync(struct redo *redo) {
     CHECK(redo->writer.state != REDO_RECOVERING);

@@ -116,6 +116,10 @@ MUST_USE enum status redo_reset(struct redo *redo, uint16_t shard, uint32_t term
 /* Starts writing the appended records, unless a write is in flight. Call it once in each iteration
  * of the event loop. */
 void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out);
+/* While the log is held, a flush leaves new records in the buffer. They still go with earlier
+ * records, and with a sync that was asked for. */
+void redo_hold(struct redo *redo);
+void redo_release(struct redo *redo);
 /* Makes the next flush sync all records appended so far, regardless of the durability mode (R7,
  * T1). */
 void redo_want_sync(struct redo *redo);

@@ -69,6 +69,7 @@ struct redo_fill {
     /* includes truncations and resets, but not the notes of applied positions */
     uint32_t record_count;
     bool must_sync;
+    bool is_due;     /* it had records at a flush that was not held */
     bool is_awaited; /* a commit waits for the write alone (`replicated` durability) */
 };
 
@@ -117,6 +118,7 @@ struct redo {
     uint64_t synced_at_us, sync_us;  /* when the last sync ended, and how long it took */
     /* How many removals of log and checkpoint files have begun, and how many have completed. */
     uint64_t removals_begun, removals_done;
+    bool holds_records; /* see redo_hold */
     bool is_sync_wanted;
     bool is_sync_urgent;    /* a record that needs an early sync is written, but not synced */
     bool is_batch_wanted;   /* the next flush writes a batch even if it has no record */

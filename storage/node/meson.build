@@ -2,6 +2,7 @@ sources = files(
     'agent.c',
     'damage.c',
     'defragment.c',
+    'describe.c',
     'directory.c',
     'disk_watch.c',
     'drain.c',

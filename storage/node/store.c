@@ -5,7 +5,7 @@
  *
  *   (STORE-1) While the messages of a turn arrive, log records are only collected. At the end of
  *       the turn, the shards send their batches and the log is flushed once. This is group commit
- *       without a timer (D2).
+ *       (D2). On a crowded host, a batch may wait for the commits of further turns (gathering.h).
  *   (STORE-2) Shards are notified of the disk only when the log's written or synced LSN has
  *       advanced.
  *   (STORE-3) The store refuses a request that no shard can take, because it is recovering, the
@@ -17,17 +17,13 @@
  * Code that finds a fatal error sets stop_reason, and the step then ends with a STOP effect.
  */
 #include "storage/node/store_private.h"
-#include "storage/report/table_sizes.h"
 
 #include "base/planted.h"
-#include "row/json/json_build.h"
-#include "row/table/dictionary_table.h"
 #include "storage/feed/feed.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
 #include "storage/lsm/cursor.h"
 #include "storage/lsm/manifest.h"
-#include "storage/move/move.h"
 #include "storage/move/retirement.h"
 #include "storage/node/past.h"
 #include "storage/replica/backup_replica.h"
@@ -38,11 +34,9 @@
 #include "storage/rows/fragment_past.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
-#include "storage/shard/hand_over.h"
+#include "storage/state/floor.h"
+#include "storage/state/gathering.h"
 #include "storage/state/refusal.h"
-#include "storage/txn/floor.h"
-#include "storage/txn/follower_read.h"
-#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 #include "wire/pack.h"
 
@@ -153,6 +147,8 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store_accounts_open(&store->common.accounts, options->source);
     store_open_files(&store->common);
     store->common.floors = arena_new(&store->common.store_arena, struct floors);
+    store->common.gathering = arena_new(&store->common.store_arena, struct commit_gathering);
+    store->common.gathering->is_forced = options->gathers_always;
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
     struct space_options space = {store->common.redo, store->common.checkpoint, store->common.lsm,
                                   options->disk_reserve_bytes};
@@ -202,6 +198,14 @@ bool store_wants_wall_offset(const struct store *store, uint64_t now_us) {
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us) {
     store->common.wall_offset_us = offset_us;
     store->common.wall_offset_due_us = now_us + WALL_OFFSET_US;
+}
+
+bool store_wants_host_load(const struct store *store, uint64_t now_us) {
+    return store->common.is_recovered && gathering_wants_host_load(store->common.gathering, now_us);
+}
+
+void store_set_host_load(struct store *store, uint64_t now_us, uint32_t idle_percent) {
+    gathering_set_host_load(store->common.gathering, now_us, idle_percent);
 }
 
 /* ---- shards ---- */
@@ -714,10 +718,19 @@ static struct shard *store_enter_copy(struct store *store, const struct disk_don
     return shard;
 }
 
+/* Tells the log whether its next flush must wait for further commits (D2). */
+static void store_gate_log(struct store_common *common) {
+    if (gathering_holds_disk(common->gathering, common->now_us))
+        redo_hold(common->redo);
+    else
+        redo_release(common->redo);
+}
+
 static void store_on_disk_done(struct store *store, const struct event *event,
                                struct effects *out) {
     switch ((enum disk_tag_owner)disk_tag_owner(event->disk_done.tag)) {
     case DISK_TAG_REDO:
+        store_gate_log(&store->common);
         redo_step(store->common.redo, event, out);
         LIST_EACH(link, &store->schedule.active) {
             struct shard *shard = SCHEDULE_SHARD(link);
@@ -757,7 +770,10 @@ static void store_on_deadline(struct store *store, const struct event *event, st
     /* The pressure can fall without a disk operation, as when a file only changes its level. */
     if (lsm_pressure(store->common.lsm) < store->pressure) store_wake_tree_waiters(store, out);
     schedule_on_deadline(store, out);
+    is_turn_end |= gathering_decide(store->common.gathering, store->common.now_us);
     if (is_turn_end) schedule_turn_end(store, out);
+    gathering_end_turn(store->common.gathering, event->now_us);
+    store_gate_log(&store->common);
     redo_step(store->common.redo, event, out);
     store_drive_checkpoint(store, event, out);
     redo_flush(store->common.redo, store->common.now_us, out);
@@ -773,6 +789,8 @@ static void store_end_step(struct store *store, struct effects *out) {
     effects_deadline(out, store->disk_watch.cpu_sample_at_us);
     effects_deadline(out, redo_deadline_us(store->common.redo));
     effects_deadline(out, floors_deadline(store->common.floors));
+    effects_deadline(out, MAX(gathering_deadline(store->common.gathering), store->common.now_us));
+    effects_deadline(out, pairing_deadline(&store->common.gathering->pairing));
     effects_deadline(out, defragment_deadline(store));
     effects_deadline(out, drain_deadline(store));
     effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));
@@ -855,120 +873,4 @@ void store_step(struct store *store, const struct event *event, struct effects *
     }
     if (store->common.stop_reason != NULL)
         effects_stop_as(out, store->common.stop_kind, store->common.stop_reason);
-}
-
-/* ---- status ---- */
-
-static bool is_index_table(struct slice definition) {
-    struct table_head head;
-    return table_read_head(definition, &head) == STATUS_OK &&
-           fragment_is_index_table(head.options, head.name);
-}
-
-/* Adds the number of rows in the shard's tables, without the dictionary, the index tables and the
- * dropped ones, and an estimate of those in memory. It reads two counters for each table. */
-static void describe_rows(const struct shard *shard, struct json_builder *json) {
-    uint64_t count = 0, resident_count = 0, cursor = 0;
-    const struct shard_table *table;
-    while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
-        if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
-        if (is_index_table(schema_definition_of(&shard->schema, table))) continue;
-        if (fragment_is_retired(table->fragment)) continue;
-        const uint64_t row_count = fragment_expected_row_count(table->fragment);
-        count += row_count;
-        resident_count += MIN(row_count, fragment_resident_count(table->fragment));
-    }
-    json_add_number(json, "rows", count);
-    json_add_number(json, "resident_rows", resident_count);
-}
-
-static void shard_describe(struct shard *shard, struct json_builder *shards) {
-    const struct shard_log *log = &shard->log;
-    struct json_builder json = json_build_object(shards->arena);
-    struct json_builder in_sync = json_build_array(shards->arena);
-    for (uint32_t i = 0; i < shard->configured.replica_count; i++)
-        json_add_number(&in_sync, NULL, shard->configured.replicas[i].node);
-    json_add_number(&json, "id", shard->id);
-    json_add_text(&json, "role", machine_state_name(&shard->role));
-    json_add_number(&json, "term", shard->term);
-    json_add_number(&json, "version", shard->version);
-    json_add_number(&json, "primary", shard->configured.primary);
-    describe_rows(shard, &json);
-    json_add_number(&json, "appended", log->appended);
-    json_add_number(&json, "persisted", log->kept);
-    json_add_number(&json, "synced", log->synced);
-    json_add_number(&json, "confirmed", log->confirmed);
-    json_add_number(&json, "applied", log->applied);
-    json_add_number(&json, "max_read_timestamp", shard->times.max_read_timestamp);
-    json_add_number(&json, "max_commit_timestamp", shard->times.max_commit_timestamp);
-    json_add_number(&json, "gc_horizon", shard->horizon.complete_below);
-    json_add_number(&json, "gc_snapshots", shard->horizon.snapshot_count);
-    json_add_bool(&json, "has_work", shard_has_work(shard));
-    json_add_number(&json, "transactions", shard->participants->pool.count);
-    json_add_number(&json, "commits", shard->participants->commit_count);
-    json_add_number(&json, "aborts", shard->participants->abort_count);
-    json_add_number(&json, "waits", shard->participants->wait_count);
-    json_add_number(&json, "locks", lock_count(shard->locks));
-    json_add_number(&json, "outcomes", outcome_count(&shard->outcomes));
-    json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
-    json_add_bool(&json, "takes_leases", leader_lease_is_enabled(shard));
-    json_add_number(&json, "backup_reads", follower_read_count(shard));
-    orphan_resolver_describe(shard, &json);
-    copy_fetch_describe(shard, &json);
-    compare_describe(shard, &json);
-    retirement_describe(shard, &json);
-    hand_over_describe(shard, &json);
-    move_describe(shard, &json);
-    feed_describe(shard, &json);
-    table_sizes_describe(shard, &json);
-    json_add(&json, "in_sync", &in_sync.value);
-    json_add(shards, NULL, &json.value);
-}
-
-static bool store_is_spare(const struct store *store) {
-    const struct cluster_configuration *configuration = store->common.configuration;
-    return configuration != NULL &&
-           configuration_is_spare(configuration, store->common.options.node);
-}
-
-static void describe_allocations(const struct memory *memory, struct json_builder *json) {
-    struct json_builder totals = json_build_object(json->arena);
-    json_add_number(&totals, "used_count", memory->allocation_count);
-    json_add_number(&totals, "used_bytes", memory->used_bytes);
-    json_add_number(&totals, "freed_count", (memory->touch_count - memory->allocation_count) / 2);
-    json_add_number(&totals, "freed_bytes", memory->freed_bytes);
-    json_add(json, "allocations", &totals.value);
-}
-
-void store_describe(const struct store *store, struct json_builder *json) {
-    struct json_builder shards = json_build_array(json->arena);
-    for (uint32_t i = 0; i < store->shard_count; i++) shard_describe(store->shards[i], &shards);
-    json_add_number(json, "node", store->common.options.node);
-    json_add_number(json, "incarnation", store->common.incarnation);
-    json_add_text(json, "state", machine_state_name(&store->agent.machine));
-    json_add_text(json, "waits_because", store->agent.wait_reason);
-    json_add_bool(json, "draining", store->common.is_draining);
-    json_add_bool(json, "may_stop", store_is_prepared(store));
-    json_add_number(json, "revision", store->agent.revision);
-    json_add_bool(json, "is_spare", store_is_spare(store));
-    json_add_number(json, "memory_used", store->common.memory.used_bytes);
-    json_add_number(json, "memory_bytes", store->common.budget.total_bytes);
-    json_add_number(json, "transaction_bytes", store->common.accounts.bytes);
-    json_add_bool(json, "refuses_writes", participant_refuses_writes(&store->common));
-    evict_describe(store, json);
-    describe_allocations(&store->common.memory, json);
-    if (store->recovery != NULL) {
-        struct recovery_totals totals = recovery_totals(store->recovery);
-        json_add_number(json, "recovery_read_bytes", totals.read_bytes);
-        json_add_number(json, "recovery_file_bytes", totals.file_bytes);
-        json_add_number(json, "recovery_records", totals.record_count);
-    }
-    redo_describe(store->common.redo, json);
-    checkpoint_describe(store->common.checkpoint, json);
-    lsm_describe(store->common.lsm, json);
-    space_describe(store->space, json);
-    damage_describe(store, json);
-    disk_watch_describe(store, json);
-    store_past_describe(store, json);
-    json_add(json, "shards", &shards.value);
 }

@@ -14,6 +14,7 @@
 #include "storage/replica/leader_lease.h"
 #include "storage/replica/loan.h"
 #include "storage/replica/replica.h"
+#include "storage/state/gathering.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
 
@@ -168,6 +169,8 @@ static bool backup_take_records(struct shard *shard, const struct append *append
         }
         if (record.term < shard_log_term(shard, shard->log.appended)) return false;
         shard_log_append(shard, bytes);
+        if (record.kind == RECORD_PREPARE)
+            pairing_on_arrival(&shard->store->gathering->pairing, record.prepare.txn_number);
     }
     return stream.size == 0;
 }

@@ -13,6 +13,7 @@
 #include "storage/replica/leader_lease.h"
 #include "storage/replica/loan.h"
 #include "storage/replica/private.h"
+#include "storage/state/gathering.h"
 #include "storage/state/message.h"
 #include "wire/second_copy.h"
 
@@ -287,6 +288,12 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     if (confirm->status == STATUS_INVALID) replica_lose(shard, peer);
     if (confirm->status != STATUS_OK || confirm->position > shard->log.appended) return;
     if (confirm->held_position > shard->log.appended) return;
+    struct pairing *pairing = &shard->store->gathering->pairing;
+    if (pairing->until_us != 0 && confirm->position == shard->log.appended &&
+        confirm->position > shard->log.kept) { /* PAIRING-2 */
+        pairing_end(pairing);
+        store_want_turn_end(shard->store);
+    }
     peer->is_matched = true;
     peer->is_closed = false;
     peer->confirmed = MAX(peer->confirmed, confirm->position);
@@ -369,6 +376,7 @@ static bool replica_is_due(const struct shard *shard, const struct replica_peer 
     if (replica_is_required(peer) &&
         peer->told < MIN(replica_may_apply(shard, peer), replication->awaited))
         return true;
+    if (replica_is_required(peer) && shard->store->gathering->has_held) return false;
     return peer->sent < shard->log.appended && replica_is_in_tail(shard, peer) &&
            replica_takes_records(peer);
 }

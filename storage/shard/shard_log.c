@@ -156,7 +156,7 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log_tail_trim(&log->tail, MIN(log->applied, log->kept),
                   has_peers ? shard->store->tail_bytes : 0);
     /* A large transaction that waits for the replicas to catch up may now be able to log more of
-     * its changes (PARTICIPANT-COMMIT-5). */
+     * its changes (LARGE-COMMIT-1). */
     if (log->applied > applied_before && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);
     if (log->applied == until || status == STATUS_NOT_CACHED || shard->store->stop_reason != NULL)

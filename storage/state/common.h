@@ -46,6 +46,7 @@ struct store_common {
     struct checkpoint *checkpoint;
     struct lsm *lsm;
     struct floors *floors;
+    struct commit_gathering *gathering;
     bool has_filled_memory; /* whether rows have ever been left out of memory for lack of it */
     struct group_disks disks;
     struct store_past past;

@@ -36,7 +36,7 @@ struct group_disks {
     uint32_t other_count;
     bool is_any_full; /* whether any disk of the group, including `own`, is short of space */
     /* Whether this disk is low on space. A long transaction then logs only as fast as the disk
-     * writes (PARTICIPANT-COMMIT-5). */
+     * writes (LARGE-COMMIT-1). */
     bool is_own_low;
     uint64_t rejoin_until_us;  /* until when a learner whose copy was abandoned may ask again */
     uint64_t spare_bytes;      /* how much of this disk bucket moves may still fill */

@@ -3,6 +3,7 @@
 #include "storage/state/log.h"
 
 #include "storage/log/redo.h"
+#include "storage/state/gathering.h"
 #include "storage/state/state.h"
 
 #define TERM_BYTES 12 /* size of one entry of a packed term history */
@@ -82,6 +83,7 @@ void shard_log_append(struct shard *shard, struct slice record) {
     uint32_t term = load_le32(record.data + 12);
     log_tail_append(&log->tail, record);
     log->appended++;
+    gathering_hurry(shard->store->gathering);
     CHECK(log->tail.last == log->appended);
     shard_log_begin_term(shard, term, log->appended);
     if (log->fed + 1 == log->appended && redo_has_room(shard->store->redo)) {

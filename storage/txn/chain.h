@@ -87,7 +87,7 @@ struct chains {
     size_t ahead_bytes; /* the changes in parts that this primary has appended, but not applied */
     uint64_t decided_position; /* where the primary has last ended a long transaction */
     /* That position when the primary last found that its backups keep up, and the bytes of the
-     * parts since then (PARTICIPANT-COMMIT-6). */
+     * parts since then (LARGE-COMMIT-2). */
     uint64_t checked_position, unchecked_bytes;
 };
 

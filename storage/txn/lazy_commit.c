@@ -3,6 +3,7 @@
 #include "storage/txn/lazy_commit.h"
 
 #include "storage/replica/durable.h"
+#include "storage/state/gathering.h"
 #include "storage/txn/run.h"
 
 #define OUTCOME_DELAY_US 1000
@@ -51,11 +52,13 @@ void lazy_commit_log_outcomes(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &shard->participants->delayed) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, work_link);
         participant_complete(shard, txn, txn->delayed_timestamp, out);
+        gathering_allow(shard->store->gathering);
     }
 }
 
 /* Does at once what the transaction has left undone in this shard. */
 static void txn_make_prompt(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    gathering_hurry(shard->store->gathering);
     if (txn->laziness == LAZINESS_HAS_OUTCOME)
         participant_complete(shard, txn, txn->delayed_timestamp, out);
     if (txn->laziness == LAZINESS_AWAITS_OUTCOME) durable_expedite(shard, txn->position);
@@ -80,6 +83,7 @@ void lazy_commit_expedite_holders(struct shard *shard, const struct shard_txn *w
 
 void lazy_commit_expedite_all(struct shard *shard, struct effects *out) {
     lazy_commit_log_outcomes(shard, out);
+    gathering_hurry(shard->store->gathering);
     LIST_EACH(link, &shard->participants->lazy)
     lazy_commit_expedite(shard, CONTAINER_OF(link, struct shard_txn, work_link), out);
 }

@@ -26,6 +26,7 @@
 #include "storage/lsm/cursor.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
+#include "storage/state/gathering.h"
 
 #define MEMORY_RETRY_US  1000   /* the shortest backoff of a request that lacks memory */
 #define LOCK_ENDING_US   500000 /* how long NOWAIT waits for a lock holder that is committing */
@@ -615,6 +616,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         request->writer_slot = run->txn->slot;
     }
     if (end->result == RUN_WAIT_LOCK || end->result == RUN_WAIT_OUTCOME) {
+        gathering_hurry(run->shard->store->gathering);
         fragment_unpin_all(&request->pins); /* PARTICIPANT-LOAD-5 */
         request->since_us = 0;              /* Loading the rows again may need a new wait. */
     }

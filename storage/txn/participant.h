@@ -139,6 +139,7 @@ struct shard_txn {
     /* In TXN_AWAIT_TIMESTAMP, the round that will supply the floor, and when the wait began. */
     uint64_t floor_round, floor_since_us;
     enum laziness laziness;
+    bool has_partner;           /* A backup of this shard leads another participant (PAIRING-1). */
     uint64_t delayed_timestamp; /* the commit timestamp, in LAZINESS_HAS_OUTCOME */
     /* this shard's proposal, and later the commit timestamp (0 after an abort) */
     uint64_t timestamp;

@@ -8,7 +8,8 @@
  *
  * The confirmed PREPARE records of all participants together are the commit decision (X3), as in
  * CockroachDB's parallel commits (Taft et al., SIGMOD 2020). docs/internals/life-of-a-commit.md
- * lists every wait, and participant_end.c does the work after the decision.
+ * lists every wait, large_commit.c paces large commits, and participant_end.c does the work after
+ * the decision.
  *
  *   (PARTICIPANT-COMMIT-1) While the redo buffer is full, a commit waits in TXN_AWAIT_LOG_SPACE. It
  *       has no timestamp yet, and can be aborted like an active transaction. The lower bound for
@@ -21,17 +22,6 @@
  *   (PARTICIPANT-COMMIT-4) A PREPARE record lists the transaction's writes, its locks on rows that
  *       it did not write, and its range locks. A new primary can therefore restore all of them
  *       (X6).
- *   (PARTICIPANT-COMMIT-5) A long transaction waits in TXN_AWAIT_BACKUPS when its parts are far
- *       ahead of the confirmed position. Otherwise a slow backup could have a gigabyte of parts
- *       queued in front of the commits of other transactions. When disk space is low, it waits
- *       for each part, because the parts in flight could otherwise use up the reserve (D6). It
- *       does so too while the write buffers are pressed, and stops while they are full (L9).
- *   (PARTICIPANT-COMMIT-6) While the daemon is contended, a long transaction also waits for backups
- *       that are still applying an earlier one. Its parts would otherwise fill their backlog, and
- *       they would then confirm no small commit either (BACKUP-REPLICA-3).
- *   (PARTICIPANT-COMMIT-7) A large transaction seals its changes, and logs its COMMIT or PREPARE
- *       only when the backups have restored them (L14). That wait is bounded and only saves time,
- *       because a backup that is late makes its own log wait instead.
  */
 #include "base/format_level.h"
 #include "base/hash.h"
@@ -43,12 +33,14 @@
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
 #include "storage/rows/range_lock.h"
+#include "storage/state/floor.h"
+#include "storage/state/gathering.h"
 #include "storage/state/rows.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
-#include "storage/txn/floor.h"
+#include "storage/txn/large_commit.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -57,26 +49,8 @@
 
 /* the most locks that are examined while one log record is built */
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX)
-/* A long transaction pauses when the shard's unapplied parts exceed a fraction of the daemon's
- * memory, within these bounds. */
-#define AHEAD_BYTES_MIN    MIB
-#define AHEAD_BYTES_MAX    (8 * MIB)
-#define AHEAD_MEMORY_SHARE 256
-#define ROUND_TXN_BYTES    (32 * KIB) /* A smaller commit never waits for a round (M2). */
-/* A transaction within this fraction of the binlog's budget commits whatever the others use. */
-#define BUDGET_FREE_DIVISOR 64
-/* A part of a larger one waits this long for the stream nodes: if one is live, and if none is. */
-#define BINLOG_WAIT_US      600000000u
-#define BINLOG_DOWN_WAIT_US 30000000u
-#define COMMIT_RETRY_US     20000
 /* A commit waits this long for a second replica, which is enough for a restarted one (R18). */
 #define SECOND_COPY_WAIT_US 5000000
-
-/* A sealed transaction waits for at least this long, and for this multiple of its logging. */
-#define SEAL_WAIT_US_MIN 10000000u
-#define SEAL_WAIT_FACTOR 16
-/* Up to this multiple of a large chain, idle backups finish too soon for a wait to pay. */
-#define SEAL_WEIGHT_FACTOR 4
 
 /* ---- building and appending the record ---- */
 
@@ -92,14 +66,14 @@ size_t txn_op_bytes_max(const struct shard *shard) {
     return redo_record_bytes_max(shard->store->redo) - 4 * KIB;
 }
 
-static size_t part_bytes_max(const struct shard *shard) {
+size_t txn_part_bytes_max(const struct shard *shard) {
     const uint32_t part_bytes = shard->store->options.part_bytes;
     return MIN(part_bytes == 0 ? CHAIN_PART_BYTES : part_bytes, txn_op_bytes_max(shard));
 }
 
 static struct part_ops part_ops_open(const struct shard *shard, struct arena *arena) {
-    return (struct part_ops){buffer_of(arena), 0, part_bytes_max(shard), txn_op_bytes_max(shard),
-                             CHAIN_PART_OPS};
+    return (struct part_ops){buffer_of(arena), 0, txn_part_bytes_max(shard),
+                             txn_op_bytes_max(shard), CHAIN_PART_OPS};
 }
 
 /* Limits a further part of a long transaction to a quantum. Returns false if it must wait for
@@ -322,6 +296,21 @@ uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn)
     return MIN(timestamp, TIMESTAMP_MAX);
 }
 
+/* Lets the record that was just appended wait for others, unless rows are in demand (D2). */
+static void txn_gather(struct shard *shard, const struct shard_txn *txn) {
+    struct commit_gathering *gathering = shard->store->gathering;
+    const bool may_be_awaited =
+        txn->is_for_prepare ? txn->laziness == LAZINESS_NONE : lock_wait_count(shard->locks) > 0;
+    if (may_be_awaited || txn->dictionary != NULL) return;
+    gathering_on_commit(gathering, txn->id.txn_number, txn->opened_us, shard->store->now_us);
+    gathering_allow(gathering);
+    if (txn->has_partner && shard->store->options.pairs_writes &&
+        shard->configured.durability == DURABILITY_SYNC)
+        pairing_on_prepare(&gathering->pairing, txn->id.txn_number, shard->store->now_us);
+    else
+        pairing_end(&gathering->pairing);
+}
+
 static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *txn, struct slice ops,
                                        uint32_t op_count, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED);
@@ -355,8 +344,9 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     }
     txn->position = replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, txn->timestamp);
+    if (txn->is_for_prepare) lazy_commit_on_prepare(shard, txn, out);
+    txn_gather(shard, txn);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
-    lazy_commit_on_prepare(shard, txn, out);
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
     txn->prepare_record = arena_copy(&txn->transaction_arena, bytes);
     return WAITER_PREPARE;
@@ -376,93 +366,13 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
     list_push_last(&shard->participants->awaiting_log, &txn->work_link);
 }
 
-/* Returns whether a transaction that needs several log records must wait for the replicas
- * (PARTICIPANT-COMMIT-5). It pauses only while its own last record is unconfirmed, so other
- * transactions cannot starve it. */
-static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
-    if (txn->chain_first == 0 || txn->position <= shard->log.confirmed) return false;
-    const struct store_common *store = shard->store;
-    const size_t bytes_max = MIN(store->options.memory_bytes / AHEAD_MEMORY_SHARE, AHEAD_BYTES_MAX);
-    return shard->chains->ahead_bytes >
-               MIN(MAX(bytes_max, AHEAD_BYTES_MIN), job_limits(store).ahead_bytes) ||
-           store->disks.is_own_low || lsm_pressure(store->lsm) != LSM_RELAXED;
-}
-
-/* Returns whether the transaction's next record belongs to a round (M2). txn_is_ahead lets each
- * transaction have one unconfirmed record, which is too much if there are hundreds of them. */
-static bool txn_needs_round(const struct shard *shard, const struct shard_txn *txn) {
-    if (txn->chain_first != 0) return txn->position <= shard->log.confirmed;
-    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
-    return writer->bytes + writer->replaced_bytes > ROUND_TXN_BYTES;
-}
-
-/* Begins a new round if the last one is applied, and returns whether the round has room. */
-static bool round_has_room(struct shard *shard) {
-    struct participants *participants = shard->participants;
-    const struct store_common *store = shard->store;
-    if (shard->log.applied >= MIN(participants->round_position, shard->log.appended))
-        participants->round_bytes = 0;
-    return participants->round_bytes <=
-           store->budget.unapplied_bytes * store->even_rows / store->options.step_rows;
-}
-
-/* Returns whether a long transaction must wait until the backups have applied earlier ones
- * (PARTICIPANT-COMMIT-6). It checks at intervals of bytes, so at most two intervals are
- *       unapplied. */
-static bool txn_outruns_backups(struct shard *shard, const struct shard_txn *txn) {
-    struct chains *chains = shard->chains;
-    if (txn->chain_first == 0 || chains->unchecked_bytes < shard->store->tail_bytes / 4)
-        return false;
-    if (job_limits(shard->store).yields &&
-        !replica_await_applied(shard, MIN(chains->checked_position, shard->log.appended)))
-        return txn->part_bytes > JOB_AHEAD_BYTES;
-    chains->checked_position = chains->decided_position;
-    chains->unchecked_bytes = 0;
-    return false;
-}
-
-/* PARTICIPANT-COMMIT-7 */
-static bool txn_needs_seal(const struct shard *shard, const struct shard_txn *txn,
-                           const struct record_part *last) {
-    if (txn->chain_first == 0 || txn->seal_until_us != 0 || txn->dictionary != NULL) return false;
-    const uint64_t weight = txn->part_weight + chain_part_weight(last->op_count, last->ops.size);
-    const uint64_t factor = job_limits(shard->store).yields ? 1 : SEAL_WEIGHT_FACTOR;
-    return chain_is_large(shard, txn->chain_first, weight / factor) && !replica_is_alone(shard) &&
-           shard->store->configuration->format_level >= FORMAT_LEVEL_0_11;
-}
-
-static bool txn_awaits_restoring(struct shard *shard, const struct shard_txn *txn) {
-    return shard->store->now_us < txn->seal_until_us &&
-           !replica_await_applied(shard, txn->position);
-}
-
 /* Appends a part that the COMMIT or PREPARE does not follow at once (PARTICIPANT-COMMIT-2). */
 static void txn_log_inner_part(struct shard *shard, struct shard_txn *txn, struct record_part part,
                                struct effects *out) {
-    const uint64_t now_us = shard->store->now_us;
     txn_append_part(shard, txn, part, out);
-    if (part.state == PART_SEAL) {
-        txn->seal_until_us =
-            now_us + MAX(SEAL_WAIT_FACTOR * (now_us - txn->chain_since_us), SEAL_WAIT_US_MIN);
-        replica_announce_soon(shard);
-    }
-    if (part.state == PART_SEAL || txn_is_ahead(shard, txn)) durable_confirm_early(shard);
+    large_commit_on_inner_part(shard, txn, &part);
     txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
     store_want_turn_end(shard->store);
-}
-
-/* Returns whether a long transaction must wait, because its parts may go to a full write buffer. If
- * the disk has no room for the flush, txn_check_disks refuses the transaction instead. */
-static bool txn_awaits_flush(struct shard *shard, const struct shard_txn *txn) {
-    /* The first part must wait too. Collecting it cannot be undone, so its size is estimated. */
-    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
-    const bool has_parts = txn->chain_first != 0 || writer->spilled_count > 0 ||
-                           writer->bytes + writer->replaced_bytes > part_bytes_max(shard) / 2;
-    if (!has_parts || lsm_disk_usage(shard->store->lsm).is_flush_failing) return false;
-    /* Spilled parts leave the last of the buffers to the small commits of clients. */
-    const struct chain *chain = chain_find(shard->chains, txn->chain_first);
-    const bool yields = chain != NULL && chain->space != 0 && job_limits(shard->store).yields;
-    return fragments_await_room(shard->fragments, yields ? LSM_PRESSED : LSM_STALLED) != STATUS_OK;
 }
 
 /* Adds DDL history rows to a change of the dictionary whose other writes are collected. They hold
@@ -506,31 +416,6 @@ static enum status txn_check_disks(struct shard *shard, const struct shard_txn *
     return status == STATUS_OK ? collected : status;
 }
 
-/* Returns whether the next part of a large transaction must wait for the stream nodes (S4d). If it
- * has waited too long, binlog_wait_us stays set, and txn_exceeds_budget refuses it. */
-static bool txn_outruns_binlog(struct shard *shard, struct shard_txn *txn) {
-    if (txn->binlog_charge == 0) return false;
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    const uint64_t now_us = shard->store->now_us;
-    if (txn->binlog_charge <=
-            binlog_budget_bytes(&configuration->binlog.limits) / BUDGET_FREE_DIVISOR ||
-        !shard_binlog_is_far_behind(shard)) {
-        txn->binlog_wait_us = 0;
-        return false;
-    }
-    if (txn->binlog_wait_us == 0) txn->binlog_wait_us = now_us;
-    shard->participants->commit_retry_us = now_us + COMMIT_RETRY_US;
-    return now_us - txn->binlog_wait_us <
-           (shard_binlog_has_live_member(shard) ? BINLOG_WAIT_US : BINLOG_DOWN_WAIT_US);
-}
-
-/* Charges a part to the binlog's budget, and returns whether that is exceeded (S4d). */
-static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn, size_t bytes) {
-    const uint64_t budget = binlog_budget_bytes(&shard->store->configuration->binlog.limits);
-    txn->binlog_charge += (uint64_t)bytes * (txn->other_shard_count + 1u);
-    return txn->binlog_charge > budget / BUDGET_FREE_DIVISOR && txn->binlog_wait_us != 0;
-}
-
 /* Queues a commit that would be on one replica only, or aborts it if it has waited too long (R18).
  * The controller holds back changes of the dictionary itself, because it needs a write to start. */
 static bool txn_awaits_second_copy(struct shard *shard, struct shard_txn *txn,
@@ -554,15 +439,9 @@ static bool txn_awaits_second_copy(struct shard *shard, struct shard_txn *txn,
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
     if (txn_awaits_second_copy(shard, txn, out)) return;
-    const bool needs_round = txn_needs_round(shard, txn);
-    if (shard->log.fed < shard->log.appended || txn_awaits_flush(shard, txn) ||
-        (needs_round && !round_has_room(shard))) {
-        txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
-        return;
-    }
-    if (txn_is_ahead(shard, txn) || txn_outruns_backups(shard, txn) ||
-        txn_outruns_binlog(shard, txn) || txn_awaits_restoring(shard, txn)) {
-        txn_wait_for_log(shard, txn, TXN_AWAIT_BACKUPS);
+    const struct large_commit large = large_commit_examine(shard, txn);
+    if (large.wait != TXN_ACTIVE) {
+        txn_wait_for_log(shard, txn, large.wait);
         return;
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
@@ -581,7 +460,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     if (shard->store->disks.is_any_full && txn->dictionary == NULL && status != STATUS_TOO_LARGE)
         status = txn_check_disks(shard, txn, &ops, status, out);
     if (status == STATUS_END && shard_has_binlog(shard) && txn->dictionary == NULL &&
-        txn_exceeds_budget(shard, txn, ops.ops.size)) {
+        large_commit_exceeds_budget(shard, txn, ops.ops.size)) {
         txn->reply_written.error_detail = BINLOG_BUDGET_DETAIL;
         status = STATUS_TOO_LARGE;
     }
@@ -592,13 +471,9 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         participant_end(shard, txn, STATUS_ABORTED, out);
         return;
     }
-    if (needs_round || txn->chain_first != 0) shard->store->large_ending_us = shard->store->now_us;
-    if (needs_round) {
-        shard->participants->round_bytes += ops.ops.size;
-        shard->participants->round_position = shard->log.appended + 1;
-    }
+    large_commit_note_record(shard, txn, large, ops.ops.size);
     struct record_part part = {.op_count = ops.count, .ops = buffer_slice(&ops.ops)};
-    if (status == STATUS_OK && txn_needs_seal(shard, txn, &part)) part.state = PART_SEAL;
+    if (status == STATUS_OK && large_commit_needs_seal(shard, txn, &part)) part.state = PART_SEAL;
     if (status == STATUS_END || part.state == PART_SEAL) {
         txn_log_inner_part(shard, txn, part, out);
         return;
@@ -812,6 +687,7 @@ struct run_end participant_on_prepare(struct run *run) {
     if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     txn->first_shard = prepare->first_shard;
     if (prepare->is_lazy) txn->laziness = LAZINESS_ALLOWED;
+    txn->has_partner = prepare->is_lazy == PREPARE_LAZY_PAIRED;
     txn_keep_annotation(txn, prepare->annotation);
     if (prepare->participants.size > 0)
         txn->other_shard_count = (uint16_t)(prepare->participants.size / sizeof(uint16_t) - 1);

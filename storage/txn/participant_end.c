@@ -53,6 +53,9 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         answer.done = (struct done){.status = (uint8_t)status,
                                     .txn_number = txn->id.txn_number,
                                     .timestamp = txn->timestamp};
+        if (status == STATUS_OK && txn->machine.state == TXN_COMPLETING &&
+            txn->reply.scheduling == SCHEDULING_LAZY)
+            answer.header.scheduling = SCHEDULING_LAZY;
         if (status == STATUS_OK)
             answer.done.position = shard_position_for_reply(shard, txn->waiter.position);
     }

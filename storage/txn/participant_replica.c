@@ -10,11 +10,11 @@
  */
 #include "base/deadline.h"
 #include "base/planted.h"
+#include "storage/state/floor.h"
 #include "storage/state/rows.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
-#include "storage/txn/floor.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"

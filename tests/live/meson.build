@@ -90,6 +90,7 @@ live_tests = {
     'docs/user_pages': ['early'],
     'failures/backup': ['early'],
     'failures/crash_report': [],
+    'failures/direct_log': ['extended'],
     'failures/directories': ['extended', 'early'],
     'failures/durability': ['extended'],
     'failures/failover': ['extended', 'alone'],

@@ -1,4 +1,4 @@
-"""Tests that with `--durability sync` no commit is acknowledged before its fdatasync has returned.
+"""Tests that with `--durability sync` no commit is acknowledged before its sync has returned.
 
 strace records the system calls of the daemons while one client writes. Between the arrival of a
 commit and its OK packet, each storage daemon must write its redo log and then sync it. Each
@@ -16,7 +16,7 @@ import pytest
 
 from live import EMBEDDED, REPLICATED, Cluster
 
-CALLS = "recvfrom,read,readv,recvmsg,sendto,write,writev,sendmsg,pwrite64,pwritev,fdatasync"
+CALLS = "recvfrom,read,readv,recvmsg,sendto,write,writev,sendmsg,pwrite64,pwritev,fdatasync,io_uring_enter"
 STATEMENTS = [
     ("INSERT INTO t VALUES (%(n)d, 1)",),
     ("UPDATE t SET v = v + 1 WHERE id = %(n)d",),
@@ -42,6 +42,8 @@ def events_of(trace):
         call = CALL.match(text)
         if call:
             name, target = call.group(1), call.group(3)
+            if name == "io_uring_enter":  # Only the redo log has a ring. One call starts a synced write, and the next takes its end.
+                name, target = "fdatasync" if "GETEVENTS" in text else "pwrite64", "/redo/"
             goes_out = name in ("sendto", "write", "writev", "sendmsg")
             if "<unfinished" in text and not goes_out:
                 pending[thread] = (name, target)
@@ -91,7 +93,7 @@ class Watch:
             trace.seek(self.seen)
             new = trace.read()
             self.seen = trace.tell()
-        return "/redo/" in new
+        return "/redo/" in new or "io_uring_enter" in new
 
     def wait_for_rest(self, seconds):
         until = time.monotonic() + 60

@@ -6,10 +6,12 @@ io_tests = [
     'channel',
     'config_store',
     'data_file',
+    'direct_write',
     'disk',
     'distrust',
     'entropy',
     'file',
+    'host_load',
     'log',
     'loop',
     'memory',
@@ -22,12 +24,18 @@ io_tests = [
     'topology',
 ]
 
+# The functions that a test replaces.
+io_wrapped = {
+    'background': ['clock_gettime', 'usleep', 'sync_file_range'],
+    'direct_write': ['fdatasync', 'ownership_open_at', 'uring_open', 'uring_close', 'uring_write', 'uring_take'],
+}
+
 # qemu-user cannot run the suite `native`. It has neither robust futexes nor sock_diag, and its version
 # 7.2 aborts when the child of a fork starts a thread.
 foreach name : io_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
-            link_args: name == 'background' ? ['-Wl,--wrap=clock_gettime,--wrap=usleep,--wrap=sync_file_range'] : [],
+            link_args: name in io_wrapped ? ['-Wl,--wrap=' + ',--wrap='.join(io_wrapped[name])] : [],
             dependencies: [io_dep, criterion_dep]),
         suite: ['unit', 'io', name in ['log', 'socket_owner'] ? ['native'] : []], timeout: 120)
 endforeach

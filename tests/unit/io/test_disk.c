@@ -70,7 +70,7 @@ Test(disk, a_missing_file_is_not_found) {
     world_close(&world);
 }
 
-/* The loop may write by itself only if that overtakes no write of the thread (IO-DISK-7). */
+/* The loop may write by itself only if that overtakes no write of the thread (LOOP-END-1). */
 Test(disk, the_loop_writes_directly_only_if_that_reorders_nothing) {
     struct world world;
     world_open(&world);

@@ -58,6 +58,7 @@ shard_tests = {
     'replica/loan': 'replica/test_loan.c',
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
+    'state/gathering': 'state/test_gathering.c',
     'system/deadlock': 'system/test_deadlock.c',
     'system/named_lock': 'system/test_named_lock.c',
     'system/past': 'system/test_past.c',

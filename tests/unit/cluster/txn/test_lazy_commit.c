@@ -25,7 +25,7 @@ static bool watch(struct test_cluster *test_cluster, const struct message *messa
     struct scene *scene = test_cluster->drops_argument;
     scene->sent[message->header.kind]++;
     if (message->header.kind == MESSAGE_PREPARE)
-        scene->lazy_prepare_count += message->prepare.is_lazy;
+        scene->lazy_prepare_count += message->prepare.is_lazy != 0;
     return scene->loses_expedites && message->header.kind == MESSAGE_EXPEDITE;
 }
 

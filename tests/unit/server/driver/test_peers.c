@@ -23,7 +23,7 @@ enum { CONTROLLER = 1, STORE = 12, HOST_COUNT = 2, TIMEOUT_US = 60000000 };
 struct end {
     struct peers *peers;
     uint16_t node;
-    uint32_t opened, closed, delivered, commands;
+    uint32_t opened, closed, delivered, commands, outcomes;
     uint64_t received_bytes, last_number;
 };
 
@@ -98,6 +98,7 @@ static void end_deliver(void *context, const struct message *message, uint64_t n
     struct end *end = context;
     (void)now_us;
     if (message->header.kind == MESSAGE_ADMIN) end_answer(end, message);
+    end->outcomes += message->header.kind == MESSAGE_COMPLETE;
     if (message->header.kind != MESSAGE_BEAT) return;
     cr_assert_eq(message->beat.sequence, end->delivered++);
     end->received_bytes += message->beat.log_floors.size;
@@ -187,6 +188,38 @@ Test(peers, messages_of_all_sizes_arrive_in_order_without_certificates) {
     }
     while (controller.delivered < 44) turn();
     cr_assert_eq(controller.received_bytes, total);
+}
+
+/* Sends a lazy message from a loop that has not waited lately. */
+static void store_send_lazy(void) {
+    while (loop_busy_percent(loop) < 100) loop_turn(loop, 0);
+    peers_send(store.peers, &(struct message){.header = {.kind = MESSAGE_COMPLETE,
+                                                         .wire_version = WIRE_VERSION,
+                                                         .from_node = STORE,
+                                                         .to_node = CONTROLLER,
+                                                         .scheduling = SCHEDULING_LAZY}});
+    cr_assert_not(peers_has_work(store.peers));
+}
+
+Test(peers, a_lazy_message_goes_with_the_next_one_or_after_a_while_or_on_request) {
+    end_open(&controller, CONTROLLER, NULL);
+    cr_assert(connects(STORE, NULL));
+    store_send_lazy();
+    store_send(STORE, 0, SLICE_EMPTY);
+    while (controller.delivered < 1) turn();
+    cr_assert_eq(controller.outcomes, 1);
+    store_send_lazy();
+    cr_assert_leq(peers_deadline_us(store.peers), clock_monotonic_us() + 1000);
+    while (controller.outcomes < 2) turn();
+    store_send_lazy();
+    peers_send(controller.peers, &(struct message){.header = {.kind = MESSAGE_EXPEDITE,
+                                                              .wire_version = WIRE_VERSION,
+                                                              .from_node = CONTROLLER,
+                                                              .to_node = STORE}});
+    peers_flush(controller.peers);
+    while (!peers_has_work(store.peers)) loop_turn(loop, UINT64_MAX);
+    peers_flush(store.peers);
+    while (controller.outcomes < 3) loop_turn(loop, UINT64_MAX);
 }
 
 /* Makes both ends SQL daemons of a large cluster, whose other nodes have no address. */

@@ -124,6 +124,26 @@ Test(redo, while_a_batch_is_written_the_next_one_fills) {
     world_close(world);
 }
 
+Test(redo, held_records_wait_but_delay_no_earlier_ones) {
+    struct log_world *world = fresh(3);
+    world_append(world, 0, 100);
+    world_flush(world);
+    world_append(world, 0, 100);
+    world_flush(world);
+    redo_hold(world->redo);
+    while (world_disk_step(world)) {}
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(0)), 2);
+    world_append(world, 0, 100);
+    world_flush(world);
+    while (world_disk_step(world)) {}
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(0)), 2);
+    redo_release(world->redo);
+    world_flush(world);
+    while (world_disk_step(world)) {}
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(0)), 3);
+    world_close(world);
+}
+
 Test(redo, a_full_buffer_says_busy_and_has_room_again) {
     struct log_world *world = fresh(4);
     world_append(world, 0, 8000);

@@ -1,4 +1,4 @@
-/* storage/txn/floor.h: fetches commit timestamp floors for all shards of a storage daemon (T4).
+/* storage/state/floor.h: fetches commit timestamp floors for all shards of a storage daemon (T4).
  *
  * A floor is a value of the system shard's snapshot counter that is read after a commit was
  * requested. The daemon fetches one value for all commits of a turn, in a numbered round. The
@@ -10,8 +10,8 @@
  *   (FLOOR-2) The more daemons a cluster has, the fewer rounds each keeps in flight, down to one.
  *       Further rounds would only queue up at a busy system shard, and delay every commit (N6).
  */
-#ifndef STORAGE_TXN_FLOOR_H
-#define STORAGE_TXN_FLOOR_H
+#ifndef STORAGE_STATE_FLOOR_H
+#define STORAGE_STATE_FLOOR_H
 
 #include "storage/state/common.h"
 #include "wire/step.h"

@@ -23,20 +23,16 @@
  *       The redo log and the checkpoints would otherwise fill the cache with several times the size
  *       of the rows. Freeing those gigabytes at once can stall all syncs. See "Disk threads" in
  *       io/README.md.
- *   (IO-DISK-7) A small write to the page cache costs less than the two wakeups for handing it to
- *       the thread and back, so the event loop may do it itself. It writes only to the file that
- *       the thread wrote last, which exists durably (IO-DISK-2), and only while the thread has no
- *       writes queued, which keeps the order. If such a write is slow, the thread gets all writes
- *       for INLINE_BACKOFF times its duration.
+ *
+ * loop_end.c is the other end, on the event loop.
  */
-#include "io/disk.h"
+#include "io/disk/private.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -48,9 +44,6 @@
 #include "io/distrust.h"
 #include "io/file.h"
 #include "io/ownership.h"
-
-/* Few files stay open, because a removed file keeps its disk space until it is closed. */
-enum { OPEN_FILES_MAX = 3 };
 
 /* A removed file is truncated by this much at a time, so that freeing it does not delay the syncs
  * of the redo log (IO-DISK-5). Where a piece takes longer than REMOVE_SLOW_US, the next is larger,
@@ -66,47 +59,6 @@ enum { OPEN_FILES_MAX = 3 };
 /* A write on a full disk with an empty reserve tries again after this pause. */
 #define FULL_PAUSE_US 50000
 
-/* The event loop's thread may do a write of up to INLINE_BYTES_MAX itself. If one takes longer than
- * INLINE_US_MAX, all writes go to the disk thread for INLINE_BACKOFF times that duration
- * (IO-DISK-7). */
-enum { INLINE_BYTES_MAX = 64 << 10, INLINE_US_MAX = 1000, INLINE_BACKOFF = 20 };
-
-struct open_file {
-    char name[DISK_NAME_BYTES_MAX]; /* Empty if this slot is unused. */
-    int fd;
-    bool needs_sync;
-    uint64_t used_at;
-    /* The offset of the last write, and the offset below which the cache was dropped (IO-DISK-6).
-     */
-    uint64_t writing_at, cached_from;
-};
-
-/* The state for small writes that the loop's thread does itself (IO-DISK-7). */
-struct inline_writes {
-    char name[DISK_NAME_BYTES_MAX]; /* The file that the disk thread wrote last. */
-    int fd; /* The loop's own descriptor of that file, or -1 if it is not open yet. */
-    uint64_t writing_at;
-    uint32_t thread_writes; /* The number of writes that the disk thread has not completed. */
-    uint64_t rest_until_us;
-};
-
-struct disk {
-    struct mailbox requests, finished;
-    struct loop_watch watch;
-    struct disk_job stop;
-    pthread_t thread;
-    struct liveness_page *liveness_page;
-    char directory[PATH_MAX];
-    int directory_fd;
-    struct inline_writes inline_writes; /* Only the loop's thread uses this. */
-    /* Only the disk thread uses the remaining fields. */
-    struct open_file files[OPEN_FILES_MAX];
-    uint64_t use_count;
-    /* The jobs of the current batch that wait for its syncs, oldest first. */
-    struct mail *unanswered;
-    struct mail **unanswered_end;
-};
-
 static void disk_answer(struct disk *disk, struct disk_job *job) {
     mailbox_post(&disk->finished, &job->mail);
 }
@@ -117,7 +69,8 @@ static void disk_sync_file(struct disk *disk, struct open_file *file) {
      * (IO-DISK-4). */
     if (fdatasync(file->fd) != 0)
         die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, file->name);
-    file->needs_sync = false;
+    if (file->drops_cache) (void)posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED);
+    file->needs_sync = file->drops_cache = false;
 }
 
 /* Drops the older part of a file from the page cache (IO-DISK-6). The kernel keeps pages that are
@@ -229,7 +182,7 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
 }
 
 /* The id of a file comes from its published name, so that it outlasts DISK_JOB_PUBLISH. */
-static struct data_file data_file_of(int fd, const struct disk_job *job) {
+struct data_file disk_data_file(int fd, const struct disk_job *job) {
     if (!data_file_is_encrypted()) return (struct data_file){.fd = fd};
     uint8_t digest[DIGEST_SHA256_BYTES];
     struct slice name = slice_of_text(job->name);
@@ -238,10 +191,9 @@ static struct data_file data_file_of(int fd, const struct disk_job *job) {
     return (struct data_file){.fd = fd, .id = load_le64(digest), .is_read_while_written = true};
 }
 
-/* Writes the job's bytes from *at on, and advances *at. Returns false with errno set on failure. */
-static bool disk_write_bytes(int fd, const struct disk_job *job, size_t *at) {
+bool disk_write_bytes(int fd, const struct disk_job *job, size_t *at) {
     while (*at < job->bytes.size) {
-        ssize_t written = data_file_write(data_file_of(fd, job), job->offset + *at,
+        ssize_t written = data_file_write(disk_data_file(fd, job), job->offset + *at,
                                           slice_part(job->bytes, *at, job->bytes.size));
         if (written < 0 && errno == EINTR) continue;
         if (written <= 0) return false;
@@ -270,6 +222,7 @@ static enum status disk_write(struct disk *disk, struct disk_job *job) {
         if (!disk_find_space(disk, job)) return STATUS_FULL;
     file->writing_at = job->offset;
     if (job->kind == DISK_JOB_WRITE_SYNC) file->needs_sync = true;
+    file->drops_cache |= job->drops_cache;
     if (!job->may_fail) return STATUS_OK; /* The redo log syncs its writes soon. */
     const size_t piece_bytes = background_piece_bytes();
     if (job->offset % piece_bytes + at >= piece_bytes && !background_write_back(file->fd, 0))
@@ -285,7 +238,7 @@ static enum status disk_read_at(int fd, struct disk_job *job) {
     job->read_bytes = malloc(wanted + 1);
     if (job->read_bytes == NULL) die_no_memory("a disk read");
     while (job->size_read < wanted) {
-        ssize_t got = data_file_read(data_file_of(fd, job), job->offset + job->size_read,
+        ssize_t got = data_file_read(disk_data_file(fd, job), job->offset + job->size_read,
                                      job->read_bytes + job->size_read, wanted - job->size_read);
         if (got < 0 && errno == EINTR) continue;
         if (got < 0) return STATUS_CORRUPT;
@@ -448,8 +401,8 @@ static void disk_do(struct disk *disk, struct disk_job *job) {
     disk_defer(disk, job);
 }
 
-/* The main function of the disk thread. Shape fixed by pthread. */
-static void *disk_main(void *argument) {
+/* Shape fixed by pthread. */
+void *disk_main(void *argument) {
     struct disk *disk = argument;
     liveness_join(disk->liveness_page);
     for (bool stops = false; !stops;) {
@@ -466,107 +419,4 @@ static void *disk_main(void *argument) {
     }
     for (uint32_t i = 0; i < OPEN_FILES_MAX; i++) disk_forget_file(disk, &disk->files[i]);
     return NULL;
-}
-
-/* ---- on the loop's thread ---- */
-
-static bool job_writes(const struct disk_job *job) {
-    return job->kind == DISK_JOB_WRITE || job->kind == DISK_JOB_WRITE_SYNC;
-}
-
-static void inline_writes_close(struct inline_writes *inline_writes) {
-    if (inline_writes->fd >= 0) close(inline_writes->fd);
-    inline_writes->fd = -1;
-    inline_writes->name[0] = '\0';
-}
-
-static void inline_writes_on_written(struct inline_writes *inline_writes,
-                                     const struct disk_job *job) {
-    inline_writes->thread_writes--;
-    if (job->status != STATUS_OK) return;
-    inline_writes->writing_at = job->offset;
-    if (strcmp(inline_writes->name, job->name) == 0) return;
-    inline_writes_close(inline_writes);
-    memcpy(inline_writes->name, job->name, sizeof inline_writes->name);
-}
-
-bool disk_write_inline(struct disk *disk, const struct disk_job *job) {
-    struct inline_writes *inline_writes = &disk->inline_writes;
-    if (job->kind != DISK_JOB_WRITE || job->bytes.size > INLINE_BYTES_MAX) return false;
-    if (inline_writes->thread_writes > 0 || strcmp(inline_writes->name, job->name) != 0)
-        return false;
-    uint64_t begin_us = clock_monotonic_us();
-    if (begin_us < inline_writes->rest_until_us) return false;
-    if (inline_writes->fd < 0)
-        inline_writes->fd =
-            ownership_open_at(disk->directory_fd, disk->directory, job->name, O_RDWR);
-    if (inline_writes->fd < 0) return false;
-    size_t at = 0;
-    /* On a full disk, the disk thread repeats the write (IO-DISK-4). */
-    if (!disk_write_bytes(inline_writes->fd, job, &at)) {
-        if (errno == ENOSPC || errno == EDQUOT) return false;
-        die_errno("cannot write %s/%s", disk->directory, job->name);
-    }
-    inline_writes->writing_at = job->offset;
-    uint64_t took_us = clock_monotonic_us() - begin_us;
-    if (took_us > INLINE_US_MAX) inline_writes->rest_until_us = begin_us + INLINE_BACKOFF * took_us;
-    return true;
-}
-
-static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) {
-    (void)what;
-    struct disk *disk = CONTAINER_OF(watch, struct disk, watch);
-    struct mail *mail = mailbox_take(&disk->finished);
-    while (mail != NULL) {
-        struct disk_job *job = CONTAINER_OF(mail, struct disk_job, mail);
-        mail = mail->next;
-        if (job_writes(job)) inline_writes_on_written(&disk->inline_writes, job);
-        job->done(job);
-    }
-}
-
-struct disk *disk_open(struct loop *loop, const char *directory,
-                       struct liveness_page *liveness_page) {
-    struct disk *disk = calloc(1, sizeof *disk);
-    if (disk == NULL) die_no_memory("the disk threads");
-    snprintf(disk->directory, sizeof disk->directory, "%s", directory);
-    if (!ownership_check_entries(directory))
-        die("cannot use the directory %s. Correct the problem in the previous line.", directory);
-    disk->directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (disk->directory_fd < 0) die_errno("cannot open the directory %s", directory);
-    disk->unanswered_end = &disk->unanswered;
-    disk->liveness_page = liveness_page;
-    disk->inline_writes.fd = -1;
-    mailbox_open(&disk->requests);
-    mailbox_open(&disk->finished);
-    loop_doorbell_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
-    if (pthread_create(&disk->thread, NULL, disk_main, disk) != 0) die_no_thread("disk I/O");
-    return disk;
-}
-
-void disk_close(struct disk *disk) {
-    mailbox_post(&disk->requests, &disk->stop.mail);
-    pthread_join(disk->thread, NULL);
-    loop_watch_close(&disk->watch);
-    mailbox_close(&disk->requests);
-    mailbox_close(&disk->finished);
-    inline_writes_close(&disk->inline_writes);
-    close(disk->directory_fd);
-    free(disk);
-}
-
-void disk_submit(struct disk *disk, struct disk_job *job) {
-    CHECK(job->done != NULL && job->name[DISK_NAME_BYTES_MAX - 1] == '\0');
-    job->status = STATUS_OK;
-    job->read_bytes = NULL;
-    job->size_read = 0;
-    job->entries = NULL;
-    job->entry_count = 0;
-    disk->inline_writes.thread_writes += job_writes(job);
-    /* Tell the disk thread how far the event loop has written the file by itself, so that the
-     * thread can drop those pages from the cache (IO-DISK-6). */
-    if (job->kind == DISK_JOB_SYNC)
-        job->offset =
-            strcmp(disk->inline_writes.name, job->name) == 0 ? disk->inline_writes.writing_at : 0;
-    mailbox_post(&disk->requests, &job->mail);
 }

@@ -1,5 +1,5 @@
 /* floor.c: the rounds in which a storage daemon fetches floors. The invariants are in floor.h. */
-#include "storage/txn/floor.h"
+#include "storage/state/floor.h"
 
 #include "base/planted.h"
 #include "base/timeout.h"
