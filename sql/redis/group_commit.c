@@ -23,6 +23,7 @@
  *       copies commands and replies, so either side may disappear while the other is suspended.
  */
 #include "base/planted.h"
+#include "sql/query/transaction.h"
 #include "sql/redis/private.h"
 
 /* A group with more bytes of commands runs alone. */
@@ -216,6 +217,8 @@ static void answer_followers(const struct redis_group *group) {
             *item = group->items[follower->first_item + i];
             if (has_text(item)) item->text = arena_copy(own->arena, item->text);
         }
+        /* The follower's next nearest read must see this commit (E8). */
+        transaction_raise_floor(own->session, group->session->transaction->read_floor);
         wake_as(follower, ANSWERED);
     }
 }

@@ -205,6 +205,16 @@ def test_large_replies_are_not_copied(scene):
     assert all(each.read() == large for each in clients)
 
 
+def test_a_nearest_read_sees_the_write_of_a_follower(scene):
+    scene.sql("SET GLOBAL tessera_read = nearest")
+    scene.stack.callback(scene.sql, "SET GLOBAL tessera_read = DEFAULT")
+    for count in range(2, 22, 2):
+        scene.lock()
+        leader, follower = scene.lead(["MGET k a b c", "INCR k"]), scene.start(["INCR k", "MGET k a b c"])
+        scene.unlock()
+        assert [leader.read(), leader.read(), follower.read(), follower.read()[0]][1:] == [count - 1, count, b"%d" % count]
+
+
 @contextlib.contextmanager
 def storage_down(cluster):
     """Kills both storage daemons at one moment, and keeps their supervisors from starting them again."""
