@@ -21,6 +21,9 @@
  *       each group in it runs again alone, so no client gets the error of another.
  *   (GROUP-COMMIT-5) A connection has one ticket, so max_connections bounds the queues. The leader
  *       copies commands and replies, so either side may disappear while the other is suspended.
+ *   (GROUP-COMMIT-6) A shared attempt fails if a script runs long, or goes beyond its declared key.
+ *   (GROUP-COMMIT-7) The clients of a failed shared attempt pause. Their next scripts avoid the
+ *       queues, so a lasting cause wastes few attempts.
  */
 #include "base/planted.h"
 #include "sql/query/transaction.h"
@@ -29,7 +32,8 @@
 /* A group with more bytes of commands runs alone. */
 #define GROUP_BYTES_MAX (32 * KIB)
 /* A leader takes no further follower once it has used this much for commands and replies. */
-#define SHARED_BYTES_MAX MIB
+#define SHARED_BYTES_MAX  MIB
+#define PAUSE_GROUP_COUNT 64 /* GROUP-COMMIT-7 */
 
 enum { OUTSIDE, LEADING, QUEUED, TAKEN, ANSWERED, IN_DOUBT };
 
@@ -44,26 +48,31 @@ static void wake_as(struct redis_ticket *ticket, uint8_t state) {
 
 /* ---- joining a queue ---- */
 
-static bool names_one_key(const struct redis_call *call) {
+static bool find_only_key(const struct redis_group *group, const struct redis_call *call,
+                          struct slice *key_out) {
     const struct redis_definition *definition = call->definition;
+    if ((definition->flags & REDIS_RUNS_SCRIPT) != 0)
+        return group->client->pause_count == 0 && redis_script_only_key(group, call, key_out);
     if (definition->keys.first != 1 || definition->run == redis_move) return false;
+    *key_out = call->words[1];
     return definition->keys.last == 1 ||
            (definition->keys.last < 0 && call->word_count <= 1u + (uint32_t)definition->keys.step);
 }
 
-/* The writes of a row run triggers, which may ask for the user or the connection. */
-static bool may_share(const struct redis_group *group) {
+/* Sets group->only_key. The writes of a row run triggers, which may ask for the connection. */
+static bool may_share(struct redis_group *group) {
     if (!group->locks || (group->is_exec && group->client->multi.watch_count > 0)) return false;
     size_t bytes = 0;
     for (uint32_t i = 0; i < group->call_count; i++) {
         const struct redis_call *call = &group->calls[i];
-        if (!names_one_key(call) || call->word_count > GROUP_BYTES_MAX) return false;
+        struct slice key;
+        if (!find_only_key(group, call, &key) || call->word_count > GROUP_BYTES_MAX) return false;
         for (uint32_t k = 0; k < call->word_count; k++)
             bytes += sizeof *call->words + call->words[k].size;
-        if (bytes > GROUP_BYTES_MAX || !slice_equal(call->words[1], group->calls[0].words[1]))
-            return false;
+        if (bytes > GROUP_BYTES_MAX || (i > 0 && !slice_equal(key, group->only_key))) return false;
+        group->only_key = key;
     }
-    return !redis_names_row(group->calls[0].words[1]);
+    return !redis_names_row(group->only_key) && group->only_key.size <= REDIS_KEY_BYTES_MAX;
 }
 
 /* Returns the key, with all else that the effect of a command depends on (GROUP-COMMIT-2). */
@@ -80,7 +89,7 @@ static struct slice queue_name(const struct redis_group *group) {
     struct buffer name = buffer_of(group->arena);
     buffer_append(&name, slice_of(numbers, sizeof numbers));
     buffer_append(&name, roles);
-    buffer_append(&name, group->calls[0].words[1]);
+    buffer_append(&name, group->only_key);
     return buffer_slice(&name);
 }
 
@@ -137,6 +146,7 @@ static void wait_while_taken(struct redis_ticket *ticket, struct waiter *waiter)
 
 bool redis_await_turn(struct redis_group *group) {
     struct redis_ticket *ticket = &group->client->ticket;
+    if (group->client->pause_count > 0) group->client->pause_count--;
     if (!may_share(group) || find_leader(group) == NULL) return true;
     if (!redis_admit(group) || !redis_goes_on(group)) return false;
     /* The admission may have waited, and may have found newer privileges. */
@@ -160,6 +170,10 @@ bool redis_await_turn(struct redis_group *group) {
 bool redis_has_followers(const struct redis_group *group) {
     const struct redis_ticket *ticket = &group->client->ticket;
     return ticket->state == LEADING && !list_is_empty(&ticket->queued);
+}
+
+void redis_refuse_sharing(struct redis_group *group) {
+    if (group->is_shared) redis_fail_for(group, REDIS_RUN_ALONE);
 }
 
 static bool has_text(const struct redis_item *item) {
@@ -227,12 +241,15 @@ void redis_run_followers(struct redis_group *group) {
     struct redis_ticket *ticket = &group->client->ticket;
     const size_t bytes_max = group->arena->used_bytes + SHARED_BYTES_MAX;
     size_t reply_bytes = 0;
+    /* The leader's script has used other keys, whose writes may wait (GROUP-COMMIT-3). */
+    if (group->entry_count > 1) return;
     while (redis_has_followers(group) && group->arena->used_bytes + reply_bytes < bytes_max &&
            redis_goes_on(group) && group->entries[0]->error == NULL) {
         struct redis_ticket *follower = ticket_of(list_first(&ticket->queued));
         /* The key may have expired between the leader's read and the arrival of a later command. */
         if (follower->joined_ms > group->now_ms || waiter_must_stop(follower->group->waiter)) break;
         if (ticket->first_item == 0) ticket->first_item = group->item_count;
+        group->is_shared = true;
         const size_t bytes = take_follower(group, follower);
         if (bytes > SHARED_BYTES_MAX && group->error == NULL)
             group->error = redis_own_error(group, "ERR the replies are too large to be copied");
@@ -245,8 +262,10 @@ void redis_run_followers(struct redis_group *group) {
 /* ---- leaving ---- */
 
 static void dismiss_followers(struct redis_ticket *leader, uint8_t state) {
-    for (struct list_link *link; (link = list_pop_first(&leader->taken)) != NULL;)
+    for (struct list_link *link; (link = list_pop_first(&leader->taken)) != NULL;) {
+        CONTAINER_OF(ticket_of(link), struct redis_client, ticket)->pause_count = PAUSE_GROUP_COUNT;
         wake_as(ticket_of(link), state);
+    }
 }
 
 bool redis_end_turn(struct redis_group *group) {
@@ -255,6 +274,7 @@ bool redis_end_turn(struct redis_group *group) {
     const bool was_shared = ticket->first_item > 0;
     if (group->error == NULL) answer_followers(group); /* GROUP-COMMIT-1 */
     if (!session_is_in_doubt(group->session)) dismiss_followers(ticket, OUTSIDE);
+    if (was_shared && group->error != NULL) group->client->pause_count = PAUSE_GROUP_COUNT;
     if (was_shared) group->item_count = ticket->first_item;
     redis_leave_queue(ticket);
     return was_shared;

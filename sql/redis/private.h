@@ -204,6 +204,7 @@ struct redis_client {
     struct redis_room_request room;
     struct script_run *script; /* The running script, or NULL. */
     uint8_t database, protocol;
+    uint8_t pause_count; /* So many further groups take no risk of sharing (GROUP-COMMIT-7). */
     bool must_close;
     struct redis_label name, library, library_version;
 };
@@ -235,11 +236,13 @@ struct redis_group {
     uint32_t uncounted; /* The commands that the next batch counts as queries. */
     bool is_exec, locks, keeps_transaction;
     bool may_write, has_scripts;
+    bool is_shared;       /* The attempt includes keys or commands of other clients. */
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
     bool needs_snapshot;  /* An earlier attempt has found a split hash. */
     bool has_transaction; /* A batch has kept its transaction. */
     int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
     struct slice description;
+    struct slice only_key; /* The key of all its calls. It is valid only if it has a ticket. */
 
     struct redis_entry **entries;
     uint32_t entry_count, entry_capacity;
@@ -295,6 +298,8 @@ bool redis_await_turn(struct redis_group *group);
 bool redis_has_followers(const struct redis_group *group);
 /* (fiber) Runs the commands that are queued for the group's key, which it must have locked. */
 void redis_run_followers(struct redis_group *group);
+/* Makes a shared attempt fail, so that each of its groups runs alone. Other attempts go on. */
+void redis_refuse_sharing(struct redis_group *group);
 /* Tells the followers the outcome of the attempt, and leaves the queue. Returns whether the attempt
  * has run commands of other clients. */
 bool redis_end_turn(struct redis_group *group);
@@ -591,6 +596,9 @@ redis_handler redis_scan, redis_hscan, redis_keys, redis_randomkey, redis_dbsize
 /* (fiber) Adds the keys that a script declares to the group, and fetches the text for EVALSHA. */
 void redis_script_prepare(struct redis_group *group, const struct redis_call *call,
                           uint8_t database);
+/* Returns false unless the script declares exactly one key, and this daemon has its text. */
+bool redis_script_only_key(const struct redis_group *group, const struct redis_call *call,
+                           struct slice *key_out);
 /* Frees the client's running script, if it has one, also after its fiber was destroyed. */
 void redis_script_close(struct redis_client *client);
 redis_handler redis_eval, redis_evalsha, redis_script;

@@ -42,6 +42,20 @@ static const char *take_call(lua_State *lua, struct redis_call *call_out) {
     return NULL;
 }
 
+/* Returns whether the call uses nothing but the key that its script declares (GROUP-COMMIT-6). */
+static bool stays_with_key(const struct redis_group *group, const struct redis_call *call) {
+    const enum redis_access access = call->definition->access;
+    struct slice key;
+    if (access == REDIS_SCANS || access == REDIS_FLUSHES || call->definition->run == redis_select ||
+        !redis_script_only_key(group, group->client->script->call, &key))
+        return false;
+    for (uint32_t i = 0; i < call->key_count; i++)
+        if (!slice_equal(call->keys[i]->name, key) ||
+            call->keys[i]->database != group->client->database)
+            return false;
+    return true;
+}
+
 /* Runs the call in place of the group's own ones (API-1). It uses no function of Lua, so no error
  * of Lua can leave the group half changed. */
 static void run_in_group(struct redis_group *group, struct redis_call *call, uint8_t protocol) {
@@ -52,7 +66,8 @@ static void run_in_group(struct redis_group *group, struct redis_call *call, uin
     group->call_count = 1;
     group->client->protocol = protocol;
     redis_find_keys(group);
-    if (group->entry_count > known_count)
+    if (group->is_shared && !stays_with_key(group, call)) redis_refuse_sharing(group);
+    if (group->entry_count > known_count && group->error == NULL)
         redis_load(group, group->entries + known_count, group->entry_count - known_count);
     for (uint32_t i = 0; i < call->key_count && group->error == NULL; i++)
         if (call->keys[i]->error != NULL && call->keys[i]->error->number != 0)

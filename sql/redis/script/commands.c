@@ -211,6 +211,17 @@ void redis_script_prepare(struct redis_group *group, const struct redis_call *ca
             redis_entry_for(group, call, database, call->words[i]);
 }
 
+bool redis_script_only_key(const struct redis_group *group, const struct redis_call *call,
+                           struct slice *key_out) {
+    struct script_name name;
+    struct slice text;
+    uint32_t key_count;
+    if (parse_key_count(call, &key_count) != NULL || key_count != 1) return false;
+    *key_out = call->words[FIRST_KEY_WORD];
+    return call->definition->run == redis_eval || (parse_name(call->words[SCRIPT_WORD], &name) &&
+                                                   script_cache_find(group->session, &name, &text));
+}
+
 /* A script without keys has run no batch, but it still counts towards its account's limits. */
 static bool is_admitted(struct redis_group *group) {
     return group->uncounted == 0 || redis_admit(group);

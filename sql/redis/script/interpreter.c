@@ -37,6 +37,8 @@
 #define TURN_US          100
 #define LONG_RUN_US      5000000 /* INTERPRETER-6. Redis calls a script busy after this time. */
 #define DEFAULT_LIMIT_MS 30000   /* INTERPRETER-7 */
+/* A script that makes more checks is too long for other clients to wait for (GROUP-COMMIT-6). */
+#define SHARED_CHECKS_MAX 64
 /* Creating a state and compiling a short script take as long as this much work (WAIT-7). */
 #define START_WORK (8 * KIB)
 /* One step of the compiler reads this many bytes. */
@@ -89,6 +91,7 @@ static void take_turns(struct script_run *run) {
                   "0, and had no effect");
     if (waiter->now_us >= run->began_us + LONG_RUN_US) fail_if_abandoned(run);
     if (run->running.is_killed) fail(run, KILLED_ERROR);
+    if (++run->check_count > SHARED_CHECKS_MAX) redis_refuse_sharing(run->group);
     if (redis_goes_on(run->group) || run->json_input.size == 0) return;
     /* INTERPRETER-4. The input is a string of the state, which no longer matters. */
     memset((uint8_t *)run->json_input.data, 0, run->json_input.size);

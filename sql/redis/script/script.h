@@ -32,6 +32,7 @@ struct script_run {
     size_t large_bytes;
     struct slice suspect; /* The last block, if it has the size of a hash part above the limit. */
     int period, steps_left;
+    uint64_t check_count;    /* The checks so far (INTERPRETER-3). */
     bool has_stack_overflow; /* The memory error that is being raised stands for one. */
     uint64_t began_us, until_us;
     /* These are set while cjson runs (INTERPRETER-4). `json_input` is empty while it encodes. */

@@ -13,6 +13,8 @@ from queries import run
 from resp import Client
 
 QUEUED = "Waiting for group commit"
+COUNT = "return redis.call('INCR',KEYS[1])"
+KEYS = [f"key{i}" for i in range(12)]
 
 
 class Scene:
@@ -54,6 +56,11 @@ class Scene:
     def lead(self, commands, login=()):
         return self.start(commands, "Waiting for row lock", login)
 
+    def stop_purge(self):
+        """The purge of expired rows commits every second. read_only stops it, and root may still write."""
+        self.sql("SET GLOBAL read_only = ON")
+        self.stack.callback(self.sql, "SET GLOBAL read_only = OFF")
+
     def commits(self):
         return int(self.sql("SHOW GLOBAL STATUS LIKE 'Handler_commit'")[0][1])
 
@@ -83,6 +90,7 @@ def scene(cluster):
     with contextlib.ExitStack() as stack:
         opened = Scene(cluster, stack)
         assert opened.redis("SET", "k", 0) == "OK"
+        opened.redis("DEL", *KEYS)
         yield opened
 
 
@@ -102,9 +110,7 @@ def stalled_commit(scene):
 
 
 def test_queued_writes_share_one_commit_and_get_their_own_replies(scene):
-    # The purge of expired rows commits every second. read_only stops it, and root may still write.
-    scene.sql("SET GLOBAL read_only = ON")
-    scene.stack.callback(scene.sql, "SET GLOBAL read_only = OFF")
+    scene.stop_purge()
     scene.lock()
     counters = [scene.lead("INCR k")] + [scene.start("INCR k") for _ in range(19)]
     wrong, limiter = scene.start("HSET k f v"), scene.start(["MULTI", "INCR k", "EXPIRE k 1000", "EXEC"])
@@ -213,6 +219,45 @@ def test_a_nearest_read_sees_the_write_of_a_follower(scene):
         leader, follower = scene.lead(["MGET k a b c", "INCR k"]), scene.start(["INCR k", "MGET k a b c"])
         scene.unlock()
         assert [leader.read(), leader.read(), follower.read(), follower.read()[0]][1:] == [count - 1, count, b"%d" % count]
+
+
+# ---- scripts ----
+
+
+def test_scripts_of_one_key_share_a_commit(scene):
+    name = scene.redis("SCRIPT", "LOAD", COUNT).decode()
+    scene.stop_purge()
+    scene.lock()
+    clients = [scene.lead(f"EVALSHA {name} 1 k"), scene.start([("EVAL", COUNT, 1, "k")]), scene.start("INCR k")]
+    failing = scene.start([("EVAL", "redis.call('INCR',KEYS[1]) error('its own')", 1, "k")])
+    last = scene.start(f"EVALSHA {name} 1 k")
+    before = scene.commits()
+    scene.unlock()
+    assert [each.read() for each in clients] == [1, 2, 3] and "its own" in failing.read() and last.read() == 5
+    assert scene.commits() - before == 1
+
+
+@pytest.mark.parametrize("start", ["redis.call('INCR','key0')", "redis.call('SELECT',1) redis.call('INCR',KEYS[1])"])
+def test_a_script_waits_alone_for_a_key_that_it_has_not_declared(scene, start):
+    other = Scene(scene.cluster, scene.stack)
+    run(other.holder, "BEGIN")
+    run(other.holder, "SELECT 1 FROM redis.keyspace WHERE (db, name) IN ((0, 'key0'), (1, 'k')) FOR UPDATE")
+    scene.lock()
+    leader, script = scene.lead("INCR k"), scene.start([("EVAL", start + " return 7", 1, "k")])
+    scene.unlock()
+    # The script may get the lock of k before the leader does, and then keeps it while it waits.
+    assert wait_until(lambda: scene.state(script) == "Waiting for row lock")
+    scene.sql(f"KILL QUERY {script.id}")
+    assert "1317" in script.read() and leader.read() == 1
+
+
+def test_an_endless_script_does_not_run_in_the_session_of_another(scene):
+    scene.lock()
+    leader, script = scene.lead("INCR k"), scene.start([("EVAL", "redis.call('INCR',KEYS[1]) while 1 do end", 1, "k")])
+    scene.unlock()
+    assert wait_until(lambda: scene.state(script) != QUEUED)
+    scene.sql(f"KILL QUERY {script.id}")
+    assert "1317" in script.read() and leader.read() == 1
 
 
 @contextlib.contextmanager
