@@ -626,6 +626,13 @@ uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows) 
     return rows == 0 ? usual_rows : MIN(rows, usual_rows);
 }
 
+uint16_t cluster_shard_of_key(const struct cluster *cluster, const struct table *table,
+                              struct slice key) {
+    const struct route_map *map = route_map_of(&cluster->route, table);
+    return map
+        ->shards[map->place_of_bucket[shard_key_bucket_of_primary(table->partition_key, key)]];
+}
+
 void cluster_describe(const struct cluster *cluster, struct json_builder *json) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     json_add_text(json, "role", "sql");

@@ -31,6 +31,7 @@ struct cluster;
 struct effects;
 struct event;
 struct json_builder;
+struct table;
 
 struct cluster_options {
     uint16_t node;
@@ -88,6 +89,9 @@ MUST_USE enum status cluster_wait_change(struct cluster *cluster, struct waiter 
                                          enum wait_reason reason, uint64_t deadline_us);
 /* Returns `usual_rows`, or the smaller batch size that a test has set in the option batch_rows. */
 uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows);
+/* Returns the shard of the row with this primary key. A bucket move may change it at any time. */
+uint16_t cluster_shard_of_key(const struct cluster *cluster, const struct table *table,
+                              struct slice key);
 void cluster_describe(const struct cluster *cluster, struct json_builder *json);
 /* Returns the cluster's format level as far as this daemon knows it. The level never falls, so the
  * daemon may use everything that belongs to it (E7). */

@@ -32,6 +32,8 @@ struct txn_options {
      * schema change needs that for the rows that it will publish, and a loader for those on which
      * its next transaction builds (D5). */
     bool awaits_sync;
+    /* A request that meets the lock of an open transaction fails instead of waiting. */
+    bool never_waits;
     uint32_t lock_wait_ms;
     uint64_t account; /* A hash of the account that pays for the locks, or 0 for the server (M5). */
     /* If not NULL, the transaction survives a failover, and takes the memory for that from this

@@ -201,7 +201,8 @@ static uint32_t part_lock_round(const struct scan_part *part) {
 
 static void part_fill_lock(const struct scan_part *part, struct read *read) {
     read->lock_round = part_lock_round(part);
-    if (read->wait_policy == WAIT_TIMEOUT && txn_lock_round(part->scan->txn) != 0)
+    if (read->wait_policy == WAIT_TIMEOUT &&
+        (txn_lock_round(part->scan->txn) != 0 || part->scan->txn->options.never_waits))
         read->wait_policy = WAIT_NOWAIT;
     if (part->scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, read);
 }

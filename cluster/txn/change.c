@@ -14,6 +14,7 @@
  * rows can appear behind its cursor, and it must not wait for them with its earlier locks. It
  * therefore tags its locks from the start, so that all of them can be released.
  */
+#include "cluster/past/change.h"
 #include "base/grow.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -22,7 +23,6 @@
 #include "cluster/txn/absent.h"
 #include "cluster/txn/deferred_write.h"
 #include "row/program/program.h"
-#include "cluster/past/change.h"
 
 /* The most requests in flight. One request is needed for each shard of each partition, which can be
  * more than this. */
@@ -132,7 +132,9 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .table_id = scan_table_id(spec->table, part->split.partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,
-        .wait_policy = (uint8_t)(change->lock_round != 0 ? WAIT_NOWAIT : spec->wait_policy),
+        .wait_policy =
+            (uint8_t)(change->lock_round != 0 || txn->options.never_waits ? WAIT_NOWAIT
+                                                                          : spec->wait_policy),
         .lock_wait_ms = txn->options.lock_wait_ms,
         .flags = (uint8_t)(spec->flags | change->lock_flags),
         .commit_mode = change->is_commit ? COMMIT_AFTER : COMMIT_NO,

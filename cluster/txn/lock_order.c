@@ -57,7 +57,7 @@ bool txn_is_row_by_row(const struct txn *txn) { return txn->lock_order == LOCK_O
 
 enum status txn_admit_wait(struct txn *txn) {
     if (txn_is_optimistic(txn)) txn->lock_order = LOCK_ORDER_CONFLICTED;
-    return txn_has_conflict(txn) ? STATUS_LOCK_TIMEOUT : STATUS_OK;
+    return txn_has_conflict(txn) || txn->options.never_waits ? STATUS_LOCK_TIMEOUT : STATUS_OK;
 }
 
 void txn_count_lock_steps(struct txn *txn, uint32_t count) {

@@ -54,12 +54,12 @@
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/counters.h"
+#include "cluster/past/change.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/deferred_write.h"
 #include "cluster/txn/write_batch.h"
 #include "wire/txn_limit.h"
-#include "cluster/past/change.h"
 
 /* A batch that has met a lock is sent in pieces. The first piece after the lock wait has this many
  * writes, and later pieces double in size. So a batch with many locked rows is not resent as a
@@ -92,7 +92,8 @@ void write_request_fill(const struct write_batch *batch, const struct write_grou
         .weight = txn_weight(txn),
         .account = txn->options.account,
         .table_id = group->target->table_id,
-        .wait_policy = batch->lock_round != 0 ? WAIT_NOWAIT : WAIT_TIMEOUT,
+        .wait_policy =
+            batch->lock_round != 0 || txn->options.never_waits ? WAIT_NOWAIT : WAIT_TIMEOUT,
         .lock_wait_ms = txn->options.lock_wait_ms,
         .lock_round = batch->lock_round,
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,

@@ -149,6 +149,7 @@ bool table_lock_drop(struct session *session) {
 struct table_wait table_wait_open(const struct session *session) {
     uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
     uint64_t now_us = session->waiter->now_us;
+    if (session->transaction->never_waits) limit_us = 0;
     return (struct table_wait){now_us + limit_us, now_us + METADATA_DEADLOCK_US, SLEEP_US_MIN};
 }
 

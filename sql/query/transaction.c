@@ -84,6 +84,10 @@ bool transaction_reads_only(const struct session *session) {
     return is_read_only_with(session, AST_ACCESS_UNSET);
 }
 
+void transaction_set_waits(struct session *session, enum transaction_waits waits) {
+    transaction_of(session)->never_waits = waits == WAITS_NEVER;
+}
+
 void transaction_open(struct session *session, enum txn_kind kind, enum ast_access access) {
     struct transaction *transaction = transaction_of(session);
     CHECK(transaction->txn == NULL);
@@ -96,6 +100,7 @@ void transaction_open(struct session *session, enum txn_kind kind, enum ast_acce
         .account = session->quota.account->key_hash,
         .access = is_read_only ? TXN_READ_ONLY : TXN_READ_WRITE,
         .claim_source = kind == TXN_EXPLICIT ? session_source(session) : NULL,
+        .never_waits = transaction->never_waits,
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,
         .read_floor = &transaction->read_floor,

@@ -55,6 +55,7 @@ struct transaction {
      * reports these to clients that set session_track_transaction_info. */
     uint8_t has_read, has_written, has_sent_rows;
     uint8_t has_used_table; /* A statement that names a table has begun, even if it has failed. */
+    bool never_waits;       /* See transaction_set_waits. */
     uint32_t statement_count;
     struct transaction_span *deferred_span; /* See transaction_span_defer. It may be NULL. */
     /* Whether the outermost running statement reads from the snapshot or locks the rows that it
@@ -75,6 +76,10 @@ struct transaction {
 };
 
 void transaction_open_part(struct session *session);
+/* With WAITS_NEVER, the session's next transactions fail instead
+ * of waiting for a row lock or a table lock. They still wait briefly for a commit in progress. */
+enum transaction_waits { WAITS_AS_USUAL, WAITS_NEVER };
+void transaction_set_waits(struct session *session, enum transaction_waits waits);
 
 enum transaction_use { /* The values are bit flags. */
                        TRANSACTION_READS = 0,

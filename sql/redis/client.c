@@ -21,7 +21,7 @@ struct redis_client *redis_open(const struct redis_options *options) {
 
 void redis_close(struct redis_client *client) {
     struct chunk_source *source = client->options.source;
-    redis_leave_queue(&client->ticket);
+    redis_leave_queues(client);
     if (list_holds(&client->room.link)) list_remove(&client->room.link);
     redis_script_close(client);
     arena_close(&client->multi.arena);

@@ -85,6 +85,17 @@ static void give_nothing(struct chunk_source *source, void *chunk, size_t size) 
     (void)source, (void)chunk, (void)size;
 }
 
+/* Returns whether the group can write its keys without reading them, which saves a round trip. */
+static bool only_overwrites(const struct redis_group *group) {
+    if (!group->locks || group->is_exec) return false;
+    for (uint32_t i = 0; i < group->call_count; i++) {
+        const struct redis_call *call = &group->calls[i];
+        if ((call->definition->flags & REDIS_OVERWRITES) == 0 || !redis_only_overwrites(call))
+            return false;
+    }
+    return true;
+}
+
 /* Decides how the group uses its transaction. */
 static void choose_mode(struct redis_group *group) {
     bool scans = false;
@@ -97,6 +108,7 @@ static void choose_mode(struct redis_group *group) {
         group->has_scripts |= (group->calls[i].definition->flags & REDIS_RUNS_SCRIPT) != 0;
     }
     group->keeps_transaction = group->locks || scans || group->needs_snapshot || group->has_scripts;
+    group->only_overwrites = only_overwrites(group);
 }
 
 /* The process list shows no argument, because keys and values may be secret or binary. */
@@ -137,17 +149,6 @@ static void attempt_open(struct redis_group *group) {
     group->arena->budget_bytes = frame_budget_bytes(group->session);
     if (group->locks || group->has_scripts)
         slice_map_open(&group->by_name, &group->source, random_u64(&group->session->random));
-}
-
-/* Returns whether the group can write its keys without reading them, which saves a round trip. */
-static bool only_overwrites(const struct redis_group *group) {
-    if (!group->locks || group->is_exec) return false;
-    for (uint32_t i = 0; i < group->call_count; i++) {
-        const struct redis_call *call = &group->calls[i];
-        if ((call->definition->flags & REDIS_OVERWRITES) == 0 || !redis_only_overwrites(call))
-            return false;
-    }
-    return true;
 }
 
 static int entry_compare(const void *a, const void *b, void *of) {
@@ -213,7 +214,10 @@ static void run_call(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_run_calls(struct redis_group *group) {
-    if (group->splits != NULL) redis_split_fetch(group, group->calls, group->call_count);
+    /* The fields of a split hash are in another shard, and may be many (GROUP-COMMIT-9). */
+    if (group->splits != NULL && redis_leads_shard(group)) redis_refuse_sharing(group);
+    if (group->splits != NULL && group->error == NULL)
+        redis_split_fetch(group, group->calls, group->call_count);
     for (uint32_t i = 0; i < group->call_count && group->error == NULL; i++) {
         if (i > 0 && !redis_goes_on(group)) return;
         run_call(group, &group->calls[i]);
@@ -225,14 +229,14 @@ void redis_run_calls(struct redis_group *group) {
 
 static void attempt_pipeline(struct redis_group *group) {
     redis_find_keys(group);
-    const bool reads = redis_has_followers(group) || !only_overwrites(group);
+    const bool reads = redis_has_followers(group) || !group->only_overwrites;
     if (!reads && group->entry_count > 1) sort_entries(group);
     redis_load(group, group->entries, reads ? group->entry_count : 0);
     /* Only the lock may have been refused, which a command that reads does not need alone. */
-    if (group->error == NULL && group->locks && group->call_count > 1)
+    if (group->error == NULL && ((group->locks && group->call_count > 1) || group->is_shared))
         group->error = first_error(group->entries, group->entry_count);
     redis_run_calls(group);
-    if (reads) redis_run_followers(group);
+    if (reads || group->is_shared) redis_run_followers(group);
     redis_commit(group);
 }
 
@@ -286,13 +290,17 @@ static void run_attempts(struct redis_group *group) {
     const uint8_t database = client->database;
     group->lacks_keyspace = group->needs_snapshot = false;
     group->room_until_us = 0;
+    bool queues = true;
     for (uint32_t attempt = 1;; attempt++) {
         attempt_open(group);
-        if (attempt == 1 && !redis_await_turn(group)) return;
+        if (queues && !redis_await_turn(group)) return;
         (group->is_exec ? attempt_exec : attempt_pipeline)(group);
-        if (redis_end_turn(group) && group->error != NULL && !concerns_all(group->error))
-            group->remedy = REDIS_RUN_ALONE; /* GROUP-COMMIT-4 */
+        queues = redis_leads_shard(group);
+        redis_end_turn(group);
         if (group->error == NULL) return;
+        if (group->is_shared && (!concerns_all(group->error) ||
+                                 (queues && group->error->number == ER_LOCK_WAIT_TIMEOUT)))
+            group->remedy = REDIS_RUN_ALONE; /* GROUP-COMMIT-4, GROUP-COMMIT-9 */
         client->database = database;
         group->item_count = 0;
         if (group->session == NULL) return;

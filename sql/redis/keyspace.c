@@ -3,8 +3,11 @@
  * The table is an ordinary one. SQL may write any bytes to it, or even alter it, so nothing that is
  * read from it is trusted.
  */
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "row/type/temporal.h"
+#include "sql/catalog/routine.h"
 #include "sql/redis/private.h"
 
 enum { IS_HASH, VALUE, EXPIRES_AT, VERSION, COLUMN_COUNT };
@@ -97,6 +100,26 @@ void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry) 
     write->kind = KEY_UPSERT;
     write->values = values;
     group->write_bytes += redis_key_bytes(entry->name, entry->value.size);
+}
+
+/* A trigger may ask for the connection, and may wait for anything. */
+static bool has_triggers(struct redis_group *group, const struct cluster *cluster) {
+    const struct slice key = routine_key(group->arena, AST_TRIGGER, target.table);
+    struct slice bytes;
+    return schema_object(schema_current(cluster), target.database, key, &bytes) && bytes.size > 0;
+}
+
+uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name) {
+    const struct cluster *cluster = session_cluster(group->session);
+    const struct table *table = redis_find_table(group->session->server, REDIS_KEYSPACE_TABLE);
+    const struct value values[] = {value_of_uint(group->client->database), value_of_binary(name)};
+    struct buffer key = buffer_of(group->arena);
+    if (table == NULL || !cluster_is_ready(cluster) ||
+        table_primary(table->definition)->part_count != target.key_count ||
+        has_triggers(group, cluster) ||
+        key_of_values(table->index_keys[0], values, target.key_count, &key) != STATUS_OK)
+        return 0;
+    return cluster_shard_of_key(cluster, table, buffer_slice(&key));
 }
 
 /* ---- a missing table ---- */

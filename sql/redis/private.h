@@ -174,9 +174,11 @@ struct redis_label {
     char text[256];
 };
 
-/* A client's place in the queue of a key (group_commit.c). */
+/* A client's place in the queue of a key or of a shard (group_commit.c). */
 struct redis_ticket {
     uint8_t state;
+    uint32_t joined_count; /* The followers that have joined this leader, with those that left. */
+    struct redis_client *client;
     struct redis_group *group;
     struct slice_map *leaders; /* Maps the name of each queue to the ticket of its leader. */
     struct slice name;
@@ -200,7 +202,7 @@ struct redis_client {
     struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
     struct arena scratch; /* Holds one page of a scan. */
     struct redis_multi multi;
-    struct redis_ticket ticket;
+    struct redis_ticket key_ticket, shard_ticket;
     struct redis_room_request room;
     struct script_run *script; /* The running script, or NULL. */
     uint8_t database, protocol;
@@ -236,6 +238,7 @@ struct redis_group {
     uint32_t uncounted; /* The commands that the next batch counts as queries. */
     bool is_exec, locks, keeps_transaction;
     bool may_write, has_scripts;
+    bool only_overwrites; /* It can write its keys without reading them. */
     bool is_shared;       /* The attempt includes keys or commands of other clients. */
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
     bool needs_snapshot;  /* An earlier attempt has found a split hash. */
@@ -292,19 +295,22 @@ bool redis_goes_on(struct redis_group *group);
 
 /* ---- group_commit.c ---- */
 
-/* (fiber) Waits for the other writers if the group writes a single key. Returns true if the group
- * must now run. Otherwise it has its replies or an error, or its session is in doubt. */
+/* (fiber) Joins the queues of the group's key and of its shard, if it writes a single key. Returns
+ * true if the group must now run. Otherwise it has its replies or an error, or its session is in
+ * doubt. */
 bool redis_await_turn(struct redis_group *group);
+/* Returns whether other writers wait for the group's own key. */
 bool redis_has_followers(const struct redis_group *group);
-/* (fiber) Runs the commands that are queued for the group's key, which it must have locked. */
+/* Returns whether the attempt serves the queue of a shard, and so never waits for a lock. */
+bool redis_leads_shard(const struct redis_group *group);
+/* (fiber) Runs the commands of the followers, whose keys the group must have loaded. */
 void redis_run_followers(struct redis_group *group);
 /* Makes a shared attempt fail, so that each of its groups runs alone. Other attempts go on. */
 void redis_refuse_sharing(struct redis_group *group);
-/* Tells the followers the outcome of the attempt, and leaves the queue. Returns whether the attempt
- * has run commands of other clients. */
-bool redis_end_turn(struct redis_group *group);
-/* Leaves the queue in any state, also after the client's fiber was destroyed. */
-void redis_leave_queue(struct redis_ticket *ticket);
+/* Tells the followers the outcome of the attempt, and leaves the queues. */
+void redis_end_turn(struct redis_group *group);
+/* Leaves the queues in any state, also after the client's fiber was destroyed. */
+void redis_leave_queues(struct redis_client *client);
 
 /* ---- entries.c ---- */
 
@@ -352,6 +358,9 @@ struct key_operation redis_keyspace_delete(const struct value *key);
 static inline uint64_t redis_key_bytes(struct slice name, uint64_t value_bytes) {
     return 4 * name.size + value_bytes + 64;
 }
+/* Returns the shard of a key in the client's database. Returns 0 if the table is missing, or has
+ * triggers. */
+uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name);
 /* Returns whether the operation has failed because the keyspace's table is missing. */
 bool redis_keyspace_is_missing(const struct key_operation *operation);
 /* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */

@@ -11,6 +11,7 @@
 
 #define TRANSFER_SCRIPT "redis.call('DECRBY',ARGV[1],ARGV[3]);redis.call('INCRBY',ARGV[2],ARGV[3])"
 #define TRANSFER_NAME   "d01354f28e929eb183118019dae63f06c1eff116"
+#define COUNT_SCRIPT    "return(redis.call('INCR',KEYS[1]))"
 /* It reads the accounts one at a time, so only a common snapshot gives the right sum. */
 #define AUDIT_SCRIPT                                                                               \
     "return{redis.call('GET','a0'),redis.call('GET','a1'),"                                        \
@@ -75,10 +76,20 @@ static void check_sum(struct redis_exchange *exchange, const struct redis_item *
 
 /* ---- Counting ---- */
 
+static struct redis_counter *counter_of(struct redis_workload *client) {
+    return &client->history->counters[client->counter];
+}
+
+static void add_for_counter(struct redis_exchange *exchange, const char *command) {
+    struct sql_client *client = exchange->client;
+    redis_exchange_add(
+        exchange, arena_printf(&client->arena, "%s counter%u", command, own_of(client)->counter));
+}
+
 /* The exchange's `number` is the highest INCR that was acknowledged before the next command. */
 static void check_counts(struct redis_exchange *exchange, const struct redis_item *items,
                          size_t count) {
-    struct redis_history *history = own_of(exchange->client)->history;
+    struct redis_counter *history = counter_of(own_of(exchange->client));
     for (size_t i = 0; i < count; i++) {
         history->possible -= items[i].kind == REDIS_ERROR;
         if (items[i].kind != REDIS_INTEGER) continue;
@@ -95,12 +106,15 @@ static void check_counts(struct redis_exchange *exchange, const struct redis_ite
     }
 }
 
-static void count_up(struct redis_exchange *exchange) {
+static void count_up(struct redis_exchange *exchange, unsigned counter) {
     struct redis_workload *client = own_of(exchange->client);
+    const bool is_script = random_below(&client->sql_client.random, 4) == 0;
+    client->counter = counter;
     const uint64_t count = random_range(&client->sql_client.random, 1, REDIS_EXCHANGE_COMMANDS_MAX);
-    for (uint64_t i = 0; i < count; i++) redis_exchange_add(exchange, "INCR counter");
-    client->history->possible += (int64_t)count;
-    exchange->number = client->history->acknowledged;
+    for (uint64_t i = 0; i < count; i++)
+        add_for_counter(exchange, is_script ? "EVAL " COUNT_SCRIPT " 1" : "INCR");
+    counter_of(client)->possible += (int64_t)count;
+    exchange->number = counter_of(client)->acknowledged;
     exchange->check = check_counts;
 }
 
@@ -118,9 +132,18 @@ static void check_counter(struct redis_exchange *exchange, const struct redis_it
 static void read_counter(struct redis_workload *client) {
     struct redis_exchange exchange = {.client = &client->sql_client,
                                       .check = check_counter,
-                                      .number = client->history->acknowledged};
+                                      .number = counter_of(client)->acknowledged};
     if (session_must_close(client->sql_client.session)) return;
-    redis_exchange_add(&exchange, "GET counter");
+    add_for_counter(&exchange, "GET");
+    redis_exchange_run(&exchange);
+}
+
+/* The clients of a shared commit wake in one turn, so their next writes meet in a shard's queue. */
+static void count_elsewhere(struct redis_workload *client) {
+    struct sql_client *sql = &client->sql_client;
+    struct redis_exchange exchange = {.client = sql};
+    if (session_must_close(sql->session)) return;
+    count_up(&exchange, (unsigned)random_range(&sql->random, 1, REDIS_COUNTER_COUNT - 1));
     redis_exchange_run(&exchange);
 }
 
@@ -208,7 +231,7 @@ static void redis_turn(struct sql_client *client) {
     if (choice < 4) {
         (choice == 1 ? transfer_by_script : transfer)(&exchange);
     } else if (choice < 13) {
-        count_up(&exchange);
+        count_up(&exchange, 0);
     } else if (choice < 15) {
         reset_accounts(&exchange);
     } else {
@@ -217,7 +240,9 @@ static void redis_turn(struct sql_client *client) {
         exchange.check = check_sum;
     }
     redis_exchange_run(&exchange);
-    if (exchange.check == check_counts) read_counter(own_of(client));
+    if (exchange.check != check_counts) return;
+    if (choice >= 8) count_elsewhere(own_of(client));
+    read_counter(own_of(client));
 }
 
 void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options) {

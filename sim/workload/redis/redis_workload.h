@@ -1,7 +1,8 @@
 /* redis_workload.h: clients that send pipelines and transactions of Redis commands.
  *
  * They run beside the clients of sim/workload/key_client.h, and check the retries and the replies
- * of sql/redis/ under faults. All clients count with one key, and sometimes send KILL QUERY.
+ * of sql/redis/ under faults. All clients count with one hot key and with some others, by commands
+ * and by scripts, so they share commits in both kinds of queue. They sometimes send KILL QUERY.
  *
  *   (REDIS-WORKLOAD-1) Transfers by MULTI or by a script are atomic, and so are MSETs. MGET and a
  *       script that only reads therefore always find the sum 0.
@@ -18,15 +19,21 @@
 
 #define REDIS_WORKLOAD_COUNT    4 /* The clients in each SQL daemon, which share commits. */
 #define REDIS_HASH_CLIENT_COUNT 2
+#define REDIS_COUNTER_COUNT     8
 
-struct redis_history {
+struct redis_counter {
     int64_t possible;     /* The INCRs that were sent, and have not been refused. */
     int64_t acknowledged; /* The highest reply to an INCR. */
+};
+
+struct redis_history {
+    struct redis_counter counters[REDIS_COUNTER_COUNT]; /* The first one is hot. */
 };
 
 struct redis_workload {
     struct sql_client sql_client;
     struct redis_history *history;
+    unsigned counter;  /* The index of the counter that the current exchange uses. */
     uint64_t first_id; /* The daemon's clients have consecutive connection ids from this one. */
 };
 

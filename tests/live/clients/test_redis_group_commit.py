@@ -1,6 +1,7 @@
-"""Tests that Redis connections that write one key share commits, and still succeed and fail separately.
+"""Tests that Redis connections that write one key or one shard share commits, and still succeed and fail separately.
 
-A SQL transaction holds the key's lock until the queue has the wanted members, so no test depends on timing.
+No test depends on timing. A SQL transaction holds a key's lock until its queue has the wanted members, and the SQL
+daemon is paused while the commands for the queue of a shard arrive.
 """
 import concurrent.futures
 import contextlib
@@ -55,6 +56,14 @@ class Scene:
 
     def lead(self, commands, login=()):
         return self.start(commands, "Waiting for row lock", login)
+
+    def at_once(self, commands, clients=None):
+        """Makes the commands arrive in one turn of the SQL daemon, each on its own connection. Returns the connections."""
+        clients = clients or [self.connect() for _ in commands]
+        with paused([self.cluster.pid("sql1")]):
+            for client, each in zip(clients, commands):
+                client.send([each] if isinstance(each, str) else each)
+        return clients
 
     def stop_purge(self):
         """The purge of expired rows commits every second. read_only stops it, and root may still write."""
@@ -258,6 +267,135 @@ def test_an_endless_script_does_not_run_in_the_session_of_another(scene):
     assert wait_until(lambda: scene.state(script) != QUEUED)
     scene.sql(f"KILL QUERY {script.id}")
     assert "1317" in script.read() and leader.read() == 1
+
+
+# ---- the queues of shards ----
+
+
+def incrs():
+    return [f"INCR {key}" for key in KEYS]
+
+
+@pytest.mark.parametrize("form, reply, value", [
+    (("INCRBY", "{}", 5), 5, b"5"), (("SET", "{}", "v"), "OK", b"v"), (("EVAL", COUNT, 1, "{}"), 1, b"1")])
+def test_the_writes_of_a_turn_share_a_commit_in_each_shard(scene, form, reply, value):
+    scene.stop_purge()
+    before = scene.commits()
+    clients = scene.at_once([[[key if word == "{}" else word for word in form]] for key in KEYS])
+    assert [each.read() for each in clients] == [reply] * len(KEYS)
+    assert scene.commits() - before == 2
+    assert scene.redis("MGET", *KEYS) == [value] * len(KEYS)
+
+
+def test_each_writer_of_a_turn_gets_its_own_replies_in_order(scene):
+    scene.redis("HSET", KEYS[0], "f", "v")
+    clients = scene.at_once([[f"INCRBY {key} {i}", f"INCR {key}", f"GET {key}"] for i, key in enumerate(KEYS)])
+    assert all(clients[0].read().startswith("WRONGTYPE") for _ in range(3))
+    assert [[each.read() for _ in range(3)] for each in clients[1:]] == [[i, i + 1, b"%d" % (i + 1)] for i in range(1, 12)]
+
+
+def test_multi_joins_a_turn_and_watch_notices_it(scene):
+    clients = [scene.connect() for _ in KEYS]
+    assert scene.redis("WATCH", KEYS[5]) == "OK"
+    for client, key in zip(clients, KEYS):
+        client.pipeline(["MULTI", f"INCR {key}", f"EXPIRE {key} 1000"])
+    scene.stop_purge()
+    before = scene.commits()
+    assert [each.read() for each in scene.at_once(["EXEC"] * len(KEYS), clients)] == [[1, 1]] * len(KEYS)
+    assert scene.commits() - before == 2
+    assert scene.redis.pipeline(["MULTI", "INCR k", "EXEC"])[-1] is None
+
+
+@pytest.mark.parametrize("blocked, others, reply", [
+    ("INCR k", "INCR {}", 1), ("SET k 1", "SET {} 1", "OK"), ("SET k 1 PXAT 1", "SET {} 1", "OK"), ("DEL k", "INCR {}", 1)])
+@pytest.mark.parametrize("place", [0, len(KEYS)])
+def test_only_the_writer_of_a_locked_row_waits(scene, blocked, others, reply, place):
+    commands = [others.format(key) for key in KEYS]
+    commands.insert(place, blocked)
+    scene.lock()
+    clients = scene.at_once(commands)
+    waiting = clients.pop(place)
+    assert [each.read() for each in clients] == [reply] * len(KEYS)
+    assert wait_until(lambda: scene.state(waiting) == "Waiting for row lock")
+    scene.unlock()
+    assert waiting.read() == reply
+
+
+@pytest.mark.parametrize("form, reply", [("INCR {}", 1), ("SET {} 1", "OK")])
+def test_only_an_insert_into_a_locked_range_waits(scene, form, reply):
+    run(scene.holder, "BEGIN")
+    run(scene.holder, "SELECT 1 FROM redis.keyspace FORCE INDEX (PRIMARY) WHERE db = 0 AND name BETWEEN 'x' AND 'z' FOR UPDATE")
+    *clients, waiting = scene.at_once([form.format(key) for key in KEYS + ["y"]])
+    assert [each.read() for each in clients] == [reply] * len(KEYS)
+    assert wait_until(lambda: scene.state(waiting) == "Waiting for row lock")
+    scene.unlock()
+    assert (waiting.read(), scene.redis("DEL", "y")) == (reply, 1)
+
+
+def test_each_writer_of_a_turn_waits_for_a_table_lock_itself(scene):
+    run(scene.holder, "LOCK TABLES redis.keyspace WRITE")
+    *clients, killed = scene.at_once([f"SET {key} 1" for key in KEYS])
+    assert wait_until(lambda: {scene.state(each) for each in clients + [killed]} == {"Waiting for table metadata lock"})
+    scene.sql(f"KILL QUERY {killed.id}")
+    assert "1317" in killed.read()
+    run(scene.holder, "UNLOCK TABLES")
+    assert [each.read() for each in clients] == ["OK"] * 11 and scene.redis("EXISTS", *KEYS) == 11
+
+
+def test_a_refused_write_fails_no_other_of_its_turn(scene):
+    scene.sql("ALTER TABLE redis.keyspace ADD CONSTRAINT short CHECK (LENGTH(value) < 9)")
+    scene.stack.callback(scene.sql, "ALTER TABLE redis.keyspace DROP CHECK short")
+    *clients, refused = scene.at_once(incrs() + ["APPEND k 1234567890"])
+    assert [each.read() for each in clients] == [1] * len(KEYS) and "3819" in refused.read()
+
+
+def test_a_script_that_waits_or_never_ends_holds_up_no_other_key(scene):
+    scene.lock()
+    scripts = [[("EVAL", "while 1 do end", 1, "a")], [("EVAL", "return redis.call('INCR','k')", 1, "b")]]
+    endless, *clients, waiting = scene.at_once(scripts[:1] + incrs() + scripts[1:])
+    assert [each.read() for each in clients] == [1] * len(KEYS)
+    scene.sql(f"KILL QUERY {endless.id}")
+    scene.unlock()
+    assert "1317" in endless.read() and waiting.read() == 1
+
+
+def test_the_writers_of_a_turn_keep_their_accounts_and_databases(scene):
+    scene.sql("CREATE USER cat IDENTIFIED BY 'pw' WITH MAX_QUERIES_PER_HOUR 3", "CREATE USER dan IDENTIFIED BY 'pw'",
+              "GRANT ALL ON redis.* TO cat", "GRANT SELECT ON redis.* TO dan")
+    clients = [scene.connect(*login) for login in [(), ("cat", "pw"), ("dan", "pw")] for _ in range(6)]
+    assert [each("SELECT", 2) for each in clients[3:6]] == ["OK"] * 3
+    keys = KEYS + [f"denied{i}" for i in range(6)]
+    replies = [each.read() for each in scene.at_once([f"INCR {key}" for key in keys], clients)]
+    assert replies[:6] == [1] * 6 and all(each.startswith("NOPERM") for each in replies[12:])
+    assert replies[6:12].count(1) == 3 and sum("1226" in str(each) for each in replies[6:12]) == 3
+    assert scene.redis("MGET", *keys) == [b"1" if reply == 1 and not 3 <= i < 6 else None for i, reply in enumerate(replies)]
+    assert clients[3]("DEL", *keys) == 3
+
+
+def test_a_trigger_runs_in_the_connection_of_its_write(scene):
+    scene.sql("CREATE TRIGGER redis.mark BEFORE INSERT ON redis.keyspace FOR EACH ROW SET NEW.value = CONNECTION_ID()")
+    scene.stack.callback(scene.sql, "DROP TRIGGER redis.mark")
+    clients = scene.at_once(incrs())
+    assert [each.read() for each in clients] == [1] * len(KEYS)
+    assert scene.redis("MGET", *KEYS) == [b"%d" % each.id for each in clients]
+
+
+@pytest.mark.parametrize("victim", ["leader", "follower"])
+@pytest.mark.parametrize("end", ["KILL QUERY", "KILL", "close"])
+def test_the_end_of_one_writer_fails_no_other_of_its_turn(scene, victim, end):
+    clients = [scene.connect() for _ in KEYS]
+    with paused([scene.cluster.pid(name) for name in ("store1", "store2")]):
+        scene.at_once(incrs(), clients)
+        assert wait_until(lambda: [scene.state(each) for each in clients].count(QUEUED) == len(KEYS) - 2)
+        ended = next(each for each in clients if (scene.state(each) == QUEUED) == (victim == "follower"))
+        if end == "close":
+            ended.__exit__()
+        else:
+            scene.sql(f"{end} {ended.id}")
+    assert [each.read() for each in clients if each is not ended] == [1] * 11
+    values = dict(zip(clients, scene.redis("MGET", *KEYS)))
+    assert values.pop(ended) is None or end == "close"
+    assert list(values.values()) == [b"1"] * 11
 
 
 @contextlib.contextmanager
