@@ -461,6 +461,14 @@ static enum status modify_rows(struct modification *modification) {
 
 /* ---- the statement ---- */
 
+/* The text in the reply to an UPDATE has three labels of at most 16 bytes, each with a number. */
+#define INFO_BYTES_MAX (3 * (16 + INTEGER_TEXT_BYTES_MAX))
+
+static inline uint8_t *info_put(uint8_t *to, struct slice label, uint64_t count) {
+    memcpy(to, label.data, label.size);
+    return to + label.size + uint_to_text(count, to + label.size);
+}
+
 static void modification_result(const struct modification *modification,
                                 struct exec_result *result) {
     struct execution *execution = modification->execution;
@@ -471,10 +479,12 @@ static void modification_result(const struct modification *modification,
     bool counts_found = (execution->context->capabilities & CLIENT_FOUND_ROWS) != 0;
     result->affected_rows = counts_found ? modification->matched : modification->changed;
     result->found_rows = modification->matched;
-    result->info = slice_of_text(arena_printf(
-        execution->arena, "Rows matched: %llu  Changed: %llu  Warnings: %u",
-        (unsigned long long)modification->matched, (unsigned long long)modification->changed,
-        (unsigned)execution->eval->diagnostics->warning_count));
+    /* printf would take a tenth of the instructions of an UPDATE by key. */
+    uint8_t *const info = arena_alloc(execution->arena, INFO_BYTES_MAX), *end = info;
+    end = info_put(end, SLICE_LITERAL("Rows matched: "), modification->matched);
+    end = info_put(end, SLICE_LITERAL("  Changed: "), modification->changed);
+    end = info_put(end, SLICE_LITERAL("  Warnings: "), execution->eval->diagnostics->warning_count);
+    result->info = slice_of(info, (size_t)(end - info));
 }
 
 /* Returns whether the plan scans the whole table of a target. */
