@@ -11,8 +11,7 @@
 bool risk_is_listed(struct session *session) {
     const enum statement_origin origin = session->record->origin;
     return origin != STATEMENT_INTERNAL && origin != STATEMENT_KEYS &&
-           !session_follows_binlog(session) &&
-           settings_global(session->server, VARIABLE_tessera_history_seconds).u != 0;
+           !session_follows_binlog(session) && session->server->keeps_history;
 }
 
 struct past_label risk_label_of(struct session *session, const struct ast_statement *statement,

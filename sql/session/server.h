@@ -97,6 +97,7 @@ struct sql_server {
 
     /* The global variables that differ from their defaults (settings.c). */
     struct variable_store globals;
+    bool keeps_history;               /* The variable tessera_history_seconds is not 0. */
     struct persisted_list *persisted; /* The values of SET PERSIST (sql/catalog/persisted.c). */
     bool is_read_only, is_super_read_only; /* The variables, for sql/query/read_only.h. */
     bool folds_names;               /* The cluster has lower_case_table_names = 1 (NAME-CASE-2). */

@@ -785,6 +785,7 @@ void settings_apply_global(struct sql_server *server, enum variable variable,
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);
     query_logs_renew(server);
+    if (variable == VARIABLE_tessera_history_seconds) server->keeps_history = value->u != 0;
     if (variable == VARIABLE_read_only) server->is_read_only = value->i != 0;
     if (variable == VARIABLE_super_read_only) server->is_super_read_only = value->i != 0;
     if (variable == VARIABLE_global_connection_memory_limit) memory_set_totals(server);

@@ -67,6 +67,7 @@ static void globals_load(struct sql_server *server, const struct sql_server_opti
         if (variable_accept(variable, &given, &server->arena, &diagnostics, &value) == STATUS_OK)
             variable_store_put(&server->globals, variable, &value);
     }
+    server->keeps_history = settings_global(server, VARIABLE_tessera_history_seconds).u != 0;
     if (options->version_comment.size > 0) {
         struct value comment = value_of_string(options->version_comment, 255);
         variable_store_put(&server->globals, VARIABLE_version_comment, &comment);

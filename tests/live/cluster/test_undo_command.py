@@ -82,6 +82,17 @@ def test_an_undo_changes_nothing_until_it_is_confirmed(cluster, sql):
     assert sql("SELECT COUNT(*) FROM t") == ((ROWS,),)
 
 
+def test_changes_are_listed_again_once_the_history_is_back_on(sql):
+    sql("SET GLOBAL tessera_history_seconds = 0")
+    sql("UPDATE t SET n = 1")
+    sql("SET GLOBAL tessera_history_seconds = DEFAULT")
+
+    def is_listed():
+        sql("UPDATE t SET n = n - 1")
+        return any("`n` - ?" in str(row) for row in sql("SELECT * FROM tessera.recent_changes"))
+    assert wait_until(is_listed)
+
+
 def test_a_conflict_is_named_and_can_be_skipped(cluster, sql):
     change = mistake(sql, "UPDATE t SET n = 1")
     sql("UPDATE t SET n = 5 WHERE id = 177")
