@@ -222,9 +222,6 @@ static void skip_statement(struct parser *p, const struct unsupported_form *form
 /* If the statement is one of the unsupported `forms`, skips it, sets p->statement and returns true.
  */
 static bool parse_unsupported(struct parser *p, const struct token *first) {
-    bool is_row_statement = first->kind == TOKEN_SELECT || first->kind == TOKEN_INSERT ||
-                            first->kind == TOKEN_UPDATE || first->kind == TOKEN_DELETE;
-    if (is_row_statement) return false;
     struct lexer after_first = p->lexer;
     lexer_next(&after_first);
     for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
@@ -329,6 +326,22 @@ void parse_part(struct parser *part, const struct parser *outer, const struct pa
     }
 }
 
+/* Recognizes the statements of every transaction. Only the grammar has such statements, so the
+ * other parsers need not try them. `rest` is positioned after the first token. */
+static bool is_frequent(const struct token *first, struct lexer rest) {
+    switch (first->kind) {
+    case TOKEN_SELECT:
+    case TOKEN_INSERT:
+    case TOKEN_UPDATE:
+    case TOKEN_DELETE:
+    case TOKEN_BEGIN:
+    case TOKEN_COMMIT:
+    case TOKEN_ROLLBACK: return true;
+    case TOKEN_START: return lexer_next(&rest).kind == TOKEN_TRANSACTION;
+    }
+    return false;
+}
+
 enum status parse_statement(struct arena *arena, const struct parse_input *input,
                             struct parse_result *result) {
     struct parser parser, *p = &parser;
@@ -339,8 +352,9 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
         p->lexer = ahead;
         p->end = first.data + first.size;
         parse_nothing(p);
-    } else if (!parse_routine(p, &first) && !parse_replica(p, &first) &&
-               !parse_tablespace(p, &first) && !parse_unsupported(p, &first)) {
+    } else if (is_frequent(&first, ahead) ||
+               (!parse_routine(p, &first) && !parse_replica(p, &first) &&
+                !parse_tablespace(p, &first) && !parse_unsupported(p, &first))) {
         run_statement(p, input, result);
     }
     /* An unterminated executable comment is a syntax error (LEXER-3). */
