@@ -308,6 +308,9 @@ enum status exec_load_row(struct execution *execution, const struct plan_scan *p
         enum status status = exec_virtuals_slots(execution, plan);
         if (status != STATUS_OK) return status;
     }
+    /* The shards have usually applied all conditions, so this saves a call for each row. */
+    *passes_out = plan->filter_count == 0 && !arena_over_budget(execution->eval->arena);
+    if (*passes_out) return STATUS_OK;
     return exec_conditions(execution, plan->filter, plan->filter_count, passes_out);
 }
 

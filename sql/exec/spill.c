@@ -45,11 +45,22 @@ static size_t tail_size(const struct value *value) {
     return is_large_decimal(value) ? round_up(sizeof(struct decimal)) : 0;
 }
 
-/* Returns the size of a packed row. Values that point to the same long bytes share one copy. */
+/* Returns the first value whose copy of the bytes values[at] can share, or `at`. Long values are
+ * compared with all earlier ones. Short ones are compared only with the first, because a sorted row
+ * begins with its sort key, which is usually one of its columns too. */
+static inline uint32_t alias_of(const struct value *values, uint32_t at) {
+    const struct value *value = &values[at];
+    if (at == 0 || !value_holds_bytes(value)) return at;
+    const bool is_first = value->kind == values[0].kind && value->size == values[0].size &&
+                          value->bytes == values[0].bytes;
+    return is_first ? 0 : value_first_alias(values, at);
+}
+
+/* Returns the size of a packed row. */
 static size_t packed_size(const struct value *values, uint32_t count) {
     size_t size = sizeof(struct packed_row) + count * sizeof(struct value);
     for (uint32_t i = 0; i < count; i++)
-        if (value_first_alias(values, i) == i) size += tail_size(&values[i]);
+        if (alias_of(values, i) == i) size += tail_size(&values[i]);
     return size;
 }
 
@@ -59,7 +70,10 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
     size_t size = is_decimal ? sizeof(struct decimal) : value->size, room = round_up(size);
     if (size == 0) return;
     memset(tail + room - 16, 0, 16); /* never write uninitialized padding to a file */
-    yielding_copy(waiter, tail, slice_of(from, size));
+    if (size <= YIELDING_COPY_CHUNK_BYTES)
+        memcpy(tail, from, size);
+    else
+        yielding_copy(waiter, tail, slice_of(from, size));
 }
 
 struct packed_row *row_pack_yielding(struct waiter *waiter, struct arena *arena,
@@ -75,7 +89,7 @@ struct packed_row *row_pack_yielding(struct waiter *waiter, struct arena *arena,
     for (uint32_t i = 0; i < count; i++) {
         row->values[i] = values[i];
         if (!value_holds_bytes(&values[i]) && !is_large_decimal(&values[i])) continue;
-        uint32_t alias = value_first_alias(values, i);
+        uint32_t alias = alias_of(values, i);
         row->values[i].bytes = alias < i ? row->values[alias].bytes : tail;
         if (alias < i) continue;
         tail_write(waiter, &values[i], tail);

@@ -71,6 +71,8 @@ Test(exec_spill, sorts_give_the_same_order) {
     expect_same("SELECT id, name FROM t ORDER BY name, id DESC");
     expect_same("SELECT d, id FROM t ORDER BY d DESC, k");
     expect_same("SELECT k FROM t ORDER BY k");
+    /* Columns share the bytes of the first sort key, and one only begins like it. */
+    expect_same("SELECT wide, name, wide AS again, LEFT(wide, 3) FROM t ORDER BY wide DESC");
     /* Several columns refer to the same long value. */
     expect_same("SELECT id, d, MD5(w) FROM (SELECT id, d, CAST(REPEAT(wide, 45) AS BINARY) AS w "
                 "FROM t LIMIT 300) x ORDER BY w DESC");
