@@ -92,7 +92,7 @@ static void result_on_columns(struct result_sink *sink, const struct result_colu
      */
     if (count > result->type_capacity) {
         result->type_capacity = MAX(count, 2 * result->type_capacity);
-        result->types = arena_array(result->arena, struct column_type, result->type_capacity);
+        result->types = arena_alloc(result->arena, result->type_capacity * sizeof *result->types);
     }
     result->column_count = count;
     for (uint32_t i = 0; i < count; i++) result->types[i] = columns[i].type;

@@ -365,10 +365,12 @@ void exec_describe(const struct plan *plan, struct arena *arena,
     *count_out = 0;
     if (plan->kind != BOUND_QUERY) return;
     const struct plan_query *query = plan->query;
+    *columns_out = plan->columns;
+    *count_out = query->item_count;
+    if (plan->columns != NULL) return;
     struct result_column *columns = arena_array(arena, struct result_column, query->item_count);
     for (uint32_t i = 0; i < query->item_count; i++) columns[i] = column_of(&query->items[i]);
     *columns_out = columns;
-    *count_out = query->item_count;
 }
 
 static enum status send_row(struct execution *execution, const struct plan_query *query,

@@ -442,6 +442,8 @@ struct plan {
     const struct bound_statement *bound;
     enum bound_kind kind;
     struct plan_query *query; /* of a SELECT, or the source of INSERT .. SELECT */
+    /* the result columns of a SELECT (exec_describe), or NULL if each execution derives them */
+    const struct result_column *columns;
     struct plan_modify *modify;
     const struct plan_bundle *bundle; /* the scans that share a request (bundle.h), or NULL */
     struct plan_node *values_apply;   /* the subqueries of an INSERT's VALUES, or NULL */

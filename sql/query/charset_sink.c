@@ -79,23 +79,28 @@ static const struct result_column *unconverted(const struct result_column *colum
     return copies;
 }
 
+static void convert_names(const struct session *session, struct result_column *column,
+                          struct arena *arena) {
+    struct slice *const names[] = {&column->schema, &column->table, &column->original_table,
+                                   &column->name, &column->original_name};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        *names[i] = text_for_client(session, CHARSET_UTF8MB4, *names[i], arena);
+}
+
 const struct result_column *charset_sink_describe(const struct session *session,
                                                   const struct result_column *columns,
                                                   uint32_t count, struct arena *arena) {
     const uint16_t collation = session->settings->results_collation;
     if (collation == 0) return unconverted(columns, count, arena);
-    bool are_right = is_same(CHARSET_UTF8MB4, results_charset(session));
+    const bool keeps_names = is_same(CHARSET_UTF8MB4, results_charset(session));
+    bool are_right = keeps_names;
     for (uint32_t i = 0; i < count && are_right; i++)
         are_right = !has_other_collation(&columns[i], collation);
     if (are_right) return columns;
-    struct result_column *copies = arena_array(arena, struct result_column, count);
+    struct result_column *copies = arena_alloc(arena, count * sizeof *copies);
     for (uint32_t i = 0; i < count; i++) {
-        struct slice *const names[] = {&copies[i].schema, &copies[i].table,
-                                       &copies[i].original_table, &copies[i].name,
-                                       &copies[i].original_name};
         copies[i] = columns[i];
-        for (size_t n = 0; n < ARRAY_COUNT(names); n++)
-            *names[n] = text_for_client(session, CHARSET_UTF8MB4, *names[n], arena);
+        if (!keeps_names) convert_names(session, &copies[i], arena);
         if (has_other_collation(&columns[i], collation)) copies[i].type.collation = collation;
     }
     return copies;
@@ -108,10 +113,10 @@ void charset_sink_expect(struct session *session, const struct result_column *co
     self->converts = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct column_type *type = &columns[i].type;
-        bool is_text = is_text_column(type) || type->kind == COLUMN_JSON;
+        if (!is_text_column(type) && type->kind != COLUMN_JSON) continue;
         uint8_t from = type->kind == COLUMN_JSON ? (uint8_t)CHARSET_UTF8MB4
                                                  : collation_charset(type->collation)->id;
-        self->converts |= is_text && !is_same(from, results_charset(self->session));
+        self->converts |= !is_same(from, results_charset(self->session));
     }
 }
 

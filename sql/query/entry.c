@@ -368,6 +368,14 @@ static enum status entry_bind(struct session *session, const struct query *query
     return check_bound(session, query, input, entry, status);
 }
 
+/* The result columns depend only on the plan, so all of its executions share them. */
+static void entry_describe(struct plan_entry *entry) {
+    const struct result_column *columns;
+    uint32_t count;
+    exec_describe(entry->plan, &entry->arena, &columns, &count);
+    entry->plan->columns = columns;
+}
+
 /* Parses, binds and plans the statement into `entry`. Sets *is_cacheable_out if the plan may be
  * cached (QUERY-ENTRY-2). `given` has the counter and the feedback for the planner. */
 static enum status entry_compile(struct session *session, const struct query *query,
@@ -409,6 +417,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
         const char *violation = plan_verify(entry->plan, &entry->arena, session->waiter);
         if (violation != NULL) check_failed(violation, __FILE__, __LINE__);
     }
+    if (status == STATUS_OK) entry_describe(entry);
     entry->schema_version = schema_version(session->schema);
     entry->sized_us = session->server->wall_us;
     *is_cacheable_out =
