@@ -419,6 +419,11 @@ MUST_USE enum status session_prepare(struct session *session, struct slice text,
 /* Returns the prepared statement with this id, or NULL. The caller reports NULL as
  * ER_UNKNOWN_STMT_HANDLER (1243). */
 struct prepared_statement *session_prepared(struct session *session, uint32_t statement_id);
+/* These only start loading memory into the processor's cache, in two steps ahead of
+ * session_execute. The first loads the statement, and the second what the statement points to. */
+void session_prefetch_prepared(const struct prepared_statement *prepared);
+void session_prefetch_execution(const struct session *session,
+                                const struct prepared_statement *prepared);
 enum cursor_kind { CURSOR_NONE, CURSOR_READ };
 /* (fiber) Executes a prepared statement. `values` has one value per parameter, with the type that
  * the client sent. With CURSOR_READ, the session keeps the rows for session_fetch. */

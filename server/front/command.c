@@ -6,6 +6,7 @@
  */
 #include <stdio.h>
 
+#include "base/prefetch.h"
 #include "row/text/collation.h"
 #include "server/front/connection.h"
 
@@ -213,6 +214,16 @@ static void cursor_keep_types(struct statement *statement, const struct result *
     if (size > 0) memcpy(statement->cursor_types, result->types, size);
 }
 
+void command_prefetch(struct connection *connection, const struct client_command *command) {
+    if (command->kind != COMMAND_STMT_EXECUTE) return;
+    const uint32_t id = command->execute.statement_id;
+    const struct statement *statement = map_find(&connection->statements, id);
+    const struct prepared_statement *prepared = session_prepared(connection->session, id);
+    if (statement == NULL || prepared == NULL) return;
+    prefetch_bytes(statement, sizeof *statement + 2 * PREFETCH_LINE_BYTES);
+    session_prefetch_prepared(prepared);
+}
+
 static void on_execute(struct connection *connection, struct task *task,
                        const struct client_command *command) {
     uint32_t id = command->execute.statement_id;
@@ -223,6 +234,7 @@ static void on_execute(struct connection *connection, struct task *task,
         reply_unknown_statement(connection, id, "mysqld_stmt_execute");
         return;
     }
+    session_prefetch_execution(connection->session, prepared);
     struct value *values = execute_values(connection, statement, command, &task->arena);
     if (values == NULL) {
         /* The client's next packet has these values inline, unless it sends them again. */
@@ -230,9 +242,11 @@ static void on_execute(struct connection *connection, struct task *task,
         return;
     }
     bool has_cursor = (command->execute.flags & CURSOR_READ_ONLY) != 0;
+    const bool has_long_data = statement->has_long_data;
     result_begin(result, RESULT_BINARY, &task->arena);
     session_execute(connection->session, prepared, values, has_cursor ? CURSOR_READ : CURSOR_NONE,
                     &result->sink);
+    if (!has_cursor && !has_long_data) return;
     /* The execution may have freed the statement, by DEALLOCATE or a reset of the session. */
     statement = map_find(&connection->statements, id);
     if (statement == NULL) return;

@@ -121,6 +121,9 @@ void credential_note_end(struct connection *connection);
 /* Logs a login that is still under way as failed. */
 void credential_give_up(struct connection *connection);
 
+/* Starts loading what the command will need into the processor's cache. The loads complete while
+ * the event loop reads from other connections and starts the fiber. */
+void command_prefetch(struct connection *connection, const struct client_command *command);
 /* Executes one command and writes its reply. It runs on the connection's fiber (command.c). */
 void command_execute(struct connection *connection, struct task *task,
                      const struct client_command *command);

@@ -131,6 +131,8 @@ static enum dialect_step mysql_next(struct connection *connection) {
         return DIALECT_WORK;
     }
     connection->long_packet = LONG_PACKET_NONE;
+    if (connection->effect.kind == PROTOCOL_COMMAND && connection->session != NULL)
+        command_prefetch(connection, &connection->effect.command);
     if (connection->effect.kind != PROTOCOL_CLOSE) return DIALECT_WORK;
     credential_note_end(connection);
     return DIALECT_CLOSE;

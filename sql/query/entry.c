@@ -260,9 +260,11 @@ static bool entry_is_outgrown(struct session *session, struct plan_entry *entry)
 
 /* Takes the cached plan for `key`, or returns NULL. A plan is unusable if a temporary table of this
  * session hides one of its tables, or if its tables have changed much in size. */
-static struct plan_entry *entry_find(struct session *session, struct slice key) {
+static struct plan_entry *entry_find(struct session *session, struct slice key,
+                                     struct plan_memo *memo) {
     struct plan_cache *cache = session->server->plans;
-    struct plan_entry *entry = plan_cache_acquire(cache, key, schema_version(session->schema));
+    struct plan_entry *entry =
+        plan_cache_acquire(cache, key, schema_version(session->schema), memo);
     if (entry != NULL && temporary_hides(session, entry->bound)) {
         plan_cache_release(cache, entry); /* The plan is still valid for other sessions. */
         return NULL;
@@ -395,6 +397,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
     if (status == STATUS_OK) status = past_check_reads_only(session, entry->bound);
     if (status != STATUS_OK) return status;
     note_triggers(session, entry->bound);
+    entry->tally = (uint16_t)tally_of(entry->ast);
     struct plan_input plan = {
         .arena = &entry->arena,
         .sets = &entry->sets,
@@ -489,7 +492,7 @@ static struct plan_entry *entry_for_values(struct session *session, const struct
         buffer_append(&other, *key);
         buffer_append(&other, classes);
         *key = buffer_slice(&other);
-        entry = entry_find(session, *key);
+        entry = entry_find(session, *key, NULL);
     }
     return entry;
 }
@@ -514,7 +517,7 @@ static struct plan_entry *entry_or_exception(struct session *session, const stru
                                              struct range_counter *counter,
                                              struct plan_entry *entry) {
     struct slice key = entry_exception_key(session, query, entry), classes;
-    struct plan_entry *exception = key.size > 0 ? entry_find(session, key) : NULL;
+    struct plan_entry *exception = key.size > 0 ? entry_find(session, key, NULL) : NULL;
     if (exception == NULL) return entry;
     if (!entry_suits(session, query, counter, exception, &classes)) {
         plan_cache_drop(session->server->plans, exception);
@@ -561,10 +564,10 @@ static enum status entry_find_or_compile(struct session *session, const struct q
     bool is_own = false; /* The cache has a plan that is private to this session. */
     if (query->key.size > 0 && session->transaction->past == NULL) { /* QUERY-PAST-1 */
         key = key_of(session, query, KEY_OF_ALL, session->frame->arena);
-        *entry_out = entry_find(session, key);
+        *entry_out = entry_find(session, key, query->memo);
         if (*entry_out == NULL && session->temp_tables != NULL) {
             struct slice own_key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
-            *entry_out = entry_find(session, own_key);
+            *entry_out = entry_find(session, own_key, NULL);
             is_own = *entry_out != NULL;
             if (is_own) key = own_key;
         }

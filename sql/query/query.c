@@ -333,7 +333,7 @@ static bool may_read_nearest(const struct session *session, const struct query *
 static enum status count_query(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
     if (query->is_own || principal_is_system(session_principal(session))) return STATUS_OK;
-    session->counts.tallies[tally_of(entry->ast)]++;
+    session->counts.tallies[entry->tally]++;
     bool is_update = entry->bound->kind != BOUND_QUERY && !query->is_explained;
     return is_update && session->run == NULL ? limit_count(session, LIMITED_UPDATES) : STATUS_OK;
 }

@@ -30,6 +30,7 @@ struct query {
     /* The SQL text with its literals replaced by placeholders, which begins the plan cache key. If
      * it is empty, the plan is not cached. */
     struct slice key;
+    struct plan_memo *memo; /* The plan that a prepared statement has found last, or NULL. */
     const struct ast_statement *ast; /* If it is NULL, `text` is parsed with `parse_mode`. */
     uint32_t parse_mode;
     /* The values of the `?` parameters and of the literals that normalising took out of the text.

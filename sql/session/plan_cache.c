@@ -4,10 +4,15 @@
  * lookup also compares the dictionary version. An entry lives while it is in the map or an
  * execution uses it. An entry in use is not evicted, and a dropped entry counts against the cache
  * until it is freed. Every plan is therefore charged either to the cache or to a session.
+ *
+ *   (PLAN-CACHE-1) The generation rises whenever an entry leaves the map. So the entry of a memo
+ *       with the current generation is still cached. It replaces only the search of the map, and
+ *       its key and its dictionary version are compared as usual.
  */
 #include "sql/session/plan_cache.h"
 
 #include "base/meter.h"
+#include "base/prefetch.h"
 #include "base/slice_map.h"
 #include "sql/session/digest_table.h"
 
@@ -20,6 +25,7 @@ struct plan_cache {
     struct slice_map entries;
     struct list by_use; /* The most recently used entry is first. */
     uint64_t bytes_max;
+    uint64_t generation; /* PLAN-CACHE-1 */
     struct plan_cache_counts counts;
 };
 
@@ -50,6 +56,7 @@ static void entry_drop(struct plan_cache *cache, struct plan_entry *entry) {
     CHECK(dropped == entry);
     list_remove(&entry->link);
     entry->is_cached = 0;
+    cache->generation++;
     if (entry->use_count == 0) entry_free(cache, entry);
 }
 
@@ -68,9 +75,23 @@ void plan_cache_close(struct plan_cache *cache) {
     slice_map_close(&cache->entries);
 }
 
+static struct plan_entry *memo_entry(const struct plan_cache *cache, const struct plan_memo *memo) {
+    return memo != NULL && memo->generation == cache->generation ? memo->entry : NULL;
+}
+
+void plan_cache_prefetch(const struct plan_cache *cache, const struct plan_memo *memo) {
+    const struct plan_entry *entry = memo_entry(cache, memo);
+    if (entry == NULL) return;
+    prefetch_bytes(entry->key.data, 2 * PREFETCH_LINE_BYTES);
+    prefetch_bytes(entry->bound, sizeof *entry->bound);
+    prefetch_bytes(entry->plan, sizeof *entry->plan);
+}
+
 struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
-                                      uint32_t schema_version) {
-    struct plan_entry *entry = slice_map_find(&cache->entries, key);
+                                      uint32_t schema_version, struct plan_memo *memo) {
+    struct plan_entry *entry = memo_entry(cache, memo);
+    if (entry == NULL || !slice_equal(entry->key, key))
+        entry = slice_map_find(&cache->entries, key);
     if (entry != NULL && entry->schema_version != schema_version) {
         entry_drop(cache, entry);
         entry = NULL;
@@ -79,6 +100,7 @@ struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key
         cache->counts.misses++;
         return NULL;
     }
+    if (memo != NULL) *memo = (struct plan_memo){entry, cache->generation};
     cache->counts.hits++;
     entry->use_count++;
     if (list_first(&cache->by_use) != &entry->link) {

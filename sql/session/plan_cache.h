@@ -26,11 +26,19 @@ struct plan_entry {
     /* If not 0, the plan serves only one list of values, until this time (REPLAN-4). */
     uint64_t expires_us;
     bool has_exceptions; /* Such plans exist for some values that this plan would serve. */
+    uint16_t tally;      /* The enum tally under which SHOW STATUS counts the statement. */
     const struct ast_statement *ast;
     struct bound_statement *bound;
     struct plan *plan;
     /* The digest of the statement. It is NULL until a client's text has used the entry. */
     struct statement_digest *digest;
+};
+
+/* The entry that a prepared statement has found last. The memo holds no use of it, so an idle
+ * statement keeps no plan from being evicted. A zeroed memo is empty. */
+struct plan_memo {
+    struct plan_entry *entry; /* It is valid only while `generation` is that of the cache. */
+    uint64_t generation;
 };
 
 struct plan_cache;
@@ -42,9 +50,11 @@ struct plan_cache *plan_cache_open(struct arena *arena, struct chunk_source *sou
 void plan_cache_close(struct plan_cache *cache);
 struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache);
 /* Returns the entry for `key` with its use count raised, or NULL. An entry that was planned for
- * another dictionary version is dropped. */
+ * another dictionary version is dropped. `memo` may be NULL, and never changes the result. */
 struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
-                                      uint32_t schema_version);
+                                      uint32_t schema_version, struct plan_memo *memo);
+/* Starts loading the key and the plan of the memo's entry into the processor's cache. */
+void plan_cache_prefetch(const struct plan_cache *cache, const struct plan_memo *memo);
 /* Returns a new entry with one use. Its memory is charged to `source` until the cache takes it
  * over. */
 struct plan_entry *plan_entry_new(struct chunk_source *source);

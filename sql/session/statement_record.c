@@ -7,6 +7,7 @@
 #include "sql/session/statement_record.h"
 
 #include "base/codec/hex.h"
+#include "base/prefetch.h"
 #include "base/utf8.h"
 #include "cluster/txn/work.h"
 #include "sql/common/quote.h"
@@ -99,6 +100,16 @@ void statement_record_close(struct session *session) {
 }
 
 /* ---- the running statement ---- */
+
+static uint32_t oldest_of(const struct statement_history *history) {
+    return history->newest + 1 < RECENT_COUNT ? history->newest + 1 : 0;
+}
+
+void statement_record_prefetch(const struct session *session) {
+    const struct statement_history *history = history_of(session);
+    prefetch_bytes(history->recent[oldest_of(history)],
+                   sizeof(struct recent_statement) + PREFETCH_LINE_BYTES);
+}
 
 void statement_record_begin(struct session *session) {
     struct statement_history *history = history_of(session);
@@ -463,7 +474,7 @@ void statement_record_forget(struct session *session, enum statement_list list) 
 static struct recent_statement *recent_reuse(struct session *session, size_t bytes) {
     struct statement_history *history = history_of(session);
     struct chunk_source *source = session_source(session);
-    history->newest = history->newest + 1 < RECENT_COUNT ? history->newest + 1 : 0;
+    history->newest = oldest_of(history);
     struct recent_statement **place = &history->recent[history->newest];
     if (*place != NULL) {
         digest_release((*place)->record.digest);

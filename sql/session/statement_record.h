@@ -82,6 +82,8 @@ struct statement_record {
 void statement_record_open(struct session *session);
 void statement_record_close(struct session *session);
 
+/* Starts loading the place that the next statement gets among the recent ones. */
+void statement_record_prefetch(const struct session *session);
 /* Starts session->record as a STATEMENT_INTERNAL. The statement's diagnostics must be in place. */
 void statement_record_begin(struct session *session);
 /* Says what the statement is. A later call may narrow the text. The text is in utf8mb4, and must

@@ -1,7 +1,7 @@
 /* prepared.c: prepared statements and read-only cursors.
  *
  * The binary protocol identifies a prepared statement by a number, and the PREPARE statement by a
- * name. Preparing parses and normalises the text and checks its names, but keeps no plan. Executing
+ * name. Preparing parses and normalises the text and checks its names, but owns no plan. Executing
  * passes the text's literals and the client's values to query_run, which uses the shared plan
  * cache.
  *
@@ -15,6 +15,7 @@
  *       places (sql/bind/placeholder.h). An execution derives those types again if a table may have
  *       changed, because '007' must not become 7 for a column that is no longer a number.
  */
+#include "base/prefetch.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
@@ -27,6 +28,7 @@
 #include "sql/query/cursor.h"
 #include "sql/query/read_group.h"
 #include "sql/session/digest_table.h"
+#include "sql/session/plan_cache.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/memory_grant.h"
 #include "sql/statement/statement.h"
@@ -44,13 +46,14 @@ struct prepared_statement {
     /* The query's normalised text and the literals that were taken out of it, without the client's
      * parameter values (PREPARED-1). */
     struct query query;
+    struct plan_memo memo; /* The cached plan of the last execution (PLAN-CACHE-1). */
     /* The derived types, and the versions of the definitions that they rest on (PREPARED-4). */
     struct placeholder *placeholders;
     uint64_t schema_version;
     uint32_t temp_tables_version;
     struct statement_digest *digest; /* It is NULL until the first COM_STMT_EXECUTE. */
-    struct result_cursor cursor;
     uint8_t is_executing, is_close_pending;
+    struct result_cursor cursor;
 };
 
 /* ---- memory ---- */
@@ -102,6 +105,21 @@ struct prepared_statement *session_prepared(struct session *session, uint32_t st
     return map_find(&session->prepared->by_id, statement_id);
 }
 
+void session_prefetch_prepared(const struct prepared_statement *prepared) {
+    prefetch_bytes(prepared, sizeof *prepared + 2 * PREFETCH_LINE_BYTES); /* The text follows. */
+}
+
+void session_prefetch_execution(const struct session *session,
+                                const struct prepared_statement *prepared) {
+    __builtin_prefetch(prepared->ast);
+    __builtin_prefetch(prepared->digest);
+    __builtin_prefetch(prepared->query.parameters);
+    prefetch_bytes(prepared->query.key.data, PREFETCH_LINE_BYTES);
+    prefetch_bytes(prepared->placeholders, PREFETCH_LINE_BYTES);
+    prefetch_bytes(prepared->memo.entry, sizeof *prepared->memo.entry);
+    statement_record_prefetch(session);
+}
+
 /* ---- prepare ---- */
 
 static enum status prepared_normalise(struct session *session,
@@ -113,6 +131,7 @@ static enum status prepared_normalise(struct session *session,
                                      .parameter_count = prepared->ast->parameter_count};
     if (!query_normalise(session, prepared->text, &prepared->arena, &query)) return STATUS_OK;
     query.parameter_count = prepared->ast->parameter_count;
+    query.memo = &prepared->memo;
     prepared->query = query;
     return STATUS_OK;
 }
@@ -546,6 +565,7 @@ bool prepared_look_ahead(struct session *session, const struct pipelined_command
 void session_execute(struct session *session, struct prepared_statement *prepared,
                      const struct value *values, enum cursor_kind cursor,
                      struct result_sink *sink) {
+    plan_cache_prefetch(session->server->plans, &prepared->memo);
     prepared_begin_execution(session, prepared, sink);
     const struct value *kept = sent_values(session, prepared, values);
     statement_record_set_parameters(session, kept, prepared->ast->parameter_count,

@@ -218,6 +218,7 @@ live_tests = {
     'sql/parameters': [],
     'sql/pipelining': [],
     'sql/plan_cost': [],
+    'sql/prepared_plans': [],
     'sql/estimates': [],
     'sql/replanning': [],
     'sql/replicated_tables': [],

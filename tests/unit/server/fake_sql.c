@@ -296,6 +296,14 @@ struct prepared_statement *session_prepared(struct session *session, uint32_t st
     return statement_id != 0 && statement_id == session->prepared.id ? &session->prepared : NULL;
 }
 
+void session_prefetch_prepared(const struct prepared_statement *prepared) { (void)prepared; }
+
+void session_prefetch_execution(const struct session *session,
+                                const struct prepared_statement *prepared) {
+    (void)session;
+    (void)prepared;
+}
+
 void session_execute(struct session *session, struct prepared_statement *statement,
                      const struct value *values, enum cursor_kind cursor,
                      struct result_sink *sink) {
