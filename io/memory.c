@@ -16,6 +16,10 @@
  *       pages at once. The next chunks often land in other holes of the heap, so one turn could
  *       otherwise touch many times the memory that it uses. malloc_trim also leaves out the end of
  *       each other thread's heap.
+ *   (IO-MEMORY-6) A statement reads a few bytes from each of dozens of arena chunks: those of its
+ *       session, prepared statement, plan and transaction. On small pages most of these reads miss
+ *       the TLB. So a heap may cut its first chunks from a slab of huge pages. They always return
+ *       to the list of cached chunks, and the slab's size bounds the memory that this retains.
  */
 #include "io/memory.h"
 
@@ -38,6 +42,8 @@ enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
 #define LARGE_BYTES         (4 * MIB)
 #define DISCARDED_BYTES_MIN (256 * KIB)
+/* The extra cache line keeps the beginnings of all chunks from sharing a few sets of the cache. */
+#define SLAB_STRIDE_BYTES (ARENA_CHUNK_BYTES + 64)
 
 static atomic_bool is_at_budget; /* IO-MEMORY-5 */
 
@@ -49,6 +55,10 @@ static bool is_large(const struct heap *heap, size_t size) {
 
 static size_t large_size(size_t size) {
     return (size + MEMORY_ALIGNMENT_BYTES - 1) & ~(MEMORY_ALIGNMENT_BYTES - 1);
+}
+
+static bool is_in_slab(const struct heap *heap, const void *chunk) {
+    return (uintptr_t)chunk - (uintptr_t)heap->slab < heap->slab_used_bytes;
 }
 
 static void heap_count_taken(struct heap *heap, size_t size) {
@@ -65,6 +75,11 @@ static void *heap_take(struct chunk_source *source, size_t size) {
         memcpy(&heap->free, chunk, sizeof heap->free);
         heap->free_count--;
         return chunk;
+    }
+    if (size == ARENA_CHUNK_BYTES &&
+        heap->slab_bytes - heap->slab_used_bytes >= SLAB_STRIDE_BYTES) {
+        heap->slab_used_bytes += SLAB_STRIDE_BYTES;
+        return heap->slab + heap->slab_used_bytes - SLAB_STRIDE_BYTES;
     }
     void *chunk = is_large(heap, size) ? memory_reserve(large_size(size)) : malloc(size);
     if (chunk == NULL) die_errno("cannot allocate %zu bytes", size);
@@ -88,7 +103,8 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
         memory_release(chunk, large_size(size));
         return;
     }
-    if (size != ARENA_CHUNK_BYTES || heap->free_count == CHUNKS_KEPT_MAX || sanitize_address) {
+    const bool is_kept = heap->free_count < CHUNKS_KEPT_MAX || is_in_slab(heap, chunk);
+    if (size != ARENA_CHUNK_BYTES || !is_kept || sanitize_address) {
         if (size >= DISCARDED_BYTES_MIN && is_at_budget) memory_discard(chunk, size);
         free(chunk); /* AddressSanitizer needs every chunk freed, to detect a use after free. */
         heap_trim(heap);
@@ -115,13 +131,25 @@ void heap_open(struct heap *heap) {
                           .mapped_bytes_min = LARGE_BYTES};
 }
 
+void heap_use_huge_pages(struct heap *heap, size_t bytes_max) {
+    CHECK(heap->slab == NULL);
+    /* AddressSanitizer checks only memory from malloc. */
+    if (bytes_max < MEMORY_ALIGNMENT_BYTES || sanitize_address) return;
+    heap->slab_bytes = bytes_max / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
+    heap->slab = memory_reserve(heap->slab_bytes);
+}
+
 void heap_close(struct heap *heap) {
     while (heap->free != NULL) {
         void *chunk = heap->free;
         memcpy(&heap->free, chunk, sizeof heap->free);
-        free(chunk);
+        if (!is_in_slab(heap, chunk)) free(chunk);
     }
     heap->free_count = 0;
+    if (heap->slab == NULL || heap->out_bytes > 0) return;
+    memory_release(heap->slab, heap->slab_bytes);
+    heap->slab = NULL;
+    heap->slab_bytes = heap->slab_used_bytes = 0;
 }
 
 uint8_t *memory_reserve(size_t size) {

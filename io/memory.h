@@ -10,6 +10,8 @@ struct heap {
     struct chunk_source source;
     void *free; /* The cached chunks, linked through their first word. */
     uint32_t free_count;
+    uint8_t *slab; /* The huge pages of heap_use_huge_pages, or NULL. */
+    size_t slab_bytes, slab_used_bytes;
     size_t mapped_bytes_min;                      /* A chunk of this size bypasses malloc. */
     size_t out_bytes;                             /* The bytes that are currently allocated. */
     uint64_t take_count, give_count, given_bytes; /* The totals since the heap was opened. */
@@ -17,6 +19,9 @@ struct heap {
 };
 
 void heap_open(struct heap *heap);
+/* Takes the next chunks of ARENA_CHUNK_BYTES from up to `bytes_max` of huge pages, which stay with
+ * the heap until it is closed (IO-MEMORY-6). Call it at most once. */
+void heap_use_huge_pages(struct heap *heap, size_t bytes_max);
 /* Frees the cached chunks. Chunks that are still allocated are not freed or reported. */
 void heap_close(struct heap *heap);
 

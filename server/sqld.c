@@ -23,6 +23,8 @@
 
 /* Connections get less memory this early, because running statements keep what they have. */
 #define HEADROOM_BYTES (16 * MIB)
+/* This part of the connections' memory is on huge pages, which are never returned (IO-MEMORY-6). */
+#define HUGE_PAGES_PART 64
 
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
@@ -371,6 +373,7 @@ static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOC
                                    : MIN(topology_memory_bytes() / 4, LAYOUT_STATEMENT_BYTES_MAX);
     sqld->resident.budget_bytes = MAX(memory_bytes, RESIDENT_BYTES_MIN) - HEADROOM_BYTES +
                                   (sqld->is_embedded ? sqld->options.memory_bytes : 0);
+    heap_use_huge_pages(&sqld->daemon.heap, memory_bytes / HUGE_PAGES_PART);
     sqld->front = front_open(&(struct front_options){
         .memory_bytes = memory_bytes,
         .resident_bytes_max = sqld->resident.budget_bytes,

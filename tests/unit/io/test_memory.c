@@ -17,6 +17,32 @@ Test(memory, freed_chunks_are_counted) {
     heap_close(&heap);
 }
 
+Test(memory, chunks_beyond_the_huge_pages_come_from_malloc_and_none_overlap) {
+    enum { COUNT = 3 * (2 * MEMORY_ALIGNMENT_BYTES / ARENA_CHUNK_BYTES) };
+    static uint8_t *chunks[COUNT];
+    struct heap heap;
+    heap_open(&heap);
+    heap_use_huge_pages(&heap, 2 * MEMORY_ALIGNMENT_BYTES + 1);
+    cr_assert_eq(heap.slab_bytes, sanitize_address ? 0 : 2 * MEMORY_ALIGNMENT_BYTES);
+    struct chunk_source *source = &heap.source;
+    for (int round = 0; round < 2; round++) {
+        size_t slab_count = 0;
+        for (size_t i = 0; i < COUNT; i++) {
+            chunks[i] =
+                memset(source->take(source, ARENA_CHUNK_BYTES), (uint8_t)i, ARENA_CHUNK_BYTES);
+            slab_count += (uintptr_t)chunks[i] - (uintptr_t)heap.slab < heap.slab_bytes;
+        }
+        /* The second round gets all of the slab again, although the list of chunks was full. */
+        cr_assert_eq(slab_count, heap.slab_bytes / (ARENA_CHUNK_BYTES + 64));
+        for (size_t i = COUNT; i-- > 0;) {
+            cr_assert(chunks[i][0] == (uint8_t)i && chunks[i][ARENA_CHUNK_BYTES - 1] == (uint8_t)i);
+            source->give(source, chunks[i], ARENA_CHUNK_BYTES);
+        }
+    }
+    heap_close(&heap);
+    cr_assert_null(heap.slab);
+}
+
 Test(memory, a_long_value_has_a_chunk_of_its_own) {
     struct heap heap;
     heap_open(&heap);
