@@ -11,6 +11,9 @@
  *       Later jobs wait for it, because a buffered write to its page could undo it. If the kernel
  *       declines, the thread does the write and then drops the cached pages, which are the usual
  *       reason.
+ *   (LOOP-END-3) A kernel thread completes a direct write. Beside a thread that computes, it waits
+ *       for milliseconds, whereas the disk thread's short time slices let it run at once. So after
+ *       a late write, the thread gets all writes for DIRECT_BACKOFF times that delay.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -27,6 +30,8 @@
  * INLINE_US_MAX, all writes go to the disk thread for INLINE_BACKOFF times that duration
  * (LOOP-END-1). */
 enum { INLINE_BYTES_MAX = 64 << 10, INLINE_US_MAX = 1000, INLINE_BACKOFF = 20 };
+/* A direct write is late if it takes DIRECT_LATE_US more than twice the usual time (LOOP-END-3). */
+enum { DIRECT_LATE_US = 1000, DIRECT_BACKOFF = 200, DIRECT_REST_US_MAX = 1000000 };
 
 static bool job_writes(const struct disk_job *job) {
     return job->kind == DISK_JOB_WRITE || job->kind == DISK_JOB_WRITE_SYNC;
@@ -105,10 +110,10 @@ static bool direct_takes(struct disk *disk, struct disk_job *job) {
     const uint64_t begin_us = clock_monotonic_us();
     struct file_range range = {job->offset, job->bytes};
     /* The thread gets whole pages too, because it would otherwise have to read uncached ones. */
-    const bool is_widened = job->kind == DISK_JOB_WRITE_SYNC && !job->may_fail &&
-                            strcmp(direct->name, job->name) == 0 &&
-                            loop_may_write(disk, job, begin_us) &&
-                            direct_write_widen(&direct->write, &range);
+    const bool is_widened =
+        job->kind == DISK_JOB_WRITE_SYNC && !job->may_fail &&
+        strcmp(direct->name, job->name) == 0 && loop_may_write(disk, job, begin_us) &&
+        begin_us >= direct->rest_until_us && direct_write_widen(&direct->write, &range);
     const bool may_try = is_widened && direct->is_synced;
     direct_note_write(direct, job);
     job->offset = range.offset;
@@ -116,6 +121,7 @@ static bool direct_takes(struct disk *disk, struct disk_job *job) {
     if (!may_try || !direct_reaches(disk, job) || !direct_write_is_worth_trying(&direct->write))
         return false;
     direct->job = job;
+    direct->begin_us = begin_us;
     const bool has_started =
         direct_write_start(&direct->write, disk_data_file(direct->fd, job), range);
     loop_on_write_made(disk, range.offset, begin_us);
@@ -163,9 +169,19 @@ static void direct_end(struct disk *disk, enum direct_outcome outcome) {
     }
 }
 
+static void direct_note_time(struct direct_writes *direct) {
+    const uint64_t now_us = clock_monotonic_us(), took_us = now_us - direct->begin_us;
+    const uint64_t late_us = 2 * direct->usual_us + DIRECT_LATE_US;
+    if (took_us > late_us)
+        direct->rest_until_us = now_us + MIN(DIRECT_BACKOFF * (took_us - direct->usual_us),
+                                             (uint64_t)DIRECT_REST_US_MAX);
+    direct->usual_us = (7 * direct->usual_us + MIN(took_us, late_us)) / 8;
+}
+
 static void direct_on_done(struct direct_write *write, enum direct_outcome outcome) {
     struct disk *disk = CONTAINER_OF(write, struct disk, direct.write);
     struct disk_job *job = disk->direct.job;
+    direct_note_time(&disk->direct);
     direct_end(disk, outcome);
     if (outcome == DIRECT_DURABLE) job->done(job);
 }

@@ -38,8 +38,10 @@ struct direct_writes {
     int fd;                         /* Its descriptor for direct writes, or -1. */
     uint64_t file_bytes;            /* The file has at least this size. */
     bool is_synced;                 /* That write has a sync. */
-    struct disk_job *job;           /* The direct write in flight, or NULL. */
-    struct mail *held, **held_end;  /* The jobs that wait for it, oldest first. */
+    /* When the write in flight began, how long one usually takes, and until when none is tried. */
+    uint64_t begin_us, usual_us, rest_until_us;
+    struct disk_job *job;          /* The direct write in flight, or NULL. */
+    struct mail *held, **held_end; /* The jobs that wait for it, oldest first. */
 };
 
 struct disk {

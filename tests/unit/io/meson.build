@@ -27,7 +27,7 @@ io_tests = [
 # The functions that a test replaces.
 io_wrapped = {
     'background': ['clock_gettime', 'usleep', 'sync_file_range'],
-    'direct_write': ['fdatasync', 'ownership_open_at', 'uring_open', 'uring_close', 'uring_write', 'uring_take'],
+    'direct_write': ['clock_monotonic_us', 'fdatasync', 'ownership_open_at', 'uring_open', 'uring_close', 'uring_write', 'uring_take'],
 }
 
 # qemu-user cannot run the suite `native`. It has neither robust futexes nor sock_diag, and its version

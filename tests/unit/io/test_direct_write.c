@@ -22,7 +22,7 @@ static struct {
     bool refuses_direct, lacks_ring, is_writing;
     uint32_t declined_percent, direct_count, tried_count;
     int event_fd, fd;
-    uint64_t offset;
+    uint64_t offset, now_us, late_count;
     struct slice bytes;
 } kernel;
 static uint8_t durable[FILE_BYTES + 16], stored[sizeof durable], model[FILE_BYTES];
@@ -31,12 +31,15 @@ static char directory[64];
 static uint32_t pending_count;
 
 int __wrap_fdatasync(int fd);
+uint64_t __wrap_clock_monotonic_us(void);
 int __real_ownership_open_at(int directory_fd, const char *path, const char *name, int flags);
 int __wrap_ownership_open_at(int directory_fd, const char *path, const char *name, int flags);
 struct uring *__wrap_uring_open(int event_fd);
 void __wrap_uring_close(struct uring *ring);
 bool __wrap_uring_write(struct uring *ring, int fd, uint64_t offset, struct slice bytes);
 bool __wrap_uring_take(struct uring *ring, int32_t *result_out);
+
+uint64_t __wrap_clock_monotonic_us(void) { return kernel.now_us; }
 
 int __wrap_fdatasync(int fd) { return pread(fd, durable, sizeof durable, 0) < 0 ? -1 : 0; }
 
@@ -75,7 +78,7 @@ bool __wrap_uring_take(struct uring *ring, int32_t *result_out) {
     *result_out =
         (int32_t)pwrite(kernel.fd, kernel.bytes.data, kernel.bytes.size, (off_t)kernel.offset);
     memcpy(durable + kernel.offset, kernel.bytes.data, kernel.bytes.size);
-    kernel.direct_count++;
+    kernel.now_us += ++kernel.direct_count == kernel.late_count ? 3000 : 100;
     return true;
 }
 
@@ -174,6 +177,13 @@ Test(direct_write, a_file_system_that_declines_all_is_seldom_asked) {
     kernel.declined_percent = 100;
     run(4);
     cr_assert(kernel.tried_count > 0 && kernel.tried_count <= 8);
+}
+
+/* Only direct writes advance the clock, so the rest never ends. */
+Test(direct_write, the_thread_takes_over_after_a_late_write) {
+    kernel.late_count = 20;
+    run(7);
+    cr_assert_eq(kernel.direct_count, 20);
 }
 
 Test(direct_write, the_thread_does_all_without_o_direct) {
