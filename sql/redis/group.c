@@ -235,6 +235,7 @@ static void attempt_pipeline(struct redis_group *group) {
     /* Only the lock may have been refused, which a command that reads does not need alone. */
     if (group->error == NULL && ((group->locks && group->call_count > 1) || group->is_shared))
         group->error = first_error(group->entries, group->entry_count);
+    redis_keep_long_values_apart(group);
     redis_run_calls(group);
     if (reads || group->is_shared) redis_run_followers(group);
     redis_commit(group);
@@ -283,6 +284,14 @@ static bool prepares_repeat(struct redis_group *group) {
            query_wait_before_repeat(group->session, WAIT_RETRY) == STATUS_OK;
 }
 
+/* Returns whether a memory limit has cancelled a shared attempt (MEMORY-2). The cause may be
+ * another client's value, so that must not end the leader's own command. */
+static bool shares_lack_of_memory(const struct redis_group *group) {
+    return group->is_shared && group->waiter->cancel == CANCEL_QUERY &&
+           (group->error->number != ER_QUERY_INTERRUPTED ||
+            meter_is_exhausted(group->client->options.source));
+}
+
 /* Leaves either the replies or the error in the group, and no transaction (REDIS-GROUP-1). */
 static void run_attempts(struct redis_group *group) {
     struct redis_client *client = group->client;
@@ -298,13 +307,15 @@ static void run_attempts(struct redis_group *group) {
         queues = redis_leads_shard(group);
         redis_end_turn(group);
         if (group->error == NULL) return;
-        if (group->is_shared && (!concerns_all(group->error) ||
+        const bool is_cancel_shared = shares_lack_of_memory(group);
+        if (group->is_shared && (is_cancel_shared || !concerns_all(group->error) ||
                                  (queues && group->error->number == ER_LOCK_WAIT_TIMEOUT)))
             group->remedy = REDIS_RUN_ALONE; /* GROUP-COMMIT-4, GROUP-COMMIT-9 */
         client->database = database;
         group->item_count = 0;
         if (group->session == NULL) return;
         session_roll_back_keys(group->session);
+        if (is_cancel_shared) waiter_clear_cancel(group->waiter);
         /* Other writers may take the room that eviction has made, so time bounds those attempts. */
         if (group->room_until_us != 0 && group->error->number == ER_RECORD_FILE_FULL) attempt--;
         if (attempt == ATTEMPTS_MAX || !prepares_repeat(group)) return;

@@ -36,6 +36,7 @@
  *       has locked the key of each follower that it takes. Plain SETs lock as they write.
  *   (GROUP-COMMIT-9) The shared attempt of a shard fails instead of waiting for a lock. So only the
  *       client that needs a locked row waits for it, and sharing causes no deadlock.
+ *   (GROUP-COMMIT-10) It also fails if it has loaded long values, whose writing would delay all.
  */
 #include "base/planted.h"
 #include "sql/query/transaction.h"
@@ -298,6 +299,14 @@ bool redis_has_followers(const struct redis_group *group) {
 
 void redis_refuse_sharing(struct redis_group *group) {
     if (group->is_shared) redis_fail_for(group, REDIS_RUN_ALONE);
+}
+
+void redis_keep_long_values_apart(struct redis_group *group) {
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < group->entry_count; i++) bytes += group->entries[i]->value.size;
+    if (bytes <= SHARED_BYTES_MAX) return;
+    group->client->pause_count = PAUSE_GROUP_COUNT;
+    if (redis_leads_shard(group)) redis_refuse_sharing(group);
 }
 
 static bool has_text(const struct redis_item *item) {

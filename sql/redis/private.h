@@ -307,6 +307,8 @@ bool redis_leads_shard(const struct redis_group *group);
 void redis_run_followers(struct redis_group *group);
 /* Makes a shared attempt fail, so that each of its groups runs alone. Other attempts go on. */
 void redis_refuse_sharing(struct redis_group *group);
+/* Call this after the keys are loaded (GROUP-COMMIT-10). */
+void redis_keep_long_values_apart(struct redis_group *group);
 /* Tells the followers the outcome of the attempt, and leaves the queues. */
 void redis_end_turn(struct redis_group *group);
 /* Leaves the queues in any state, also after the client's fiber was destroyed. */

@@ -380,6 +380,24 @@ def test_a_trigger_runs_in_the_connection_of_its_write(scene):
     assert scene.redis("MGET", *KEYS) == [b"%d" % each.id for each in clients]
 
 
+def test_a_long_value_commits_apart_from_the_other_writes_of_its_turn(scene):
+    scene.stop_purge()
+    assert scene.redis("SET", KEYS[-1], "x" * 2000000) == "OK"
+    before = scene.commits()
+    clients = scene.at_once([*incrs()[:-1], f"EXPIRE {KEYS[-1]} 1000"])
+    assert [each.read() for each in clients] == [1] * len(KEYS)
+    assert scene.commits() - before > 2
+
+
+def test_a_value_above_the_memory_limit_fails_no_other_write_of_its_turn(scene):
+    assert scene.redis("SET", KEYS[-1], "x" * 12000000) == "OK"
+    scene.sql("CREATE USER small IDENTIFIED BY 'p'", "GRANT ALL ON redis.* TO small", "SET GLOBAL connection_memory_limit = 8000000")
+    scene.stack.callback(scene.sql, "SET GLOBAL connection_memory_limit = DEFAULT", "DROP USER small")
+    clients = scene.at_once([*incrs()[:-1], f"EXPIRE {KEYS[-1]} 1000"], [scene.connect("small", "p") for _ in KEYS])
+    assert [each.read() for each in clients[:-1]] == [1] * (len(KEYS) - 1)
+    assert "4082" in clients[-1].read()
+
+
 @pytest.mark.parametrize("victim", ["leader", "follower"])
 @pytest.mark.parametrize("end", ["KILL QUERY", "KILL", "close"])
 def test_the_end_of_one_writer_fails_no_other_of_its_turn(scene, victim, end):
