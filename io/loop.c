@@ -251,7 +251,7 @@ static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
 }
 
 static void loop_wait(struct loop *loop, uint64_t now_us, uint64_t until_us) {
-    /* A precise wait is a pause of long work, which is meant to free the processor. */
+    /* A precise wait is a pause of long work or of commits, which should free the processor. */
     const bool may_spin = loop->may_spin && !loop->wants_precision;
     const uint64_t spin_us = may_spin ? spin_allowed_us(&loop->spin, now_us) : 0;
     if (spin_us > 0 && loop_spin(loop, MIN(now_us + spin_us, until_us))) {

@@ -51,6 +51,7 @@ static void step_store(void *machine, const struct event *event, struct effects 
 }
 static size_t unsent_bytes(void *peers, uint16_t node) { return peers_unsent_bytes(peers, node); }
 static struct scheduler *scheduler_of_store(void *machine) { return store_scheduler(machine); }
+static bool store_wants_precision(const void *machine) { return store_holds_commits(machine); }
 static void describe_store(const void *machine, struct json_builder *json) {
     store_describe(machine, json);
 }
@@ -65,6 +66,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
                                                      .step = step_store,
                                                      .describe = describe_store,
                                                      .scheduler = scheduler_of_store,
+                                                     .wants_precision = store_wants_precision,
                                                      .disk_directory = directory,
                                                  });
     size_t memory_bytes =

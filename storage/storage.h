@@ -125,6 +125,8 @@ void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset
  * driver calls it before each step for which store_wants_host_load returns true. */
 bool store_wants_host_load(const struct store *store, uint64_t now_us);
 void store_set_host_load(struct store *store, uint64_t now_us, uint32_t idle_percent);
+/* Returns whether commits wait for the next deadline, which should then not come late. */
+bool store_holds_commits(const struct store *store);
 /* Reports the resident memory of the process and its budget, between steps (M1). Returns whether
  * the row cache is smaller than usual until the next call. It needs discard_pages. */
 bool store_set_resident(struct store *store, uint64_t bytes, uint64_t budget_bytes);

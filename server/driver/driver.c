@@ -616,13 +616,22 @@ static void driver_run_quanta(struct driver *driver) {
     if (is_contended) driver_yield(driver, driver->now_us - begin_us);
 }
 
+static bool driver_wants_precision(const struct driver *driver) {
+    for (uint32_t i = 0; i < driver->machine_count; i++) {
+        const struct driven *driven = &driver->machines[i];
+        if (driven->machine != NULL && driven->options.wants_precision != NULL &&
+            driven->options.wants_precision(driven->machine))
+            return true;
+    }
+    return false;
+}
+
 void driver_turn(struct driver *driver, uint64_t until_us) {
     until_us = deadline_min(until_us, driver_wake_at_us(driver));
     const uint64_t quantum_us = driver_quantum_at_us(driver);
-    if (quantum_us < until_us) {
-        until_us = quantum_us;
+    if (quantum_us < until_us || driver_wants_precision(driver))
         loop_want_precision(driver->options.loop);
-    }
+    until_us = deadline_min(until_us, quantum_us);
     peers_process_backlog(driver->peers);
     driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)

@@ -64,6 +64,8 @@ struct machine_options {
     const struct etcd_store_options *etcd; /* An etcd that replaces that file, or NULL. */
     /* If not NULL, this receives config_store_jobs_failing_members before each step. */
     void (*set_failing_members)(void *machine, uint32_t mask);
+    /* Returns whether clients wait for the machine's next deadline. It may be NULL. */
+    bool (*wants_precision)(const void *machine);
 };
 /* Registers a state machine. The caller then opens the machine with the effects from
  * driven_effects, and calls driven_start. Returns the status of config_store_jobs_open. */

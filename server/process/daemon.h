@@ -42,7 +42,7 @@
 #define DAEMON_DRAIN_US 8000000
 
 #define DAEMON_DURABILITY_HELP                                                                     \
-    "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
+    "sync (default): acknowledge a commit after a flush on every in-sync replica. replicated: "    \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
     "be lost, but each transaction survives whole or not at all."
 

@@ -208,6 +208,10 @@ void store_set_host_load(struct store *store, uint64_t now_us, uint32_t idle_per
     gathering_set_host_load(store->common.gathering, now_us, idle_percent);
 }
 
+bool store_holds_commits(const struct store *store) {
+    return store->common.is_recovered && store->common.gathering->has_held;
+}
+
 /* ---- shards ---- */
 
 struct shard *store_shard(const struct store *store, uint16_t id) {
