@@ -1,9 +1,15 @@
 """The Markdown tables of bench/compare. They leave out the rows and columns that have no figure."""
 import functools
+import pathlib
+import re
 import statistics
+import subprocess
+import sys
 
 from compare_cases import FAULTS, OWN, PEER_PARTS, QUERIES, QUERY_AIMS, SINGLE_PARTS, TITLES, TPCH
+from servers import ROOT
 
+PAGE = pathlib.Path(ROOT, "docs/benchmarks.md")
 SINGLE_CASES, PEER_CASES = ([case for part in parts.values() for case in part.cases] for parts in (SINGLE_PARTS, PEER_PARTS))
 OTHERS = [name for name in TITLES if name != OWN]
 
@@ -64,6 +70,19 @@ def median_with_spread(figures):
 
 def median_with_range(figures):
     return f"{statistics.median(figures):.2f} ({min(figures):.2f} to {max(figures):.2f})"
+
+
+def ratio_with_range(ratios):
+    """The median is bold if it is a loss."""
+    text = median_with_range(ratios)
+    median, _, rest = text.partition(" ")
+    return f"**{median}** {rest}" if float(median) < 1 else text
+
+
+def write_tables(script, tables):
+    """Replaces the table that follows each of the script's comments, and the chart. The page chooses which tables it shows."""
+    PAGE.write_text(re.sub(rf"(<!-- {script}: (.*) -->\n)(\|.*\n)*", lambda found: found[1] + tables[found[2]], PAGE.read_text()))
+    PAGE.with_suffix(".svg").write_bytes(subprocess.check_output([sys.executable, pathlib.Path(ROOT, "bench/chart")]))
 
 
 class Tables:

@@ -145,12 +145,16 @@ class Processes(Server):
 
 
 class Redis(Processes):
-    """One redis-server, which flushes its log before it acknowledges a write."""
+    """One redis-server, which flushes its log before it acknowledges a write. `program` may be Valkey's."""
+
+    def __init__(self, name, directory, program="redis-server"):
+        super().__init__(name, directory)
+        self.program = program
 
     def start(self):
         self.redis_port = free_port()
         # A rewrite of the log would run in a child process, whose CPU time is not counted.
-        self.spawn(["redis-server", "--port", str(self.redis_port), "--bind", "127.0.0.1", "--dir", self.directory,
+        self.spawn([self.program, "--port", str(self.redis_port), "--bind", "127.0.0.1", "--dir", self.directory,
                     "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"],
                    self.redis_port)
         return self
