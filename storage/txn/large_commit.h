@@ -7,7 +7,7 @@
 
 #define COMMIT_RETRY_US 20000
 
-/* What holds for the next log record of a commit. */
+/* This says whether the next log record of a commit must wait, and whether it joins a round. */
 struct large_commit {
     enum transaction_state wait; /* the state in which it must wait, or TXN_ACTIVE */
     bool needs_round;
