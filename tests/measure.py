@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Prints the latencies of this tree beside those of the last release. `./runtests --measure [PATTERN]...` runs it.
+"""Prints this tree's latencies beside the last release's, and each feature's cost. `./runtests --measure [PATTERN]...` runs it.
 
-The two take turns on clusters of their own, so that a change of the machine's speed affects both alike. No latency is
+The two take turns on clusters of their own, so that a change of the machine's speed affects both alike. No latency or cost is
 a failure. A measurement of this tree fails if a backlog grows, or if its work fails or gives a wrong answer.
 The last line is "N passed, M failed".
 """
@@ -24,6 +24,7 @@ import types
 TESTS = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(TESTS, "live", "lib"), os.path.join(TESTS, "..", "bench")]
 from backlog import grows  # noqa: E402
+from cost_cases import CASES as COST_CASES  # noqa: E402
 from expiring import fill, is_purged, stored_count  # noqa: E402
 from live import BUILD, ROOT, Cases, Cluster, expect, output_of, wait_until  # noqa: E402
 from queries import run  # noqa: E402
@@ -247,8 +248,12 @@ BACKLOGS = {"backlog/garbage": ("KiB", garbage_under_updates, ()),
             "backlog/expiry-with-an-index": ("rows", rows_under_inserts, ", KEY (t)")}
 
 
+def print_costs(names):
+    expect(subprocess.run([f"{ROOT}/bench/costs", *names], check=False).returncode == 0, "a case of bench/costs has failed")
+
+
 def main():
-    names = [*(f"latency/{part}" for part in REPEATED + ONCE), *BACKLOGS]
+    names = [*(f"latency/{part}" for part in REPEATED + ONCE), *BACKLOGS, *(f"cost/{case.name}" for page in COST_CASES.values() for case in page)]
     parser = argparse.ArgumentParser(description=__doc__, epilog=f"The measurements are {', '.join(names)}.")
     parser.add_argument("patterns", nargs="*", metavar="PATTERN", help="any part of a measurement's name (default: all)")
     parser.add_argument("--seconds", type=float, default=4, help="of a phase; a backlog is watched eight times as long (default: %(default)s)")
@@ -259,10 +264,12 @@ def main():
     names = [name for name in names if any(pattern in name for pattern in options.patterns or [""])]
     del os.environ["TESSERA_TEST_VERIFY_PLANS"]  # The verifier would add to the latencies.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if parts := [name.removeprefix("latency/") for name in names if name not in BACKLOGS]:
+    if parts := [name.removeprefix("latency/") for name in names if name.startswith("latency/")]:
         compare_latencies(cases, options, parts)
     for name in filter(BACKLOGS.__contains__, names):
         cases.run(name, expect_level, 8 * options.seconds, *BACKLOGS[name])
+    if costs := [name.removeprefix("cost/") for name in names if name.startswith("cost/")]:
+        cases.run("the features have their costs", print_costs, costs)
     cases.end()
 
 

@@ -105,6 +105,7 @@ live_tests = {
     'failures/slow_replica': ['extended', 'all-alone'],
     'failures/sorted_files': ['extended'],
     'failures/stalled_disk': ['extended', 'alone'],
+    'harness/costs': ['extended'],
     'harness/measure': [],
     'harness/quiescence': ['extended'],
     'harness/processes': [],

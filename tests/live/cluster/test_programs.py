@@ -17,7 +17,7 @@ INSTALLED = ["tessera", "tessera-bench", "tessera-metad", "tessera-spatial", "te
              "tessera-streamd"]
 PROGRAMS = [*(f"{BUILD}/bin/{name}" for name in INSTALLED), f"{BUILD}/bin/tessera-sim",
             f"{BUILD}/bin/bench_canned", f"{BUILD}/bin/bench_replay",
-            *(f"{ROOT}/{name}" for name in ("quickstart", "bench/chart", "bench/compare", "bench/large", "bench/mixed",
+            *(f"{ROOT}/{name}" for name in ("quickstart", "bench/chart", "bench/compare", "bench/costs", "bench/large", "bench/mixed",
                                             "bench/growth", "bench/mixed_chart", "bench/redis", "bench/scaling", "bench/sysbench"))]
 LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (INFO|WARNING|ERROR|FATAL) ([\w-]+): (.+)")
 
