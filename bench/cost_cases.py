@@ -189,8 +189,8 @@ CASES: dict[str, list[Case]] = {
                                       "SET @v = (SELECT v FROM t WHERE id = 1)"],
              [repeat(20, "SELECT id FROM t ORDER BY DISTANCE(v, @v, 'EUCLIDEAN') LIMIT 10")], Peer.NONE)],
     "interfaces/feature-serving.md": [
-        Case("features/lookup", 20, [], [repeat(SIZE, f"SELECT id, price FROM source.items WHERE id IN ({', '.join(f'{{k}} + {j}' for j in range(50))}) "
-                                                      "ORDER BY id")])],
+        Case("features/lookup", 20, [],
+             [repeat(SIZE, f"SELECT id, price FROM source.items WHERE id IN ({', '.join(f'{{k}} + {j}' for j in range(50))}) ORDER BY id")])],
     "interfaces/redis.md": [
         Case("redis/single", 200, [], [commands(SIZE, "SET key:{i} value", "GET key:{i}", "INCR counter")], Peer.REDIS),
         Case("redis/pipeline", 2000, [], [pipelined("SET key:{i} value", "GET key:{k}")], Peer.REDIS),
